@@ -228,6 +228,60 @@ TEST_F(ReplicaRebuilderTest, ARebuildKeepsTheLastIntactCopyOfARecord) {
   EXPECT_TRUE(Records(1).starts_with("kept=1 "));
 }
 
+TEST_F(ReplicaRebuilderTest, ARepairFromAnOutdatedReplicaDoesNotReviveAKey) {
+  MissTombstone();
+  ASSERT_TRUE(CatchUp(3).ok());
+  Corrupt(1, LogOf(1).segments().at(0).size() - 3);
+  Repair(1);
+  ASSERT_TRUE(replicas_[1]->local_log().needs_rebuild());
+  Elect(3);
+  Rebuild(1);
+  EXPECT_EQ(Records(1), "kept=1 filler=x ");
+}
+
+TEST_F(ReplicaRebuilderTest, ARepairThatLosesATombstoneDoesNotReviveAKey) {
+  Put("deleted", "1");
+  Put("deleted", "");
+  ASSERT_TRUE(CatchUp(2).ok());
+  const uint64_t tombstone_end = LogOf(2).size_bytes();
+  RemoveTombstones();
+  ASSERT_TRUE(CatchUp(2).ok());
+  ASSERT_TRUE(CatchUp(3).ok());
+  Corrupt(2, tombstone_end - 3);
+  Repair(2);
+  ASSERT_EQ(Records(2), "deleted=1 filler=x ");
+  Rebuild(2);
+  EXPECT_EQ(Records(2), "filler=x ");
+}
+
+TEST_F(ReplicaRebuilderTest, CompactionRemovesTheRecordsThatARepairHasBroughtBack) {
+  Put("deleted", "1");
+  Put("deleted", "");
+  Put("kept", "2");
+  ASSERT_TRUE(CatchUp(2).ok());
+  Compact();
+  Corrupt(1, 65);
+  Repair(1);
+  ASSERT_EQ(Records(1), "deleted=1 deleted= kept=2 ");
+  EXPECT_FALSE(replicas_[1]->local_log().needs_rebuild());
+  RemoveTombstones();
+  EXPECT_EQ(Records(1), "kept=2 filler=x ");
+  EXPECT_FALSE(LogOf(1).compaction().needs_recompaction);
+}
+
+TEST_F(ReplicaRebuilderTest, ALeaderThatNeedsARebuildHandsOver) {
+  ASSERT_TRUE(LogOf(1).StoreCompaction({.compacted = true, .needs_rebuild = true}).ok());
+  replicas_[1]->local_log().PublishDamage();
+  Rebuild(1);
+  EXPECT_TRUE(updates_.proposals.empty());
+  Lead(*replicas_[1], {1, 2}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  ASSERT_TRUE(FetchOnce(2).ok());
+  updates_.error = kafka::ErrorCode::kNewLeaderElected;
+  Rebuild(1);
+  ASSERT_EQ(updates_.proposals.size(), 1u);
+  EXPECT_EQ(updates_.proposals[0].in_sync_replicas.at(0).id, NodeId(2));
+}
+
 TEST_F(ReplicaRebuilderTest, AnInterruptedRebuildContinues) {
   MissTombstone();
   for (int64_t operation = 0; !CatchUp(2).ok(); ++operation) {

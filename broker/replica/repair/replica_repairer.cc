@@ -72,6 +72,20 @@ struct ReplicaRepairer::Attempt {
   Notifications notifications;
   bool in_sync_peer_has_copy = false;
   bool peer_unreachable = false;
+  storage::CompactionState compaction = {};  // The state of this replica when the attempt began.
+  Offset peers_removed_end{0};
+
+  // Returns the state that replaces `own` when the complete repair is installed.
+  storage::CompactionState StateAfter(const storage::CompactionState& own) const {
+    // Batches that are given up bring nothing from another version of the log.
+    const bool mixes = repair->changed() && (repair->fetched_bytes() > 0 || repair->given_up().empty());
+    return mixes ? storage::StateForRepair(own, peers_removed_end, repair->base_offset()) : own;
+  }
+  Status Install(storage::Log& log) const {
+    if (const storage::CompactionState state = StateAfter(log.compaction()); state != log.compaction())
+      DOHLE_RETURN_IF_ERROR(log.StoreCompaction(state));
+    return repair->Install(log);
+  }
 };
 
 ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
@@ -172,6 +186,7 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     if (attempt.corrupt && replica.leadership.leader == node_id_ &&
         !MayBeUploaded(replica.log, attempt.damage->first_offset))
       own_epochs = replica.log.epochs();
+    attempt.compaction = replica.log.compaction();
     return OkStatus();
   };
   (void)co_await partition.Inspect(take);
@@ -182,11 +197,15 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   const Status result = co_await Repair(attempt);
   // Installing an incomplete copy would lose the rest of the segment.
   DOHLE_CHECK(!result.ok() || attempt.repair->done());
+  // Until its rebuild, this replica may serve deleted records. Only a leader may give up batches, however.
+  if (result.ok() && attempt.repair->given_up().empty() &&
+      attempt.StateAfter(attempt.compaction).needs_rebuild)
+    co_await HandOverLeadership(attempt, Offset(INT64_MAX));
   auto record = [&](const ReplicaAccess& replica) {
     // The installation and its result are recorded without leaving the lane, so that no reader sees a state
     // in between.
     Status installed = result.ok() ? GiveUpBatches(attempt, replica) : result;
-    if (installed.ok()) installed = attempt.repair->Install(replica.log);
+    if (installed.ok()) installed = attempt.Install(replica.log);
     RecordResult(attempt, installed, replica);
     ReportDamage(partition, replica);
     return installed;
@@ -357,6 +376,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
     peer_may_have_records = peer_may_have_records || unavailable || hidden;
     if (!batches.ok()) continue;
+    const storage::CompactionState peer_state = attempt.reader->last_compaction();
+    attempt.peers_removed_end = std::max(attempt.peers_removed_end, peer_state.removed_end);
     const std::optional<kafka::RecordBatchView> first = FirstIntactBatch(*batches);
     if (!first) continue;
     if (SkipsOffset(*first, offset, *attempt.damage)) {

@@ -14,6 +14,9 @@
 // below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
 // records there, except for those that compaction has removed. A repair is therefore safe for a replica in
 // any role, and for replicas that are damaged in different places.
+//
+// The replicas may have compacted differently. If one of them has removed tombstones or transaction markers, the
+// repair leaves the result to ReplicaRebuilder.
 #pragma once
 
 #include <atomic>

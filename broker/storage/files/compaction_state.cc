@@ -15,6 +15,19 @@ constexpr int16_t kCompactionStateVersion = 1;
 
 }  // namespace
 
+CompactionState StateForRepair(CompactionState own, Offset peers_removed_end, Offset base_offset) {
+  own.needs_recompaction |= own.compacted;
+  // The segment may regain a record whose tombstone this log has removed, or lose a tombstone that a peer has
+  // removed although this log still needs it.
+  const Offset removed_end = std::max(own.removed_end, peers_removed_end);
+  if (base_offset >= removed_end) return own;
+  return {.compacted = true,
+          .removed_end = removed_end,
+          .generation = own.generation + 1,
+          .needs_rebuild = true,
+          .needs_recompaction = true};
+}
+
 std::string EncodeCompactionState(const CompactionState& state) {
   kafka::Writer writer;
   writer.Uint32(0);  // The CRC is filled in below.

@@ -39,6 +39,10 @@ struct CompactionState {
   friend bool operator==(const CompactionState&, const CompactionState&) = default;
 };
 
+// Returns the state that a log needs before a repair changes its segment at `base_offset` with batches from other
+// replicas. `peers_removed_end` is the highest `removed_end` of those replicas.
+CompactionState StateForRepair(CompactionState own, Offset peers_removed_end, Offset base_offset);
+
 std::string EncodeCompactionState(const CompactionState& state);
 // Accepts untrusted input. Returns kDataLoss if it is damaged, and kUnimplemented if it has a newer format.
 StatusOr<CompactionState> ParseCompactionState(std::string_view bytes);
