@@ -198,6 +198,20 @@ TEST_F(ShardDriverTest, RetriesALoadAfterAReadErrorAndServesNothingMeanwhile) {
   }
 }
 
+TEST_F(ShardDriverTest, ALoadStartsAgainIfCompactionRemovesTombstones) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(CommitError(Commit("g", i)), 0);
+  log_.removes_tombstones = true;
+  ResignAll(2);
+  ElectAll(3);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_LE(Fetched("g"), -1000) << "the load has combined two versions of the log";
+  log_.removes_tombstones = false;
+  world_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(Fetched("g"), 19);
+}
+
 TEST_F(ShardDriverTest, ReloadsIfAnotherBrokerMayHaveLedInBetween) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

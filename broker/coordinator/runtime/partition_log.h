@@ -69,6 +69,9 @@ class PartitionLog {
     std::string batches;  // Complete batches, concatenated.
     Offset next_offset;   // The offset at which the next read continues.
     bool at_end = false;  // True if `next_offset` is the log end offset.
+    // It changes when compaction removes a tombstone or a transaction marker. Chunks of different generations
+    // must not be combined.
+    int64_t generation = 0;
   };
   // Reads about `max_bytes`, but at least one batch, starting with the batch that contains `from`. If `from`
   // is before the start of the log, the read starts there. It reads up to the log end offset instead of the

@@ -79,6 +79,7 @@ env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partit
                                   UnreadableRecords* unreadable, std::function<bool()> is_cancelled,
                                   Offset* log_end) {
   Offset next(0);
+  std::optional<int64_t> generation;
   for (bool at_end = false; !at_end;) {
     if (is_cancelled()) co_return absl::CancelledError("resigned");
     StatusOr<PartitionLog::Chunk> chunk = co_await parts.log.Read(partition, next, parts.load_buffer_bytes);
@@ -87,6 +88,10 @@ env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partit
       if (chunk.status().code() == StatusCode::kDataLoss) co_return chunk.status();
       co_return UnavailableError("{}", Message(chunk.status()));
     }
+    // The shard may have replayed a record whose tombstone or marker no longer follows.
+    if (generation.value_or(chunk->generation) != chunk->generation)
+      co_return UnavailableError("compaction has removed tombstones or transaction markers during the load");
+    generation = chunk->generation;
     absl::AnyInvocable<Status()> replay = [&chunk, shard, unreadable] {
       return ReplayBatches(chunk->batches, shard, unreadable);
     };

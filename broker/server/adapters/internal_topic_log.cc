@@ -104,6 +104,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
   if (partition == nullptr) co_return NotLeader();
   env::FileSlice slice;
   Offset end;
+  int64_t generation = 0;
+  partition->HoldTombstones();
   auto locate_batches = [&](storage::Log& log, Offset) -> Status {
     storage::ReadOptions read;
     read.offset = std::max(from, log.log_start_offset());
@@ -112,6 +114,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
     DOHLE_ASSIGN_OR_RETURN(storage::ReadResult result, log.Read(read));
     slice = std::move(result.records);
     end = log.log_end_offset();
+    generation = log.compaction().generation;
     return OkStatus();
   };
   // A read ends with its segment. Verifying `max_bytes` each time would check the following segments again and
@@ -124,6 +127,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
   located = co_await partition->SearchLog(locate_batches);
   if (!located.ok()) co_return located;
   Chunk chunk;
+  chunk.generation = generation;
   chunk.next_offset = std::max(from, end);
   chunk.at_end = slice.length == 0;
   if (chunk.at_end) co_return chunk;

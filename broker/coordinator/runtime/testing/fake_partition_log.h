@@ -40,6 +40,7 @@ class FakePartitionLog : public PartitionLog {
     co_await env::Sleep(delay);
     if (from > Offset(0) && !read_failure.ok()) co_return read_failure;
     Chunk chunk;
+    chunk.generation = removes_tombstones ? from.value() : 0;
     chunk.next_offset = from;
     chunk.at_end = true;
     for (kafka::BatchCursor cursor(bytes[partition]); auto batch = cursor.Next();) {
@@ -56,8 +57,9 @@ class FakePartitionLog : public PartitionLog {
 
   absl::Duration delay = absl::Milliseconds(5);
   Status failure;
-  Status failure_after_append;  // Returned by AppendAt(), although the batch is in the log.
-  Status read_failure;          // Returned by every read except the first one of a load.
+  Status failure_after_append;      // Returned by AppendAt(), although the batch is in the log.
+  Status read_failure;              // Returned by every read except the first one of a load.
+  bool removes_tombstones = false;  // If true, each read of a load has another generation.
   int appends = 0;
   size_t largest = 0;  // The size of the largest batch.
   size_t max_batch_bytes = 1 << 20;
