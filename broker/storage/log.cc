@@ -695,6 +695,13 @@ Status Log::StoreCompaction(const CompactionState& state) {
   return OkStatus();
 }
 
+Status Log::MarkCompacted() {
+  if (compaction_.compacted) return OkStatus();
+  CompactionState state = compaction_;
+  state.compacted = true;
+  return StoreCompaction(state);
+}
+
 Status Log::RebuildProducers(int64_t now_ms) {
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
   // No local batch can replace the state at the end of the remote records.

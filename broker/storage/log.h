@@ -271,6 +271,8 @@ class Log {
   const CompactionState& compaction() const { return compaction_; }
   // Durably replaces compaction(). The caller does that before it makes the change that `state` describes.
   Status StoreCompaction(const CompactionState& state);
+  // Durably records that the log may have gaps, before it receives batches that were compacted elsewhere.
+  Status MarkCompacted();
   // Deletes the producer snapshots below `offset`. They may list open transactions whose markers are about to be
   // removed, and a replay from such a snapshot would never end those transactions.
   Status RemoveSnapshotsBelow(Offset offset) { return snapshots_.RemoveBelow(offset); }

@@ -124,12 +124,6 @@ Status SegmentImport::Seal(std::vector<AbortedTransactionEntry> aborted, std::st
       DOHLE_RETURN_IF_ERROR(segment_->AddAbortedTransaction(entry));
   }
   DOHLE_RETURN_IF_ERROR(segment_->Seal());
-  if (rules_.gaps_allowed) {
-    env::FileSystem& files = *place_.file_system;
-    DOHLE_RETURN_IF_ERROR(
-        files.Open(env::JoinPath(directory_, kRecalledGapsFile), env::OpenMode::kCreate).status());
-    DOHLE_RETURN_IF_ERROR(files.SyncDirectory(directory_));
-  }
   return segment_->Sync();
 }
 
@@ -137,6 +131,7 @@ Status SegmentImport::Install(Log& log) {
   if (!log.has_remote_prefix() || log.local_start_offset() != rules_.end_offset ||
       log.directory() != directory_ || log.segments().generation() != generation_)
     return MakeStatus(StatusCode::kAborted, "{} has changed during the download", ToString(log.partition()));
+  if (rules_.gaps_allowed) DOHLE_RETURN_IF_ERROR(log.MarkCompacted());
   return log.Prepend(*segment_, producer_snapshot_, now_ms_);
 }
 

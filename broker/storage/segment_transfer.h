@@ -11,10 +11,6 @@
 
 namespace dohle::storage {
 
-// This empty file shows that a recalled segment may have gaps from compaction. Until the next checkpoint, nothing
-// else would keep a start from taking those gaps for lost records.
-inline constexpr std::string_view kRecalledGapsFile = "dohle-recalled-gaps";
-
 // Exports the records from `from` to the end of their segment, which must be stable. The caller holds the
 // lane of the log, and sets `gaps_expected`. Returns kOutOfRange if `from` is not in a closed local segment,
 // and kDataLoss if records are lost or the outcome of a transaction is unknown. Blocks.

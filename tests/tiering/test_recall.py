@@ -103,6 +103,24 @@ def test_recalled_gaps_from_compaction_are_no_damage_after_a_crash(cluster):
     topic.await_remote().check_records()
 
 
+def test_a_copy_of_a_compacted_log_is_uploaded(cluster):
+    cluster.overrides["log.cleaner.backoff.ms"] = 200
+    compacted = {"cleanup.policy": "compact", "internal.segment.bytes": 40000, "min.cleanable.dirty.ratio": 0}
+    topic = cluster.start().topic("orders", compacted, replicas=[1], tiered=False).produce(300)
+    topic.count = 100  # The next records repeat the keys from 100 on.
+    topic.produce(300)
+    eventually(lambda: len(topic.read()) == topic.count, "the topic is compacted")
+    topic.alter("cleanup.policy=delete")
+    for node_id in (2, 3):
+        topic.reassign([node_id])
+        eventually(lambda wanted=node_id: topic.leader().node_id == wanted, "the new replica leads")
+    cluster.nodes[3].kill()
+    cluster.nodes[3].start()
+    cluster.await_whole()
+    topic.alter("remote.storage.enable=true")
+    topic.await_remote().check_records()
+
+
 def test_apache_kafka_serves_all_records_after_a_recall(cluster):
     cluster.overrides["dohle.object.storage.tier.by.default"] = "true"
     orders = cluster.start().topic("orders", tiered=False).produce().await_remote()

@@ -10,6 +10,7 @@ CopySource::Decision CopySource::OnFetch(const Fetch& fetch, const storage::Comp
   if (fetch.log_is_empty) version_ = version;
   if (version_ != version) version_.reset();
   Decision decision{.state = own};
+  decision.state.compacted |= fetch.leader ? leader.compacted : fetch.suggests_compaction;
   if (fetch.log_end >= leader.removed_end) return decision;
   // The copy will lack whatever the leader lacks.
   decision.state.compacted = true;

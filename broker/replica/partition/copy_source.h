@@ -25,6 +25,9 @@ class CopySource {
     std::optional<storage::CompactionState> leader;  // Apache Kafka sends none.
     Offset log_end{0};
     bool log_is_empty = false;
+    // True if the topic is compacted or the response starts with a gap. It counts only if `leader` is absent,
+    // because Dohle also serves the gaps of lost records.
+    bool suggests_compaction = false;
   };
   struct Decision {
     bool may_append = true;

@@ -115,7 +115,8 @@ class LocalLog {
   }
   // Returns true if the topic is or was compacted, so that a gap between two batches is not damage.
   bool GapsExpected() const {
-    return log().config().cleanup_compact || cleaned_to_ || damage_.gaps_confirmed();
+    return log().config().cleanup_compact || log().compaction().compacted || cleaned_to_ ||
+           damage_.gaps_confirmed();
   }
   // Returns the offsets that the log directory's checkpoint files should contain, and the
   // inventory for its manifest. The caller adds the topic id. The log must be usable.

@@ -96,8 +96,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   fetched.last_stable_offset = local.LastStableOffset();
   fetched.log_start_offset = log.log_start_offset();
   const bool for_broker = options.follower || options.from_debugging_replica || options.for_rebuild;
-  if (for_broker && (log.compaction().compacted || local.GapsExpected() || local.damage().damaged()))
-    fetched.compaction = log.compaction();
+  if (for_broker && (local.GapsExpected() || local.damage().damaged())) fetched.compaction = log.compaction();
   if (options.last_fetched_epoch != kNoLeaderEpoch && rules.find_divergence) {
     const storage::EpochEnd end = log.EndOffsetForEpoch(options.last_fetched_epoch);
     const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;

@@ -40,6 +40,12 @@ bool HasNoLocalRecords(const storage::Log& log) {
   return log.size_bytes() == 0 || log.local_start_offset() == log.log_end_offset();
 }
 
+bool StartsWithGap(std::span<const char> batches, const storage::Log& log) {
+  if (batches.size() < storage::kBatchHeaderBytes) return false;
+  const storage::BatchHeader first = storage::DecodeBatchHeader(batches.data());
+  return first.plausible() && first.base_offset > log.log_end_offset();
+}
+
 // Checks an offset that comes from the leader.
 Status CheckNotNegative(Offset offset) {
   if (offset >= Offset(0)) return OkStatus();
@@ -112,6 +118,8 @@ env::Task<Status> ReplicaFollower::PrepareCopy(CopySource::Decision decision, in
   if (decision.state != log.compaction()) {
     const Status stored = co_await OnIoThread(local_.pool(), store);
     if (!stored.ok()) co_return stored;
+    // The cleaner checkpoint shows that the file should exist.
+    if (!local_.cleaned_to()) local_.OnCompaction(Offset(0));
     local_.PublishDamage();
   }
   if (decision.may_append) co_return OkStatus();
@@ -133,8 +141,10 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   StatusOr<storage::AppendResult> appended = storage::AppendResult();
   Status admitted = selected.status();
   if (selected.ok() && !selected->empty() && role_.context().rules.rebuild_stale_followers) {
+    const bool suggests_compaction = log.config().cleanup_compact || StartsWithGap(*selected, log);
     const CopySource::Decision decision = copy_source_.OnFetch(
-        {leader_epoch, leader_compaction, log.log_end_offset(), HasNoLocalRecords(log)}, log.compaction());
+        {leader_epoch, leader_compaction, log.log_end_offset(), HasNoLocalRecords(log), suggests_compaction},
+        log.compaction());
     if (!decision.may_append || decision.state != log.compaction())
       admitted = co_await PrepareCopy(decision, now_ms);
   }

@@ -296,5 +296,45 @@ TEST_F(ReplicaRebuilderTest, AnInterruptedRebuildContinues) {
   EXPECT_EQ(Records(2), "kept=1 filler=x ");
 }
 
+// Only the leader has run the cleaner, and the topic is no longer compacted.
+class FormerlyCompactedTest : public ReplicaRebuilderTest {
+ protected:
+  void SetUp() override {
+    ReplicaRebuilderTest::SetUp();
+    config_.cleanup_compact = false;
+    for (const int32_t id : {2, 3}) Restart(id);
+    Put("first", "1");
+    Put("key", "2");
+    Put("key", "3");
+    ASSERT_TRUE(CatchUp(3).ok());
+    Compact();
+    Run(Await(replicas_[1]->SetConfig(std::make_shared<const storage::LogConfig>(config_))));
+  }
+};
+
+TEST_F(FormerlyCompactedTest, TheGapsOfACopyAreNoDamage) {
+  ASSERT_TRUE(CatchUp(2).ok());
+  Restart(2);
+  EXPECT_TRUE(Run(VerifyLog(*replicas_[2], node_.env().blocking_pool, {})).ok());
+  EXPECT_FALSE(replicas_[2]->local_log().damaged());
+  EXPECT_TRUE(replicas_[2]->local_log().GapsExpected());
+}
+
+TEST_F(FormerlyCompactedTest, OnlyAGapFromApacheKafkaIsTakenForCompaction) {
+  CopySource::Fetch fetch{.suggests_compaction = true};
+  EXPECT_TRUE(CopySource().OnFetch(fetch, {}).state.compacted);
+  fetch.leader.emplace();
+  EXPECT_FALSE(CopySource().OnFetch(fetch, {}).state.compacted);
+}
+
+TEST_F(FormerlyCompactedTest, ARepairAcceptsTheGapsOfAnotherReplica) {
+  ASSERT_TRUE(CatchUp(2).ok());
+  ASSERT_FALSE(replicas_[3]->local_log().GapsExpected());
+  Corrupt(3, LogOf(3).size_bytes() / 2);
+  Repair(3);
+  EXPECT_FALSE(replicas_[3]->local_log().damaged());
+  EXPECT_EQ(Records(3), "first=1 key=3 ");
+}
+
 }  // namespace
 }  // namespace dohle::replica

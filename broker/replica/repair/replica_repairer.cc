@@ -74,6 +74,7 @@ struct ReplicaRepairer::Attempt {
   bool peer_unreachable = false;
   storage::CompactionState compaction = {};  // The state of this replica when the attempt began.
   Offset peers_removed_end{0};
+  bool peer_is_compacted = false;
 
   // Returns the state that replaces `own` when the complete repair is installed.
   storage::CompactionState StateAfter(const storage::CompactionState& own) const {
@@ -297,9 +298,11 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
-    DOHLE_ASSIGN_OR_RETURN(
-        attempt.repair, storage::SegmentRepair::Start(replica.log, damage.first_offset, replica.gaps_expected,
-                                                      env_.clock.WallTimeMs()));
+    if (attempt.peer_is_compacted) DOHLE_RETURN_IF_ERROR(replica.log.MarkCompacted());
+    const bool gaps_allowed = replica.gaps_expected || attempt.peer_is_compacted;
+    DOHLE_ASSIGN_OR_RETURN(attempt.repair,
+                           storage::SegmentRepair::Start(replica.log, damage.first_offset, gaps_allowed,
+                                                         env_.clock.WallTimeMs()));
     return OkStatus();
   };
   Status status = co_await attempt.partition.Inspect(start);
@@ -378,6 +381,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     if (!batches.ok()) continue;
     const storage::CompactionState peer_state = attempt.reader->last_compaction();
     attempt.peers_removed_end = std::max(attempt.peers_removed_end, peer_state.removed_end);
+    attempt.peer_is_compacted = attempt.peer_is_compacted || peer_state.compacted;
     const std::optional<kafka::RecordBatchView> first = FirstIntactBatch(*batches);
     if (!first) continue;
     if (SkipsOffset(*first, offset, *attempt.damage)) {

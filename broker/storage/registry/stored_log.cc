@@ -4,7 +4,6 @@
 
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/registry/recovered_tail.h"
-#include "broker/storage/segment_transfer.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -119,7 +118,8 @@ void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig
     log.cleaned_to =
         log.directory->ConfirmOffset(partition, log.cleaned_to, &PartitionCheckpoint::cleaned_to);
   }
-  if (!log.cleaned_to && file_system.Exists(env::JoinPath(log.stored.path, kRecalledGapsFile))) {
+  // A log that was copied from a compacted one has gaps too, although it may have no cleaner checkpoint yet.
+  if (!log.cleaned_to && file_system.Exists(env::JoinPath(log.stored.path, kCompactionStateFile))) {
     log.cleaned_to = Offset(0);
     options.cleaned_to = std::max(options.cleaned_to, log.cleaned_to);
   }
