@@ -12,9 +12,10 @@ add_subdirectory(shares)
 add_subdirectory(damage)
 add_subdirectory(tiering)
 add_subdirectory(backup)
+add_subdirectory(compaction)
 
-dohle_test(sim_test SRCS sim_test.cc DEPS sim_backup sim_groups sim_shares sim_tiering LABELS sim TIMEOUT 3600)
-dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_backup sim_groups sim_shares sim_tiering LABELS sim long TIMEOUT 3600)
+dohle_test(sim_test SRCS sim_test.cc DEPS sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim TIMEOUT 3600)
+dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim long TIMEOUT 3600)
 # The simulations allocate heavily, and they take about 25% longer with the C library's allocator, which suits
 # the broker better. Sanitizer and fuzzing builds have their own allocator.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)

@@ -13,6 +13,7 @@
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/sim/backup/scenario.h"
+#include "tests/sim/compaction/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/shares/scenario.h"
@@ -98,6 +99,12 @@ INSTANTIATE_TEST_SUITE_P(
         TransactionRule("ReadBelowLastStableOffset",
                         {.replication = {.read_below_last_stable_offset = false}}),
         TransactionRule("ListAbortedTransactions", {.replication = {.list_aborted_transactions = false}})),
+    NameOf);
+
+INSTANTIATE_TEST_SUITE_P(
+    Compaction, MutationTest,
+    testing::Values(DisabledRule{
+        "RebuildStaleFollowers", 3, {.replication = {.rebuild_stale_followers = false}}, &RunCompactionSeed}),
     NameOf);
 
 DisabledRule GroupRule(const char* name, coordinator::ConsumerGroupRules rules) {

@@ -4,7 +4,8 @@
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
 //  - DOHLE_SIM_RESTORES=n runs seeds of the backup workload until they have checked n restores.
-//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, shares, tiering or backup.
+//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, shares, tiering, backup or
+//    compaction.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -34,6 +35,7 @@
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "tests/sim/backup/scenario.h"
+#include "tests/sim/compaction/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/shares/scenario.h"
@@ -59,7 +61,9 @@ constexpr SimulatedWorkload kGroups{"groups", &RunGroupSeed, "DOHLE_SIM_WORKLOAD
 constexpr SimulatedWorkload kShares{"shares", &RunShareSeed, "DOHLE_SIM_WORKLOAD=shares "};
 constexpr SimulatedWorkload kTiering{"tiering", &RunTieringSeed, "DOHLE_SIM_WORKLOAD=tiering "};
 constexpr SimulatedWorkload kBackup{"backup", &RunBackupSeed, "DOHLE_SIM_WORKLOAD=backup "};
-constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kShares, kTiering, kBackup};
+constexpr SimulatedWorkload kCompaction{"compaction", &RunCompactionSeed, "DOHLE_SIM_WORKLOAD=compaction "};
+constexpr std::array kWorkloads{kReplication, kTransactions, kGroups,    kShares,
+                                kTiering,     kBackup,       kCompaction};
 
 // Returns the name of the only workload to run, or an empty string if all of them run.
 std::string_view SelectedWorkload() {
@@ -118,7 +122,8 @@ class SimTest : public testing::TestWithParam<Size> {
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
     ASSERT_TRUE(std::ranges::any_of(kWorkloads, &IsSelected))
-        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups, shares, tiering or backup.";
+        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups, shares, tiering, backup or "
+           "compaction.";
     if (!IsSelected(*GetParam().workload)) GTEST_SKIP();
   }
 };
@@ -400,6 +405,10 @@ INSTANTIATE_TEST_SUITE_P(Shares, SimTest,
 INSTANTIATE_TEST_SUITE_P(Tiering, SimTest,
                          testing::Values(Size{1, 1, 12, 0.3, &kTiering}, Size{3, 0, 12, 0.55, &kTiering},
                                          Size{4, 0, 6, 0.15, &kTiering}),
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Compaction, SimTest,
+                         testing::Values(Size{3, 1, 12, 0.5, &kCompaction},
+                                         Size{4, 1, 12, 0.5, &kCompaction}),
                          NameOfSize);
 INSTANTIATE_TEST_SUITE_P(Backup, SimTest,
                          testing::Values(Size{1, 0, 8, 0.25, &kBackup}, Size{3, 1, 12, 0.75, &kBackup}),

@@ -1,0 +1,1 @@
+dohle_library(sim_compaction PROFILE broker_compact SRCS checker.cc scenario.cc DEPS sim_transactions)
