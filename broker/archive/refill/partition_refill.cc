@@ -43,11 +43,27 @@ struct PartitionRefill {
     if (progress.recovered_end == kNoOffset) progress.recovered_end = observed.log_end;
     DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(clock.WallTimeMs()));
+    DOHLE_CO_RETURN_IF_ERROR(co_await RecordRemovedTombstones());
     const auto finish = [](const replica::ReplicaAccess& replica) {
       replica.log.EvictIdleProducers(0);
       return replica.log.file_system().Remove(env::JoinPath(replica.log.directory(), kRefillFile));
     };
     co_return co_await partition.Inspect(finish);
+  }
+
+  // A compacted backup lacks tombstones and markers, so the followers behind its gaps must rebuild their logs. They
+  // keep their records if objects were lost, because they may have the last copies.
+  env::Task<Status> RecordRemovedTombstones() {
+    const auto record = [this](const replica::ReplicaAccess& replica) {
+      storage::CompactionState state = replica.log.compaction();
+      for (const Extent& extent : source.log->extents) {
+        if (extent.dense || extent.end_offset > observed.log_end || !progress.skipped.empty()) continue;
+        state.compacted = true;
+        state.removed_end = std::max(state.removed_end, extent.end_offset);
+      }
+      return state == replica.log.compaction() ? OkStatus() : replica.log.StoreCompaction(state);
+    };
+    co_return co_await partition.Inspect(record);
   }
 
   env::Task<Status> Observe() {

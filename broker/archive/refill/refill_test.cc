@@ -264,6 +264,7 @@ TEST_F(RefillTest, ACompactedBackupReplacesTheWholeLog) {
   ASSERT_EQ(Refill(*partition), OkStatus());
   EXPECT_EQ(Describe(*partition), "0-1:0 2-2:1 ");
   EXPECT_FALSE(HasSetAside());
+  EXPECT_EQ(partition->local_log().log().compaction().removed_end, Offset(3));
 
   // The log of this follower ends within the empty batch.
   const auto follower = Open(2);
