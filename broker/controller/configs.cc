@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/controller/losses.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/tiered_topics.h"
@@ -56,6 +57,25 @@ bool RequestsPermit(const RecordList& records) {
     const auto* record = std::get_if<kafka::ConfigRecord>(&change.record);
     return record != nullptr && record->name.view() == kRestartPermit && record->value.has_value();
   });
+}
+
+bool IsListOfLosses(const ConfigResource& resource) {
+  return resource.type == ConfigResourceType::kUserRegistry && resource.name == kafka::kLossesResourceName;
+}
+
+// This is the only change that a client can make to the losses. Validate() refuses all others.
+ApiError AcknowledgeLosses(const DecisionContext& context, const std::vector<ConfigOperation>& operations,
+                           RecordList* records) {
+  RecordList changes;
+  for (const ConfigOperation& operation : operations) {
+    if (operation.type != ConfigOperation::Type::kSet || operation.value != kafka::kAcknowledgeLoss) {
+      return MakeApiError(ErrorCode::kInvalidConfig, "A loss can only be set to '{}'.",
+                          kafka::kAcknowledgeLoss);
+    }
+    DOHLE_RETURN_IF_API_ERROR(AcknowledgeLoss(context, operation.name, &changes));
+  }
+  AppendAll(std::move(changes), records);
+  return ApiError();
 }
 
 // Validates the configuration that `resource` will have after `changes`.
@@ -267,6 +287,7 @@ void AppendClearElr(const DecisionContext& context, RecordList* records) {
 ApiError AlterResource(const DecisionContext& context, const ConfigResource& resource,
                        const std::vector<ConfigOperation>& operations, bool newly_created,
                        RecordList* records) {
+  if (IsListOfLosses(resource)) return AcknowledgeLosses(context, operations, records);
   const ConfigMap& existing = context.image.configs.Find(resource.type, resource.name);
   RecordList changes;
   for (const ConfigOperation& operation : operations) {

@@ -1,6 +1,7 @@
 #include "broker/controller/decision_runner.h"
 
 #include "broker/controller/features.h"
+#include "broker/controller/losses.h"
 #include "broker/controller/metadata_limits.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
@@ -177,16 +178,23 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
       if (write.epoch.value() != active_epoch_) {
         return Status(StatusCode::kUnavailable, "this node is not the active controller");
       }
-      const Changes changes = decide(ContextOf(write));
+      const DecisionContext context = ContextOf(write);
+      const Changes changes = decide(context);
       // Without a record, the next decision would see the same image, and the loop would never end.
       DOHLE_CHECK(!changes.more || !changes.records.empty());
       more = changes.more;
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords records, EncodeRecords(changes.records));
       if (records.empty()) return records;
       DOHLE_ASSIGN_OR_RETURN(const MetadataImage after, CheckReplayable(write.image, records));
-      if (!for_client) return records;
-      DOHLE_RETURN_IF_ERROR(CheckMetadataLimits(write.image, after, changes.records));
-      DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
+      if (for_client) {
+        DOHLE_RETURN_IF_ERROR(CheckMetadataLimits(write.image, after, changes.records));
+        DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
+      }
+      // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
+      RecordList losses;
+      AppendLosses(context, LossesOfElections(context, changes.records), &losses);
+      DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(losses));
+      std::ranges::move(encoded, std::back_inserter(records));
       return records;
     };
     const Status written = co_await WriteBatch(std::move(encode));

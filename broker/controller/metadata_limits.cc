@@ -44,6 +44,8 @@ Excess ExcessOfSetting(const MetadataImage& before, const kafka::ConfigRecord& r
   } else if (type == Type::kBroker) {
     // The settings of one broker have a limit of their own. They include its restart permit and its throttles.
     if (resource.empty() || IsRegisteredNode(before, resource)) return Excess::kAny;
+  } else if (type == Type::kUserRegistry && resource == kafka::kLossesResourceName) {
+    return Excess::kAny;
   } else if (type == Type::kUserRegistry && resource == kafka::kUserRegistryResourceName) {
     const auto user = kafka::ParseUserRecord(record.value->view());
     if (user && user->state != kafka::UserRecord::State::kActive)

@@ -7,6 +7,7 @@
 
 #include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
+#include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
 
 namespace dohle::controller {
@@ -114,9 +115,7 @@ bool LogReports::CannotReport(const metadata::BrokerRegistration& broker) const 
 }
 
 bool NeedsUncleanRecovery(const PartitionRegistration& partition) {
-  if (partition.leader != kNoNode || !partition.elr.empty()) return false;
-  return partition.isr.empty() ||
-         partition.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
+  return metadata::HasNoCompleteReplica(partition);
 }
 
 LogComparison CompareLogs(const DecisionContext& context, const PartitionView& partition) {

@@ -7,7 +7,7 @@ dohle_library(broker_metadata
        quorum/voter_change_handlers.cc quorum/wire_format.cc quorum/log_inspection.cc quorum/progress_file.cc
        log/commit_waiters.cc log/image_builder.cc log/kraft_log.cc log/leader_notifier.cc
        log/quorum_recovery.cc recovered_image.cc
-  DEPS broker_raft broker_storage kafka_client kafka recovery env base)
+  DEPS broker_raft broker_storage kafka_client kafka kafka_loss recovery env base)
 
 dohle_test(broker_metadata_test
   SRCS control_records_test.cc delta_test.cc own_registration_test.cc persistent_map_test.cc snapshot_test.cc

@@ -33,7 +33,8 @@ int64_t& SettingsUsage(MetadataUsage& usage, const ConfigResource& resource) {
   if (type == ConfigResourceType::kTopic) return usage.topic_settings_bytes;
   if (type == ConfigResourceType::kGroup) return usage.group_settings_bytes;
   if (type == ConfigResourceType::kClientMetrics) return usage.client_metrics_settings_bytes;
-  if (type == ConfigResourceType::kUserRegistry)
+  // The losses have a limit of their own, and must not take the room of users.
+  if (type == ConfigResourceType::kUserRegistry && resource.name != kafka::kLossesResourceName)
     return resource.name == kafka::kAttachmentsResourceName ? usage.attachment_bytes
                                                             : usage.user_registry_bytes;
   return usage.broker_settings_bytes;

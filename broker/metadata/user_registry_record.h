@@ -1,4 +1,5 @@
-// Converts the records of the user registry and of the attachments (see lib/kafka) to and from their stored form.
+// Converts the records of the user registry, the attachments and the losses (see lib/kafka) to and from their
+// stored form.
 //
 // Apache Kafka drops the settings of unknown resource types when it writes a snapshot, but it keeps all settings
 // of brokers. The log and the snapshots therefore hold the registry as the settings of a broker with a negative
@@ -7,10 +8,12 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/record.h"
 #include "lib/kafka/attachments.h"
+#include "lib/kafka/loss.h"
 #include "lib/kafka/user_registry.h"
 
 namespace dohle::metadata {
@@ -20,28 +23,34 @@ inline constexpr std::string_view kUserRegistryBroker = "-100";
 // The prefix prevents that the name of a user is mistaken for a setting.
 inline constexpr std::string_view kUserRegistryKeyPrefix = "dohle.user.";
 inline constexpr std::string_view kAttachmentKeyPrefix = "dohle.attachment.";
+inline constexpr std::string_view kLossKeyPrefix = "dohle.loss.";
 
 // Returns the form of `record` for the log or a snapshot. Records of other resources are returned unchanged.
 inline kafka::ConfigRecord ToStoredForm(kafka::ConfigRecord record) {
   if (record.resource_type != kafka::kUserRegistryResourceType) return record;
-  const bool attachment = record.resource_name.view() == kafka::kAttachmentsResourceName;
+  std::string_view prefix = kUserRegistryKeyPrefix;
+  if (record.resource_name.view() == kafka::kAttachmentsResourceName) prefix = kAttachmentKeyPrefix;
+  if (record.resource_name.view() == kafka::kLossesResourceName) prefix = kLossKeyPrefix;
   record.resource_type = static_cast<int8_t>(ConfigResourceType::kBroker);
   record.resource_name = kUserRegistryBroker;
-  record.name = std::string(attachment ? kAttachmentKeyPrefix : kUserRegistryKeyPrefix) +
-                std::string(record.name.view());
+  record.name = std::string(prefix) + std::string(record.name.view());
   return record;
 }
 
 // Reverses ToStoredForm().
 inline kafka::ConfigRecord FromStoredForm(kafka::ConfigRecord record) {
-  const bool attachment = record.name.view().starts_with(kAttachmentKeyPrefix);
-  const std::string_view prefix = attachment ? kAttachmentKeyPrefix : kUserRegistryKeyPrefix;
   if (record.resource_type != static_cast<int8_t>(ConfigResourceType::kBroker) ||
-      record.resource_name.view() != kUserRegistryBroker || !record.name.view().starts_with(prefix))
+      record.resource_name.view() != kUserRegistryBroker)
     return record;
-  record.resource_type = kafka::kUserRegistryResourceType;
-  record.resource_name = attachment ? kafka::kAttachmentsResourceName : kafka::kUserRegistryResourceName;
-  record.name = std::string(record.name.view().substr(prefix.size()));
+  for (const auto& [prefix, resource] : {std::pair(kUserRegistryKeyPrefix, kafka::kUserRegistryResourceName),
+                                         std::pair(kAttachmentKeyPrefix, kafka::kAttachmentsResourceName),
+                                         std::pair(kLossKeyPrefix, kafka::kLossesResourceName)}) {
+    if (!record.name.view().starts_with(prefix)) continue;
+    record.resource_type = kafka::kUserRegistryResourceType;
+    record.resource_name = resource;
+    record.name = std::string(record.name.view().substr(prefix.size()));
+    break;
+  }
   return record;
 }
 

@@ -73,6 +73,14 @@ dohle_library(kafka
     compressor.cc crc32.cc group_partition.cc acl.cc user_registry.cc partition_history.cc subscribed_topics.cc
   DEPS kafka_messages kafka_settings PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
+dohle_library(kafka_loss PROFILE compact
+  SRCS loss.cc
+  DEPS base)
+
+dohle_test(kafka_loss_test
+  SRCS loss_test.cc
+  DEPS kafka_loss)
+
 dohle_library(kafka_scram PROFILE plain
   SRCS scram.cc
   DEPS base OpenSSL::Crypto)

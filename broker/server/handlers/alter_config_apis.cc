@@ -17,6 +17,7 @@
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/tls/node_tls.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/loss.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
@@ -131,7 +132,8 @@ constexpr std::string_view kOperatorKeys[] = {kCordonedLogDirsKey,
 
 // Returns whether `resource` changes state that belongs to the operator.
 bool ChangesOperatorState(const metadata::MetadataImage& image, const ResourceChange& resource) {
-  if (resource.type == kafka::kUserRegistryResourceType) return true;
+  // An administrator acknowledges a loss, and the operator never does.
+  if (resource.type == kafka::kUserRegistryResourceType) return resource.name != kafka::kLossesResourceName;
   if (static_cast<ConfigResource>(resource.type) != ConfigResource::kBroker) return false;
   const ConfigMap& stored = image.configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
   const ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");

@@ -1,0 +1,185 @@
+#include "broker/controller/losses.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/controller/min_isr.h"
+#include "broker/controller/replica_lists.h"
+#include "broker/controller/unclean_recovery.h"
+#include "broker/metadata/losses.h"
+#include "broker/metadata/user_registry_record.h"
+#include "lib/base/log.h"
+
+namespace dohle::controller {
+namespace {
+
+using kafka::Loss;
+using kafka::LossCause;
+
+VersionedRecord LossChange(std::string_view id, std::optional<std::string> text) {
+  return ConfigChange({metadata::ConfigResourceType::kUserRegistry, std::string(kafka::kLossesResourceName)},
+                      id, std::move(text));
+}
+
+VersionedRecord StoredLossChange(std::string_view id, std::optional<std::string> text) {
+  VersionedRecord change = LossChange(id, std::move(text));
+  change.record = metadata::ToStoredForm(std::get<kafka::ConfigRecord>(std::move(change.record)));
+  return change;
+}
+
+// Returns true if `record` elects a replica that is not known to have all committed records.
+bool ElectsUncleanly(const PartitionRegistration& before, const kafka::PartitionChangeRecord& record) {
+  constexpr auto kRecovering = metadata::LeaderRecoveryState::kRecovering;
+  const NodeId leader(record.leader);
+  if (record.leader < 0 || leader == before.leader) return false;
+  if (NeedsUncleanRecovery(before)) return true;
+  // A leader that completes a reassignment can hand over to a replica that joins the ISR in the same record.
+  const bool recovers = record.leader_recovery_state == static_cast<int8_t>(kRecovering) ||
+                        (record.leader_recovery_state < 0 && before.leader_recovery_state == kRecovering);
+  return recovers && !before.InIsr(leader) && !Contains(before.elr, leader);
+}
+
+const LeaderlessLog* ReportedLog(const DecisionContext& context, const PartitionView& partition, NodeId id) {
+  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
+  return broker == nullptr ? nullptr : context.log_reports.Find(*broker, partition);
+}
+
+// Returns why the election of `leader` may lose committed records, or nothing if it cannot.
+std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const PartitionView& partition,
+                                     NodeId leader) {
+  const PartitionRegistration& state = partition.state;
+  if (state.leader != kNoNode) return LossCause::kUncleanElection;
+  const LogComparison logs = CompareLogs(context, partition);
+  if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kUncleanElection;
+  // The leader has the best log that is left. It lacks records only if all replicas that had them are gone.
+  const Replicas& last_complete = state.isr.empty() ? state.last_known_elr : state.isr;
+  int32_t emptied = 0, given_up = 0;
+  for (const NodeId id : state.replicas) {
+    const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
+    const LeaderlessLog* log = ReportedLog(context, partition, id);
+    if (log != nullptr && log->emptied) {
+      ++emptied;
+    } else if (log == nullptr ? broker == nullptr || !context.log_reports.CannotReport(*broker)
+                              : log->log_end_offset < 0) {
+      ++given_up;
+    } else if (Contains(last_complete, id) || (log != nullptr && log->was_in_sync)) {
+      return std::nullopt;
+    }
+  }
+  // Each committed record was on at least min.insync.replicas replicas. Without eligible leader replicas, that holds
+  // only for records with acks=all, which are those that the guarantee covers.
+  if (emptied + given_up < EffectiveMinIsr(partition)) return std::nullopt;
+  return given_up > 0 ? LossCause::kUncleanElection : LossCause::kDisksLost;
+}
+
+// Adds `count` to the entry that counts the losses without room. The entry gets a new id, so that an acknowledgement
+// never covers more losses than its sender has seen.
+void CountUnlisted(const DecisionContext& context, const std::vector<Loss>& stored, int64_t count,
+                   RecordList* records) {
+  Loss unlisted{.cause = LossCause::kNotListed, .time_ms = context.wall_ms, .count = count};
+  for (const Loss& earlier : stored) {
+    if (earlier.cause != LossCause::kNotListed) continue;
+    if (!earlier.acknowledged()) unlisted.count += earlier.count;
+    records->push_back(StoredLossChange(earlier.id, std::nullopt));
+  }
+  records->push_back(StoredLossChange(LossIdOf(unlisted), FormatLoss(unlisted)));
+}
+
+}  // namespace
+
+void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, RecordList* records) {
+  if (losses.empty()) return;
+  const std::vector<Loss> stored = metadata::LossesIn(context.image);
+  std::map<std::string, const Loss*> known;
+  std::vector<const Loss*> removable;  // The oldest acknowledgement is last.
+  int64_t room = kafka::kMaxLosses, unlisted = 0;
+  for (const Loss& loss : stored) {
+    known[loss.id] = &loss;
+    if (loss.cause == LossCause::kNotListed) continue;
+    --room;
+    if (loss.acknowledged()) removable.push_back(&loss);
+  }
+  std::ranges::stable_sort(removable, std::greater<>(), &Loss::acknowledged_ms);
+  for (Loss& loss : losses) {
+    if (loss.cause == LossCause::kNotListed || kafka::HasDisposableRecords(loss.topic)) continue;
+    loss.restore_point.reset();
+    loss.count = 1;
+    loss.acknowledged_ms = 0;
+    if (loss.time_ms <= 0) loss.time_ms = context.wall_ms;
+    const std::string id = LossIdOf(loss);
+    if (const auto [entry, is_new] = known.try_emplace(id, nullptr); !is_new) {
+      const Loss* earlier = std::exchange(entry->second, nullptr);
+      const bool of_election =
+          loss.cause == LossCause::kDisksLost || loss.cause == LossCause::kUncleanElection;
+      if (earlier == nullptr || !of_election || loss.first_offset <= earlier->first_offset) continue;
+      Loss narrowed = *earlier;
+      narrowed.first_offset = loss.first_offset;
+      narrowed.restore_point.reset();
+      records->push_back(StoredLossChange(id, FormatLoss(narrowed)));
+      continue;
+    }
+    log::Error("controller", "{}", DescribeLoss(loss));
+    if (room <= 0 && !removable.empty()) {
+      records->push_back(StoredLossChange(removable.back()->id, std::nullopt));
+      known[removable.back()->id] = nullptr;
+      removable.pop_back();
+      ++room;
+    }
+    if (room <= 0) {
+      ++unlisted;
+      continue;
+    }
+    --room;
+    records->push_back(StoredLossChange(id, FormatLoss(loss)));
+  }
+  DOHLE_CHECK(unlisted == 0 || removable.empty());
+  if (unlisted > 0) CountUnlisted(context, stored, unlisted, records);
+}
+
+std::vector<Loss> LossesOfElections(const DecisionContext& context, const RecordList& records) {
+  std::vector<Loss> losses;
+  for (const VersionedRecord& each : records) {
+    const auto* record = std::get_if<kafka::PartitionChangeRecord>(&each.record);
+    if (record == nullptr || record->leader < 0) continue;
+    const PartitionIndex index(record->partition_id);
+    const TopicImage* topic = context.image.topics.Find(record->topic_id);
+    const PartitionRegistration* before = topic == nullptr ? nullptr : topic->Partition(index);
+    if (before == nullptr || before->replicas.size() == 1 || !ElectsUncleanly(*before, *record)) continue;
+    const PartitionView partition{*topic, index, *before, ElectionSettingsOf(context, *topic)};
+    const std::optional<LossCause> cause = CauseOfLoss(context, partition, NodeId(record->leader));
+    if (!cause) continue;
+    const LeaderlessLog* elected = ReportedLog(context, partition, NodeId(record->leader));
+    losses.push_back({.topic = topic->name,
+                      .topic_id = topic->id,
+                      .partition = index.value(),
+                      .cause = *cause,
+                      .first_offset = elected == nullptr ? -1 : elected->log_end_offset,
+                      .leader_epoch = before->leader_epoch.value()});
+  }
+  return losses;
+}
+
+ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records) {
+  const metadata::ConfigMap& entries = metadata::LossEntries(context.image);
+  const auto entry = entries.find(id);
+  if (entry == entries.end()) {
+    return ApiError(ErrorCode::kInvalidConfig, "There is no loss with this id. List the losses again.");
+  }
+  if (!kafka::ParseLoss(entry->second).acknowledged())
+    records->push_back(LossChange(id, kafka::WithAcknowledgement(entry->second, context.wall_ms)));
+  return ApiError();
+}
+
+RecordList RestorePointRecords(const MetadataImage& image,
+                               const std::map<std::string, Loss::RestorePoint>& points) {
+  RecordList records;
+  for (const auto& [id, text] : metadata::LossEntries(image)) {
+    const auto point = points.find(id);
+    if (point != points.end() && !kafka::ParseLoss(text).restore_point)
+      records.push_back(StoredLossChange(id, kafka::WithRestorePoint(text, point->second)));
+  }
+  return records;
+}
+
+}  // namespace dohle::controller

@@ -1,0 +1,36 @@
+// Decides the changes to the losses in the metadata (see lib/kafka/loss.h). The functions are pure, except that they
+// log each new loss.
+//
+// An acknowledged loss stays until its room is needed. A broker that was down can therefore still learn of the
+// acknowledgement, and a repeated report raises no second alarm.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/controller/decision.h"
+#include "lib/kafka/loss.h"
+
+namespace dohle::controller {
+
+// Appends the records that store those `losses` that the image lacks. Call it at most once for a batch. A loss without
+// a time gets the current one. If the list is full of unacknowledged losses, the others are only counted.
+//
+// A repeated loss with the cause kDisksLost replaces the first offset if it names a higher one, because the partition
+// has then recovered the earlier records.
+void AppendLosses(const DecisionContext& context, std::vector<kafka::Loss> losses, RecordList* records);
+
+// Returns the losses that the elections in `records` cause. `records` must be a decision about the image of `context`.
+// A partition with one replica has no logs to compare, so its broker reports its losses.
+std::vector<kafka::Loss> LossesOfElections(const DecisionContext& context, const RecordList& records);
+
+// Appends the record that acknowledges the loss `id`, unless it is acknowledged already. The record is not yet in its
+// stored form. Returns INVALID_CONFIG if there is no such loss.
+ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records);
+
+// Returns the records that add `points` to the losses with these ids, unless a loss is gone or has a point.
+RecordList RestorePointRecords(const MetadataImage& image,
+                               const std::map<std::string, kafka::Loss::RestorePoint>& points);
+
+}  // namespace dohle::controller
