@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/cluster/losses.h"
 #include "lib/kafka/volume_reserve.h"
 
 namespace dohle::cli {
@@ -17,6 +18,23 @@ std::string PartitionProblemText(std::vector<std::string> names, std::string_vie
   return fmt::format("{} {} {}: {}{}.", count, count == 1 ? "partition has" : "partitions have", problem,
                      fmt::join(names, ", "),
                      count > kMaxNames ? fmt::format(" and {} more", count - kMaxNames) : "");
+}
+
+// Describes the first unacknowledged losses, and counts the others.
+void AddLossProblems(const std::vector<kafka::Loss>& losses, std::vector<HealthProblem>& problems) {
+  constexpr int64_t kMaxDescribed = 10;
+  int64_t described = 0, others = 0;
+  for (const kafka::Loss& loss : losses) {
+    if (loss.acknowledged()) continue;
+    if (++described > kMaxDescribed) {
+      others += loss.count;
+    } else {
+      problems.push_back(
+          {"lost_records", fmt::format("Loss {} is unacknowledged. {}", loss.id, DescribeLoss(loss))});
+    }
+  }
+  if (others > 0)
+    problems.push_back({"lost_records", fmt::format("`cluster losses` lists {} more.", others)});
 }
 
 // Appends the errors of the parts that cannot be read to `failures`.
@@ -33,6 +51,7 @@ StatusOr<HealthObservation> ObserveHealth(Session& session, std::vector<Status>&
     if (const auto moves = ReadReassignments(session); succeeded(moves.status()))
       observation.reassignments = *moves;
   }
+  if (const auto losses = ReadLosses(session); succeeded(losses.status())) observation.losses = *losses;
   for (const auto& [id, broker] : observation.registry.brokers) {
     if (broker.fenced) continue;
     auto directories = ReadBrokerDirectories(session, id);
@@ -107,18 +126,20 @@ std::vector<HealthProblem> FindHealthProblems(const HealthObservation& observati
   if (!under_replicated.empty())
     problems.push_back(
         {"under_replicated", PartitionProblemText(under_replicated, "a replica that is out of sync")});
+  AddLossProblems(observation.losses, problems);
   return problems;
 }
 
 std::vector<CommandSpec> HealthCommands() {
   return {{"health",
            "",
-           "Checks the brokers, the quorum, the log directories and the partitions.",
+           "Checks the brokers, the quorum, the log directories, the partitions and the losses.",
            RunHealth,
            {},
            "The exit code is 0 if the cluster is healthy, and 1 if it has a problem. If no problem is found "
            "but a check fails, the health is unknown, and the exit code is that of the failure. The command "
-           "needs Describe on the cluster, and it sees only the topics that the principal may describe."}};
+           "needs Describe and DescribeConfigs on the cluster, and it sees only the topics that the "
+           "principal may describe."}};
 }
 
 }  // namespace dohle::cli

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/cluster/cluster_state.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::cli {
 
@@ -15,6 +16,7 @@ struct HealthObservation {
   PartitionStates partitions;
   ReassignmentStates reassignments;
   std::vector<BrokerDirectory> directories;
+  std::vector<kafka::Loss> losses;
 };
 
 struct HealthProblem {

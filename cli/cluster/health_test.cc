@@ -30,6 +30,14 @@ TEST(HealthTest, ALongListOfPartitionsIsShortened) {
             "5 partitions have no leader: a-0, a-1, a-2 and 2 more.");
 }
 
+TEST(HealthTest, ALossIsAProblemUntilItIsAcknowledged) {
+  HealthObservation observation;
+  observation.losses = {{.topic = "a", .partition = 0}};
+  EXPECT_EQ(ProblemKinds(observation), "lost_records;");
+  observation.losses[0].acknowledged_ms = 1;
+  EXPECT_EQ(ProblemKinds(observation), "");
+}
+
 TEST(HealthTest, ASilentVoterLagsEvenIfNoRecordWasWritten) {
   HealthObservation observation;
   observation.quorum.voters = {{NodeId(1), {}, 7, 50'000}, {NodeId(2), {}, 7, 40'000}};

@@ -18,6 +18,10 @@ dohle_test(kafka_topic_readers_test
   SRCS topic_readers_test.cc
   DEPS kafka_topic_readers env_sim)
 
+dohle_library(kafka_loss_admin PROFILE compact
+  SRCS loss_admin.cc
+  DEPS kafka_client kafka_loss)
+
 dohle_test(kafka_client_test
   SRCS admin_test.cc cluster_client_test.cc connection_test.cc node_client_test.cc
   DEPS kafka_client env_sim)
