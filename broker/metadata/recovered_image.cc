@@ -67,6 +67,10 @@ MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Requ
   return image;
 }
 
+bool SpansRecovery(LeaderEpoch earlier, LeaderEpoch later) {
+  return earlier != kNoLeaderEpoch && int64_t{later.value()} - earlier.value() >= kSkippedEpochs / 2;
+}
+
 bool IsPresumedLost(const BrokerRegistration& broker) {
   return broker.epoch.value() % recovery::kGenerationOffsets ==
          recovery::kGenerationOffsets - kLostBrokerDistance;

@@ -18,6 +18,9 @@ int32_t SkipLostEpochs(int32_t epoch, const recovery::Request& request);
 // Returns the first image of the generation that `request` begins. `survived` is the survivor's metadata.
 MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Request& request);
 
+// Returns whether a recovery has probably happened between two leader epochs of a partition.
+bool SpansRecovery(LeaderEpoch earlier, LeaderEpoch later);
+
 // Returns whether `broker` was absent from a recovery and has not registered since.
 bool IsPresumedLost(const BrokerRegistration& broker);
 

@@ -36,3 +36,11 @@ dohle_test(broker_replica_test
        repair/replica_rebuilder_test.cc repair/replica_repairer_test.cc
        tiered/starting_state_test.cc tiered/tiered_log_test.cc
   DEPS broker_replica env_posix env_sim)
+
+dohle_library(broker_replica_loss PROFILE broker_compact
+  SRCS loss/suspicion.cc
+  DEPS broker_replica broker_storage_set_aside)
+
+dohle_test(broker_replica_loss_test
+  SRCS loss/suspicion_test.cc
+  DEPS broker_replica_loss env_posix)

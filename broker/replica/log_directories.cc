@@ -151,10 +151,10 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
 }
 
 env::Task<void> LogDirectories::RemoveExpiredSetAside() {
-  std::vector<std::string> paths;
+  std::vector<std::pair<std::string, bool>> paths;  // The flag says whether the directory is almost full.
   env::LaneGuard in_lane = co_await lane_.Enter();
   for (const auto& directory : logs_.directories()) {
-    if (!directory->offline()) paths.push_back(directory->path());
+    if (!directory->offline()) paths.emplace_back(directory->path(), reserve(directory->id()).low());
   }
   in_lane.Leave();
   const auto retention_ms = [this, low = IsSpaceLow()](const TopicPartition& name) -> int64_t {
@@ -164,9 +164,9 @@ env::Task<void> LogDirectories::RemoveExpiredSetAside() {
     return partition->config()->cleanup_delete ? partition->config()->retention_ms : -1;
   };
   auto remove = [&] {
-    for (const std::string& path : paths) {
+    for (const auto& [path, low] : paths) {
       const Status removed =
-          storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(), retention_ms);
+          storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(), low, retention_ms);
       if (!removed.ok())
         log::Error("replica", "Cannot remove old stray logs from {}: {}", path, Message(removed));
     }

@@ -18,6 +18,10 @@ dohle_library(broker_storage
        tiered/archived_range.cc tiered/remote_prefix.cc
   DEPS kafka env base)
 
+dohle_library(broker_storage_set_aside PROFILE compact
+  SRCS set_aside_content.cc
+  DEPS broker_storage)
+
 dohle_test(broker_storage_test
   SRCS batch_validator_test.cc client_limits_test.cc log_damage_test.cc log_fault_test.cc log_loader_test.cc
        log_model_test.cc log_reader_test.cc log_test.cc new_log_test.cc old_messages_test.cc

@@ -83,7 +83,8 @@ Status FillSetAside(Log& log, Offset from, const std::string& directory, std::ve
 
 }  // namespace
 
-Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate) {
+Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
+                           absl::FunctionRef<Status()> truncate) {
   const std::string directory =
       UnusedStrayPath(log.file_system(), log.directory(), log.partition(), log.log_end_offset());
   const Offset start = std::max(from, log.local_start_offset());
@@ -91,11 +92,16 @@ Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> tr
   const uint64_t bytes = log.size_bytes();
   std::vector<Offset> moved;
   Status status = FillSetAside(log, from, directory, moved);
+  if (status.ok()) {
+    status =
+        log.file_system().WriteFileAtomically(env::JoinPath(directory, kDivergenceFile),
+                                              fmt::format("{} {}", start.value(), high_watermark.value()));
+  }
   if (status.ok()) status = truncate();
   if (status.ok()) {
     log::Warning("storage",
                  "The leader of {} does not have the offsets {} to {} of this replica, which may have been "
-                 "committed. They were moved to {}, and will be removed in seven days.",
+                 "committed. They were moved to {}, and are kept for at least seven days.",
                  ToString(log.partition()), start.value(), end.value() - 1, directory);
     return status;
   }
@@ -144,7 +150,7 @@ Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
   DOHLE_RETURN_IF_ERROR(kept);
   log::Warning("storage",
                "The batches of {} from position {} on follow damaged or lost records. They were moved to {}, "
-               "and will be removed in seven days.",
+               "and are kept for at least seven days.",
                source, position, path_);
   return file_system.SyncDirectory(path_);
 }
@@ -169,7 +175,13 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   return true;
 }
 
+Status SettleSetAside(env::FileSystem& file_system, const std::string& path) {
+  DOHLE_RETURN_IF_ERROR(file_system.Open(env::JoinPath(path, kSettledFile), env::OpenMode::kCreate).status());
+  return file_system.SyncDirectory(path);
+}
+
 Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
+                             bool space_is_low,
                              absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
   for (const env::DirectoryEntry& entry : entries) {
@@ -180,6 +192,7 @@ Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& lo
     const int64_t wanted_ms = retention_ms(name->partition);
     const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
     if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
+    if (!space_is_low && !file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
     log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);
     DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
   }

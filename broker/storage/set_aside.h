@@ -1,6 +1,7 @@
 // Keeps records that a replica has to give up although they may be committed, so that an administrator can still
 // read them. They move to a directory "TOPIC-PARTITION.<32 hex digits>-stray" next to the log, which Apache Kafka
-// ignores too. The file kSetAsideFile in that directory marks it for removal after kSetAsideRetentionMs.
+// ignores too. The file kSetAsideFile in that directory marks it for removal after kSetAsideRetentionMs. The
+// removal also waits for the file kSettledFile, so that the records stay while their loss is unacknowledged.
 //
 // All functions block, so they must run on an I/O thread.
 #pragma once
@@ -15,6 +16,9 @@
 namespace dohle::storage {
 
 inline constexpr std::string_view kSetAsideFile = "dohle-set-aside";
+inline constexpr std::string_view kSettledFile = "dohle-settled";
+// A follower writes the first offset that it gives up and its high watermark into this file.
+inline constexpr std::string_view kDivergenceFile = "dohle-divergence";
 inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 
 // Durably sets aside the batches of `log` from the one that contains `from` on, and then calls `truncate`, which must
@@ -22,7 +26,8 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 //
 // If the batches cannot be set aside, it returns that error without calling `truncate`. Otherwise, it returns the
 // result of `truncate`. The caller must be in the lane of the log.
-Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate);
+Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
+                           absl::FunctionRef<Status()> truncate);
 
 // Durably copies the bytes [start, end) of `segment`, which belong at `offset` of `log`, into a new
 // directory, and returns that directory. The caller must be in the lane of the log.
@@ -55,10 +60,14 @@ Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 // even if the rename fails, and the caller must then not remove the directory.
 bool KeepIfMarked(env::FileSystem& file_system, const std::string& path);
 
+// Durably records that the stray directory `path` holds no lost records, or that their loss is acknowledged.
+Status SettleSetAside(env::FileSystem& file_system, const std::string& path);
+
 // Removes the directories in `log_directory` that were marked long enough before the wall time `now_ms`. That time
 // is kSetAsideRetentionMs, or the result of `retention_ms` for the partition if that is lower and not negative.
-// Stray directories without a mark are kept.
+// Stray directories without a mark are kept. So are those that are not settled, unless `space_is_low` is true.
 Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
+                             bool space_is_low,
                              absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms);
 
 }  // namespace dohle::storage

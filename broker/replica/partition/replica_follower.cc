@@ -218,7 +218,7 @@ Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> r
   storage::Log& log = local_.log();
   const Offset first = std::max(from, log.local_start_offset());
   if (first >= std::max(local_.high_watermark(), unconfirmed_end_)) return remove();
-  return storage::SetAsideAndTruncate(log, from, remove);
+  return storage::SetAsideAndTruncate(log, from, local_.high_watermark(), remove);
 }
 
 env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,

@@ -57,9 +57,15 @@ TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAsideForALimitedTime) {
   ASSERT_TRUE(files.CreateDirectories(unmarked).ok());
   const int64_t expiry_ms = node_.env().clock.WallTimeMs() + storage::kSetAsideRetentionMs;
   const auto unlimited = [](const TopicPartition&) { return int64_t{-1}; };
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms - 60'000, unlimited).ok());
+  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, false, unlimited).ok());
+  EXPECT_EQ(Segments("-stray"), all) << "the directories are not settled";
+  const auto directories = files.List("/data-2");
+  for (const env::DirectoryEntry& entry : *directories) {
+    if (entry.name.ends_with("-stray")) (void)storage::SettleSetAside(files, "/data-2/" + entry.name);
+  }
+  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms - 60'000, false, unlimited).ok());
   EXPECT_EQ(Segments("-stray"), all);
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, unlimited).ok());
+  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, false, unlimited).ok());
   EXPECT_EQ(Segments("-stray"), "");
   EXPECT_TRUE(files.Exists(unmarked));
 }
