@@ -54,6 +54,7 @@
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/group_plane.h"
 #include "broker/startup/listeners.h"
+#include "broker/startup/loss_plane.h"
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
 #include "broker/startup/recovery_file.h"
@@ -174,6 +175,7 @@ struct Broker::Parts {
       std::make_shared<coordinator::CommitGate>(env.clock);
   ArchiveServices archive_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
+  std::unique_ptr<LossPlane> loss_plane;
   std::unique_ptr<SharePlane> shares;
   std::unique_ptr<GroupPlane> group_plane;
   std::shared_ptr<object_store::ObjectStore> restore_store;
@@ -303,6 +305,11 @@ void Broker::Parts::MakeComponents() {
                                  control->isr_updates},
         cluster_id, rules.archive);
   }
+  const bool has_backup = archive_plane != nullptr && config().dohle_backup_enable;
+  loss_plane = std::make_unique<LossPlane>(
+      security.controller_env(),
+      LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
+                            archive_services, has_backup ? &archive_plane->store() : nullptr});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =
@@ -421,6 +428,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   if (archive_plane != nullptr) archive_plane->Subscribe();
   if (backup_plane != nullptr) backup_plane->Subscribe();
   restore_plane->Start();
+  loss_plane->Start();
   if (admin != nullptr) admin->ServeRestore(&metadata_log->cache());
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
@@ -481,6 +489,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.controlled_shutdown = config().controlled_shutdown_enable;
   options.on_registered = [this] { env::Spawn(*env.executors.front(), data->fetchers().WakeAll()); };
   options.replicas = &data->replicas();
+  options.losses = &data->losses();
   options.progress = &progress;
   registration = std::make_unique<server::Registration>(std::move(options), control->broker_epoch,
                                                         control->channel, *metadata_log, env);
@@ -643,6 +652,7 @@ env::Task<void> Broker::Parts::Stop() {
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
+  if (loss_plane != nullptr) co_await loss_plane->Stop();
   if (ping_sender != nullptr) co_await ping_sender->Stop();
   if (control != nullptr) {
     control->isr_updates.Stop();
@@ -655,6 +665,7 @@ env::Task<void> Broker::Parts::Stop() {
   }
   co_await controller_listeners.Stop();
   if (restore_plane != nullptr) co_await restore_plane->Join();
+  if (loss_plane != nullptr) co_await loss_plane->Join();
   if (archive_plane != nullptr) co_await archive_plane->Join();
   if (backup_plane != nullptr) co_await backup_plane->Join();
   if (control != nullptr) co_await control->pings.Stop();

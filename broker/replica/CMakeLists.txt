@@ -38,9 +38,9 @@ dohle_test(broker_replica_test
   DEPS broker_replica env_posix env_sim)
 
 dohle_library(broker_replica_loss PROFILE broker_compact
-  SRCS loss/suspicion.cc
+  SRCS loss/loss_watcher.cc loss/suspicion.cc
   DEPS broker_replica broker_storage_set_aside)
 
 dohle_test(broker_replica_loss_test
-  SRCS loss/suspicion_test.cc
+  SRCS loss/loss_watcher_test.cc loss/suspicion_test.cc
   DEPS broker_replica_loss env_posix)

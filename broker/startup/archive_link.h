@@ -1,4 +1,4 @@
-// Carries the brokers' requests for tiered storage, backup and restore to the active controller. They travel
+// Carries the brokers' requests for tiered storage, backup, restore and losses to the active controller. They travel
 // in a tagged field of an AlterPartition request without topics, whose first byte names the service.
 #pragma once
 
@@ -12,7 +12,7 @@
 namespace dohle {
 
 // The values are sent between nodes, so new ones must be appended.
-enum class ArchiveService : char { kCatalog, kRounds, kRestore };
+enum class ArchiveService : char { kCatalog, kRounds, kRestore, kLosses };
 
 // Dispatches the requests that this node receives.
 class ArchiveServices {

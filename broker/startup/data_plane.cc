@@ -21,6 +21,8 @@ DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnati
     return progress.metadata_stale() || (!acks_all && progress.DiskHangs());
   };
   MakeReplicas(incarnation_id);
+  losses_ = std::make_unique<replica::LossWatcher>(config_.node_id, incarnation_id, env_,
+                                                   replicas_->directories(), partitions_);
   MakeMaintenance();
   MakeFetchers();
 }
@@ -68,6 +70,7 @@ void DataPlane::MakeMaintenance() {
   repairer_ = std::make_unique<replica::ReplicaRepairer>(config_.node_id, env_, partitions_, [this, peers] {
     return replica::MakePeerReader(peers, env_.transport, *env_.executors.front());
   });
+  repairer_->SetLossSink(loss_sink());
   rebuilder_ = std::make_unique<replica::ReplicaRebuilder>(
       env_, partitions_,
       [this, peers] { return replica::MakePeerReader(peers, env_.transport, *env_.executors.front()); },

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "broker/replica/fetcher/replica_fetchers.h"
+#include "broker/replica/loss/loss_watcher.h"
 #include "broker/replica/maintenance_scheduler.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/repair/log_scrubber.h"
@@ -45,6 +46,8 @@ class DataPlane {
   replica::ReplicaSet& replicas() { return *replicas_; }
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
   replica::MaintenanceScheduler& maintenance() { return *maintenance_; }
+  replica::LossWatcher& losses() { return *losses_; }
+  kafka::LossSink loss_sink() const { return losses_->sink(); }
 
   // Returns the state of the logs, the fetchers and the repairs, for the metrics.
   env::Task<replica::LogsHealth> CheckLogs();
@@ -61,6 +64,7 @@ class DataPlane {
   replica::ReplicationContext replication_;
   replica::PartitionRegistry partitions_;
   std::unique_ptr<replica::ReplicaSet> replicas_;
+  std::unique_ptr<replica::LossWatcher> losses_;
   std::unique_ptr<replica::ReplicaFetchers> fetchers_;
   std::unique_ptr<replica::ReplicaRepairer> repairer_;
   std::unique_ptr<replica::ReplicaRebuilder> rebuilder_;

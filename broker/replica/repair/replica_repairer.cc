@@ -58,6 +58,23 @@ bool MayBeUploaded(storage::Log& log, Offset offset) {
   return log.archive_is_known() ? offset < log.archived_end() : log.config().uploads();
 }
 
+// Returns the first offset of the lost segment in `damage` that the installed `repair` has not brought back, or nothing.
+// A repair accepts a gap that all replicas have, although only compaction is a harmless cause for it.
+std::optional<Offset> FirstUnrepairedOffset(const Damage& damage, const storage::SegmentRepair& repair,
+                                            const ReplicaAccess& replica) {
+  const storage::LoadFindings* findings = replica.log.load_findings();
+  if (damage.kind != Damage::Kind::kMissing || findings == nullptr || replica.log.config().cleanup_compact)
+    return std::nullopt;
+  const auto contains_damage = [&](const Damage& lost) {
+    return lost.first_offset <= damage.first_offset && damage.first_offset < lost.end_offset;
+  };
+  if (std::ranges::none_of(findings->missing, contains_damage)) return std::nullopt;
+  storage::Segment& segment = replica.log.segments().at(replica.log.segments().IndexOf(repair.base_offset()));
+  const Offset first = std::max(damage.first_offset, segment.ReadNextOffset().value_or(damage.first_offset));
+  if (first >= std::min(damage.end_offset, repair.end_offset())) return std::nullopt;
+  return first;
+}
+
 }  // namespace
 
 struct ReplicaRepairer::Attempt {
@@ -240,11 +257,22 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
   return OkStatus();
 }
 
+void ReplicaRepairer::ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first,
+                                 Offset end) const {
+  if (report_loss_ == nullptr) return;
+  report_loss_({partition.name().topic, partition.topic_id(), partition.name().partition.value(), cause,
+                first.value(), end.value()});
+}
+
 void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
   const std::string name = ToString(attempt.partition.name());
   const Damage& damage = *attempt.damage;
   if (result.ok()) {
     const storage::SegmentRepair& repair = *attempt.repair;
+    if (const std::optional<Offset> first = FirstUnrepairedOffset(damage, repair, replica)) {
+      ReportLoss(attempt.partition, kafka::LossCause::kMissingSegment, *first,
+                 std::min(damage.end_offset, repair.end_offset()));
+    }
     replica.damage.RecordRepair(damage, repair.base_offset(), repair.end_offset(), repair.changed());
     if (repair.changed()) {
       ++repairs_;
@@ -266,6 +294,12 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (attempt.leadership.replicas.size() <= 1 && (!attempt.corrupt || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
+    // After any other error, another replica has the records, and only this disk has refused them.
+    const bool no_copy =
+        failure == Failure::kImpossible || (absl::IsDataLoss(result) && !env::IsDeviceFailure(result));
+    if (no_copy && damage.kind == Damage::Kind::kMissing)
+      ReportLoss(attempt.partition, kafka::LossCause::kMissingSegment, damage.first_offset,
+                 damage.end_offset);
     log::Error(
         "replica",
         "Cannot repair offset {} of {}: {}. The broker keeps the data and serves the intact records. "

@@ -31,6 +31,7 @@
 #include "broker/replica/repair/peer_reader.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::replica {
 
@@ -46,6 +47,9 @@ class ReplicaRepairer {
   // at the first segment boundary after `slice_bytes`.
   ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
                   PeerReaderFactory make_reader, uint64_t slice_bytes = kDefaultSliceBytes);
+
+  // Sets the receiver of the records that no replica has. It must be called before RepairAll().
+  void SetLossSink(kafka::LossSink sink) { report_loss_ = std::move(sink); }
 
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
@@ -68,6 +72,7 @@ class ReplicaRepairer {
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
   env::Task<void> RepairNext(Partition& partition);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
+  void ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end) const;
   env::Task<Status> Repair(Attempt& attempt);
   // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
   // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.
@@ -88,6 +93,7 @@ class ReplicaRepairer {
   const PartitionRegistry& partitions_;
   const PeerReaderFactory make_reader_;
   const uint64_t slice_bytes_;
+  kafka::LossSink report_loss_;  // It may be null.
   // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
   std::map<const Partition*, Offset> resume_offsets_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.

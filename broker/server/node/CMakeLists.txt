@@ -5,7 +5,7 @@ dohle_library(broker_node PROFILE broker_compact
        departed_brokers.cc failure_detector.cc ping.cc ping_monitor.cc ping_sender.cc producer_id_allocator.cc
        progress_monitor.cc registration.cc silence_timer.cc suspected_brokers.cc
        controller_channel.cc
-  DEPS broker_config broker_metrics broker_controller broker_replica kafka_client)
+  DEPS broker_config broker_metrics broker_controller broker_replica_loss kafka_client)
 
 dohle_test(broker_node_test
   SRCS controller_channel_test.cc departed_brokers_test.cc failure_detector_test.cc registration_test.cc

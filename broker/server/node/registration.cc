@@ -8,6 +8,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/object_storage_feature.h"
+#include "broker/replica/loss/loss_watcher.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/node/awaited_heartbeats.h"
 #include "broker/server/node/controller_channel.h"
@@ -92,6 +93,7 @@ env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(b
     request.offline_log_dirs = options_.replicas->directories().offline()->ids;
     const replica::LeaderlessLogs::Report logs = options_.replicas->leaderless_logs();
     request.leaderless_logs = *logs;
+    if (options_.losses != nullptr) options_.losses->Annotate(*request.leaderless_logs);
     reported_logs_ = logs;
   }
   if (options_.cordoned_log_dirs && log_.cache().Current()->features.metadata_version() >= kCordoning)

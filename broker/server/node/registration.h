@@ -24,8 +24,9 @@ namespace dohle::metadata {
 class MetadataLog;
 }
 namespace dohle::replica {
+class LossWatcher;
 class ReplicaSet;
-}
+}  // namespace dohle::replica
 
 namespace dohle::server {
 
@@ -58,6 +59,8 @@ struct RegistrationOptions {
   // The source of the offline directories and the replica-to-directory assignments that are reported to the
   // controller (KIP-858). May be null in tests.
   const replica::ReplicaSet* replicas = nullptr;
+  // It completes the descriptions of the leaderless logs. May be null in tests.
+  const replica::LossWatcher* losses = nullptr;
   // The heartbeats ask for fencing while this monitor reports a problem, and they tell the monitor whether the
   // metadata is stale. May be null in tests.
   ProgressMonitor* progress = nullptr;

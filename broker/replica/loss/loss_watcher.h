@@ -1,0 +1,86 @@
+// Finds the records that this broker's replicas have lost or set aside, and keeps each finding until the metadata has
+// it (see lib/kafka/loss.h).
+//
+// The watcher derives its findings from the files, so a crash cannot make it miss one. Each becomes a Suspicion, which
+// every log directory stores in the file kSuspicionsFile. A directory with records stays unsettled, and therefore does
+// not expire, until its suspicion is cleared or its loss is acknowledged.
+//
+// All methods must run on the first executor. The owner registers the object as a publisher after the ReplicaSet.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/metadata/own_registration.h"
+#include "broker/metadata/publisher.h"
+#include "broker/replica/leaderless_logs.h"
+#include "broker/replica/loss/suspicion.h"
+
+namespace dohle::replica {
+
+// The file exists from the first start on, so its absence also reveals a disk that was formatted again.
+inline constexpr std::string_view kSuspicionsFile = "dohle-suspected-losses";
+
+class LossWatcher : public metadata::MetadataPublisher {
+ public:
+  // `incarnation_id` is as in ReplicaSetOptions. The references must outlive this object.
+  LossWatcher(NodeId node_id, const Uuid& incarnation_id, env::Env& env, LogDirectories& directories,
+              const PartitionRegistry& partitions);
+
+  std::string_view name() const override { return "losses"; }
+  env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
+
+  // Returns the function with which other components report a certain loss. It may outlive this object, but not the
+  // environment.
+  kafka::LossSink sink() const;
+  // Sets the fields of `logs` from which the controller learns whether an election can lose records.
+  void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
+  // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the
+  // controller. It returns them again until the metadata has them. Call it about once a second, one call at a time.
+  env::Task<std::vector<kafka::Loss>> Check();
+
+ private:
+  // The state of a replica at the start of this process. It is kept until the replica is in sync again.
+  struct Start {
+    Offset end_offset{0};
+    bool in_sync = false;   // True if the replica was in sync or eligible.
+    bool compared = false;  // True if the partition has since had no replica that is known to be complete.
+  };
+
+  env::Task<std::vector<std::string>> OnlinePaths();
+  env::Task<void> ExamineStart(metadata::ImagePtr image);
+  // `used` holds the log directories that an earlier process has used.
+  env::Task<void> ExamineReplica(const metadata::MetadataImage& image, const std::set<DirectoryId>& used,
+                                 Partition& partition);
+  env::Task<void> FindDirectories(metadata::ImagePtr image, bool at_start);
+  Suspicion SuspectDirectory(const metadata::MetadataImage& image, const storage::StrayDirectory& directory,
+                             bool at_start) const;
+  bool IsUnexplained(const metadata::MetadataImage& image, const storage::StrayDirectory& directory) const;
+  // Notes the elections for which no replica is known to be complete.
+  void NoteComparisons(const std::vector<AssignedPartition>& changed);
+  // Judges the suspicion with this key. If this broker has a replica, `image` must show it as in sync.
+  env::Task<void> Decide(metadata::ImagePtr image, std::string key);
+  // Forgets the suspicion with this key, after it has let its directory expire.
+  env::Task<void> Settle(std::string key);
+  env::Task<void> Save();
+  void Add(Suspicion suspicion);
+
+  const NodeId node_id_;
+  env::Env& env_;
+  LogDirectories& directories_;
+  const PartitionRegistry& partitions_;
+  metadata::OwnRegistration own_registration_;
+  const std::shared_ptr<std::vector<kafka::Loss>> reported_ = std::make_shared<std::vector<kafka::Loss>>();
+  bool started_ = false;
+  metadata::ImagePtr image_;  // It is null until the metadata has the registration of this process.
+  std::map<TopicIdPartition, Start> starts_;
+  std::map<std::string, Suspicion> suspicions_;
+  bool unsaved_ = false;
+  bool saving_ = false;
+  env::MonotonicTime next_search_;  // The time of the next search for directories.
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,162 @@
+#include "broker/replica/loss/loss_watcher.h"
+
+#include "broker/metadata/losses.h"
+#include "broker/replica/testing/test_replica_set.h"
+#include "broker/storage/set_aside.h"
+
+namespace dohle::replica {
+namespace {
+
+// In each test, this broker has the only replica of t-0, with three batches of three records.
+class LossWatcherTest : public ReplicaSetTest {
+ protected:
+  LossWatcherTest() {
+    Register(Uuid(1, 1));
+    Assign(0, {kSelf}, kSelf);
+    Change(0).directories = {kFirstDirectory};
+    Publish(/*everything=*/true);
+    for (int i = 0; i < 3; ++i) Append(0);
+  }
+  // Restarts the broker, and calls `meanwhile` while it is down.
+  void Restart(absl::FunctionRef<void()> meanwhile) {
+    watcher_.reset();
+    Stop();
+    meanwhile();
+    Start();
+    watcher_.emplace(kSelf, Uuid(), posix_.env(), replicas_->directories(), *partitions_);
+    Tell(/*everything=*/true);
+    if (image_->topics.Find(kTopic) != nullptr) Assign(0, {kSelf}, kSelf);
+    Tell();
+  }
+  // The first image shows the partition without a leader, as the registration of a broker does.
+  void Tell(bool everything = false) {
+    if (everything && image_->topics.Find(kTopic) != nullptr) Change(0).leader = kNoNode;
+    const metadata::ImagePtr before = published_;
+    metadata::ImageChanges changes = changes_;
+    changes.everything = everything;
+    Publish(everything);
+    const metadata::MetadataUpdate update{before, published_, changes};
+    Run(watcher_->Publish(update));
+  }
+  std::string Check() {
+    losses_ = Run(watcher_->Check());
+    std::string text;
+    for (const kafka::Loss& loss : losses_)
+      text += fmt::format("{} {};", LossCauseName(loss.cause), LostOffsetsText(loss));
+    return text;
+  }
+  void Store(const kafka::Loss& loss) {
+    image_->configs.by_resource.Set(
+        metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
+        {{LossIdOf(loss), FormatLoss(loss)}});
+    Tell();
+  }
+  env::FileSystem& files() { return directory_.file_system(); }
+  std::string SegmentPath() const { return Path() + "/t-0/00000000000000000000.log"; }
+  // Returns whether a directory with records remains after its time has passed.
+  bool KeepsDirectory(bool space_is_low = false) {
+    const int64_t later_ms = posix_.env().clock.WallTimeMs() + 2 * storage::kSetAsideRetentionMs;
+    EXPECT_TRUE(
+        storage::RemoveExpiredSetAside(files(), Path(), later_ms, space_is_low, [](const TopicPartition&) {
+          return int64_t{-1};
+        }).ok());
+    return std::ranges::count(Directories(), "t-0-stray") > 0;
+  }
+  void CrashWithADamagedSecondBatch() {
+    closes_logs_ = false;
+    Restart([&] {
+      std::string bytes = *files().ReadFileToString(SegmentPath());
+      bytes[bytes.size() / 3 * 2 - 1] ^= 1;
+      ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), bytes).ok());
+    });
+  }
+
+  std::optional<LossWatcher> watcher_;
+  std::vector<kafka::Loss> losses_;
+};
+
+TEST_F(LossWatcherTest, AnOrdinaryCrashIsNoLoss) {
+  closes_logs_ = false;
+  Restart([] {});
+  EXPECT_EQ(Check(), "");
+  Assign(1, {kSelf}, kSelf);
+  Change(1).directories = {kFirstDirectory};
+  Restart([] {});
+  EXPECT_EQ(Check(), "") << "a new partition has no files yet";
+}
+
+TEST_F(LossWatcherTest, ADiskThatIsFormattedAgainWithTheSameIdIsALoss) {
+  Restart([&] {
+    ASSERT_TRUE(files().RemoveRecursively(Path()).ok());
+    ASSERT_TRUE(storage::FormatLogDirectory(files(), Path(), {"cluster", kSelf, kFirstDirectory}, 0).ok());
+  });
+  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+}
+
+TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
+  CrashWithADamagedSecondBatch();
+  ASSERT_EQ(Check(), "log-shortened 3 to 8;");
+  kafka::Loss loss = losses_[0];
+  Restart([] {});
+  EXPECT_EQ(Check(), "log-shortened 3 to 8;");
+  EXPECT_EQ(losses_, std::vector{loss});
+  Store(loss);
+  Restart([&] { ASSERT_TRUE(files().Remove(env::JoinPath(Path(), kSuspicionsFile)).ok()); });
+  EXPECT_EQ(Check(), "");
+  EXPECT_TRUE(KeepsDirectory());
+  loss.acknowledged_ms = 1;
+  Store(loss);
+  EXPECT_EQ(Check(), "");
+  EXPECT_FALSE(KeepsDirectory());
+}
+
+TEST_F(LossWatcherTest, AFullDiskDoesNotWaitForTheAcknowledgement) {
+  CrashWithADamagedSecondBatch();
+  EXPECT_FALSE(KeepsDirectory(/*space_is_low=*/true));
+}
+
+TEST_F(LossWatcherTest, TheManifestRevealsAMissingLog) {
+  Restart([&] { ASSERT_TRUE(files().RemoveRecursively(Path() + "/t-0").ok()); });
+  EXPECT_EQ(Check(), "log-shortened 0 to 8;");
+}
+
+TEST_F(LossWatcherTest, AReplacedDiskIsRememberedAfterTheMetadataHasTheNewOne) {
+  Restart([&] {
+    ASSERT_TRUE(files().RemoveRecursively(Path()).ok());
+    ASSERT_TRUE(storage::FormatLogDirectory(files(), Path(), {"cluster", kSelf, kSecondDirectory}, 0).ok());
+  });
+  Change(0).directories = {kSecondDirectory};
+  Restart([] {});
+  std::vector<LeaderlessLogs::Description> logs{{.topic_id = kTopic}};
+  watcher_->Annotate(logs);
+  EXPECT_TRUE(logs[0].emptied);
+  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+}
+
+TEST_F(LossWatcherTest, TheLogOfATopicThatWasDeletedMeanwhileIsNoLoss) {
+  Register(Uuid(1, 1));
+  image_->cluster.brokers.FindMutable(kSelf)->epoch = BrokerEpoch(5);
+  Restart([&] { Delete(kTopic, "t"); });
+  EXPECT_EQ(Check(), "");
+}
+
+TEST_F(LossWatcherTest, TheCopyOfAReassignedReplicaIsNoLoss) {
+  const std::string copy = Path() + "/t-1." + std::string(32, '0') + "-stray";
+  Assign(1, {NodeId(9)}, NodeId(9));
+  Restart([&] {
+    ASSERT_TRUE(files().CreateDirectories(copy).ok() && storage::MarkSetAside(files(), copy).ok());
+    const std::string records = *files().ReadFileToString(SegmentPath());
+    ASSERT_TRUE(files().WriteFileAtomically(copy + "/00000000000000000000.log", records).ok());
+  });
+  EXPECT_EQ(Check(), "");
+  EXPECT_TRUE(files().Exists(env::JoinPath(copy, storage::kSettledFile)));
+}
+
+TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
+  Register(Uuid());
+  Restart([&] { Delete(kTopic, "t"); });
+  EXPECT_EQ(Check(), "stray-log 0 to 8;");
+}
+
+}  // namespace
+}  // namespace dohle::replica

@@ -1,0 +1,121 @@
+#include "broker/startup/loss_plane.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "broker/archive/history/loss_points.h"
+#include "broker/controller/losses.h"
+#include "broker/metadata/losses.h"
+#include "lib/base/text_list.h"
+#include "lib/env/limited_log.h"
+
+namespace dohle {
+namespace {
+
+constexpr absl::Duration kLossCheckInterval = absl::Seconds(1);
+constexpr absl::Duration kRestorePointRetryDelay = absl::Seconds(30);
+// This keeps a request below 1 MiB.
+constexpr int64_t kMaxLossesPerRequest = 200;
+
+// Returns the number of losses that the metadata can still list. A broker keeps the others until there is room.
+int64_t RoomForLosses(const metadata::MetadataImage& image) {
+  return kafka::kMaxLosses - std::ranges::count_if(metadata::LossesIn(image), [](const kafka::Loss& loss) {
+           return !loss.acknowledged() && loss.cause != kafka::LossCause::kNotListed;
+         });
+}
+
+}  // namespace
+
+LossPlane::LossPlane(env::Env& env, Components components)
+    : env_(env),
+      components_(components),
+      link_(ArchiveService::kLosses, components.services, components.config, env) {
+  components.services.Register(ArchiveService::kLosses, std::bind_front(&LossPlane::Serve, this));
+}
+
+void LossPlane::Start() {
+  if (components_.config.controller_role && components_.backup_store != nullptr)
+    env::Spawn(*env_.executors.front(), RestorePointLoop(running_.Take()));
+  if (!components_.config.broker_role) return;
+  components_.metadata_log.AddPublisher(&components_.watcher);
+  components_.metadata_log.AddQuorumListener(&link_);
+  env::Spawn(*env_.executors.front(), ReportLoop(running_.Take()));
+}
+
+env::Task<void> LossPlane::Stop() {
+  stop_.Stop();
+  link_.Stop();
+  co_await checking_.WaitUntilIdle();
+}
+
+env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
+  while (!stop_.stopped()) {
+    std::vector<kafka::Loss> losses;
+    {
+      const env::RunningTasks::Hold checking = checking_.Take();
+      (void)co_await stop_.SleepFor(kLossCheckInterval);
+      // The last check stores the losses that were reported just before the shutdown.
+      losses = co_await components_.watcher.Check();
+    }
+    if (losses.empty() || stop_.stopped()) continue;
+    const int64_t room = RoomForLosses(*components_.metadata_log.cache().Current());
+    losses.resize(static_cast<size_t>(
+        std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));
+    std::string request;
+    for (const kafka::Loss& loss : losses) request += FormatLoss(loss) + "\n";
+    if (request.empty()) continue;
+    // The response does not matter, because the watcher repeats a loss until the metadata has it.
+    const StatusOr<std::string> response = co_await link_.Send(std::move(request));
+    if (absl::IsUnimplemented(response.status())) {
+      log::LimitedWarning("replica",
+                          "Lost records cannot be reported until the active controller runs Dohle.");
+    }
+  }
+}
+
+env::Task<std::string> LossPlane::Serve(std::string request) {
+  const env::RunningTasks::Hold running = running_.Take();
+  std::vector<kafka::Loss> losses;
+  for (const std::string_view line : NonEmptyParts(request, '\n')) {
+    if (std::ssize(losses) < kMaxLossesPerRequest) losses.push_back(kafka::ParseLoss(line));
+  }
+  controller::DecisionRunner::Decide decide = [&losses](const controller::DecisionContext& context) {
+    controller::Changes changes;
+    controller::AppendLosses(context, losses, &changes.records);
+    return changes;
+  };
+  const Status written = co_await components_.runner.Write(std::move(decide));
+  co_return written.ok() ? "stored" : "failed";
+}
+
+env::Task<void> LossPlane::RestorePointLoop(env::RunningTasks::Hold) {
+  for (absl::Duration pause = kLossCheckInterval;;) {
+    const bool stopped = co_await stop_.SleepFor(pause);
+    if (stopped) co_return;
+    Status added;
+    if (components_.runner.is_active()) added = co_await AddRestorePoints();
+    pause = added.ok() ? kLossCheckInterval : kRestorePointRetryDelay;
+    if (!added.ok() && !stop_.stopped())
+      log::LimitedWarning("archive", "The search for the restore points of lost records will be retried: {}",
+                          Message(added));
+  }
+}
+
+env::Task<Status> LossPlane::AddRestorePoints() {
+  std::vector<kafka::Loss> losses = metadata::LossesIn(*components_.metadata_log.cache().Current());
+  std::erase_if(losses, [](const kafka::Loss& loss) {
+    return loss.acknowledged() || loss.restore_point || loss.cause == kafka::LossCause::kNotListed;
+  });
+  if (losses.empty()) co_return OkStatus();
+  DOHLE_CO_ASSIGN_OR_RETURN(const archive::History history,
+                            co_await archive::History::Open(*components_.backup_store, &env_.blocking_pool));
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto points,
+                            co_await archive::FindRestorePoints(history, std::move(losses)));
+  controller::DecisionRunner::Decide decide = [&points](const controller::DecisionContext& context) {
+    return controller::Changes{controller::RestorePointRecords(context.image, points)};
+  };
+  co_return co_await components_.runner.Write(std::move(decide));
+}
+
+}  // namespace dohle

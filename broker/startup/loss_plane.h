@@ -1,0 +1,53 @@
+// Carries the losses that a broker has found to the active controller, which stores them in the metadata (see
+// lib/kafka/loss.h). All methods must run on the first executor.
+#pragma once
+
+#include <string>
+
+#include "broker/controller/decision_runner.h"
+#include "broker/replica/loss/loss_watcher.h"
+#include "broker/startup/archive_link.h"
+#include "lib/env/running_tasks.h"
+#include "lib/env/stop_signal.h"
+#include "lib/object_store/object_store.h"
+
+namespace dohle {
+
+class LossPlane {
+ public:
+  // The components that the plane uses. They must outlive it.
+  struct Components {
+    const server::BrokerConfig& config;
+    metadata::MetadataLog& metadata_log;
+    controller::DecisionRunner& runner;
+    replica::LossWatcher& watcher;
+    ArchiveServices& services;
+    // It is null without a backup. Otherwise, the active controller adds a restore point to each loss.
+    object_store::ObjectStore* backup_store = nullptr;
+  };
+
+  // `env` connects to the controllers, and must outlive this object.
+  LossPlane(env::Env& env, Components components);
+
+  // Registers with the metadata log, and starts the tasks. Call it after the ReplicaSet has registered.
+  void Start();
+  // Stops the tasks. Afterwards, they use neither the partitions nor the log directories.
+  env::Task<void> Stop();
+  // Waits for the tasks that use the metadata log. Call it after Stop(), once that log and the store have stopped too.
+  env::Task<void> Join() { return running_.WaitUntilIdle(); }
+
+ private:
+  env::Task<void> ReportLoop(env::RunningTasks::Hold);
+  env::Task<std::string> Serve(std::string request);
+  env::Task<void> RestorePointLoop(env::RunningTasks::Hold);
+  env::Task<Status> AddRestorePoints();
+
+  env::Env& env_;
+  const Components components_;
+  ArchiveLink link_;
+  env::StopSignal stop_;
+  env::RunningTasks checking_;  // It counts a call of LossWatcher::Check().
+  env::RunningTasks running_;
+};
+
+}  // namespace dohle

@@ -1,0 +1,115 @@
+"""Tests which failures are reported as a loss of records, and that the report lasts."""
+
+import shutil
+
+import pytest
+
+from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
+from robustness.test_recover_quorum import AUTO_JOIN
+from robustness.test_repair import SEGMENTS, batch_bytes, create_topic, fill, flip, produce, segments, stored
+from robustness.test_unclean_recovery import crash, crash_and_start_empty_replicas
+
+
+@pytest.fixture
+def cluster(new_cluster):
+    return new_cluster(voters="dynamic", overrides=AUTO_JOIN).start()
+
+
+@pytest.fixture
+def dohle(cluster, tmp_path):
+    return Tool(tmp_path, cluster.bootstrap)
+
+
+def await_losses(dohle, *expected):
+    """Waits until the losses have exactly these topics, causes and offsets, and returns them."""
+
+    def listed():
+        losses = dohle.json("cluster", "losses")
+        found = {(row["topic"], row["cause"], row["first_offset"], row["last_offset"]) for row in losses}
+        equal(set(expected), found, "the losses")
+        return losses
+
+    return eventually(listed, "the losses are reported", 90)
+
+
+def await_verdicts(cluster):
+    """Waits until no broker suspects a loss that the metadata lacks."""
+    cluster.await_whole()
+    eventually(
+        lambda: not any((node.data / "dohle-suspected-losses").read_text() for node in cluster.brokers()),
+        "the brokers have cleared their suspicions",
+    )
+
+
+def replace_disk(node):
+    shutil.rmtree(node.data)
+    node.forget()
+
+
+def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):
+    create_topic(cluster, [1, 2, 3])
+    create_topic(cluster, [1, 2, 3], topic="empty")
+    fill(cluster)
+    first, second, _ = nodes = cluster.brokers()
+    crash(nodes)
+    replace_disk(first)
+    flip(segments(second)[0], 3 * batch_bytes(segments(second)[0]) - 1)
+    await_verdicts(cluster.start())
+    check(list(second.data.glob("orders-0.*-stray/dohle-settled")), "the directory cannot expire")
+    equal([], dohle.json("cluster", "losses"), "the losses")
+
+
+def test_a_replaced_disk_loses_only_the_partitions_without_another_replica(cluster, dohle):
+    create_topic(cluster, [1])
+    create_topic(cluster, [1, 2], topic="safe")
+    create_topic(cluster, [1], topic="deleted")
+    fill(cluster)
+    for topic in ("safe", "deleted"):
+        produce(cluster, topic, b"value", 0)
+    node = cluster.brokers()[0]
+    node.stop()
+    cluster.state.delete_topic("deleted")
+    node.start()
+    await_verdicts(cluster)
+    equal([], dohle.json("cluster", "losses"), "the losses after a deletion while the broker was down")
+    node.stop()
+    replace_disk(node)
+    node.start()
+    await_losses(dohle, ("orders", "disks-lost", 0, None))
+
+
+def test_an_unclean_election_is_reported_and_so_are_the_records_that_return(cluster, dohle):
+    crash_and_start_empty_replicas(cluster)
+    dohle("cluster", "elect", "--unclean", "--yes")
+    election = ("orders", "unclean-election", 0, None)
+    await_losses(dohle, election)
+    late = cluster.brokers()[-1]
+    late.start()
+    await_losses(dohle, election, ("orders", "diverged", 0, 11))
+    late.kill()
+    replace_disk(late)
+    late.start()
+    cluster.await_whole()
+    await_losses(dohle, election, ("orders", "diverged", 0, 11))
+    contains(dohle("cluster", "health", code=1), "orders-0", "the health")
+    dohle("cluster", "acknowledge-loss", "--topic=orders", "--yes")
+    equal([], dohle.json("cluster", "losses"), "the losses")
+
+
+def test_a_missing_segment_is_reported_once(cluster, dohle):
+    create_topic(cluster, [1], SEGMENTS)
+    fill(cluster)
+    node = cluster.brokers()[0]
+    node.stop()
+    segments(node)[1].unlink()
+    records = stored(node)
+    node.start()
+    await_losses(dohle, ("orders", "missing-segment", 4, 7))
+    dohle("cluster", "acknowledge-loss", "--all", "--yes")
+    cluster.restart(node)
+    eventually(lambda: node.log_path.read_text().count("Cannot repair") == 2, "the repair is given up again")
+    cluster.restart(node)
+    await_verdicts(cluster)
+    equal([], dohle.json("cluster", "losses"), "the losses")
+    equal(records, stored(node), "the remaining records")
