@@ -5,6 +5,7 @@
 
 #include "broker/archive/restore_control/cluster_decisions.h"
 #include "broker/archive/tiering/counting_store.h"
+#include "broker/metadata/losses.h"
 #include "broker/startup/component_options.h"
 
 namespace dohle {
@@ -71,6 +72,10 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   options.rules = rules;
   options.write_checkpoints =
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
+  options.stored_losses = [&cache = metadata_log_.cache()](const TopicId& topic, PartitionIndex partition) {
+    return metadata::LossesOf(*cache.Current(), topic, partition);
+  };
+  options.report_loss = std::move(components.report_loss);
   tiering_.emplace(std::move(options), env, components.partitions, catalog_, *store_, *reader_);
   archive::RefillerOptions refilling{config_.node_id, tiering_->options(),
                                      std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_)};

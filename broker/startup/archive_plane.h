@@ -39,6 +39,7 @@ class ArchivePlane {
     metrics::Registry& registry;
     ArchiveServices& services;
     replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
+    kafka::LossSink report_loss;
   };
 
   // `env` connects to the controllers, and must outlive this object.

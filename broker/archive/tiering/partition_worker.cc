@@ -1,5 +1,6 @@
 #include "broker/archive/tiering/partition_worker.h"
 
+#include "broker/archive/tiering/set_aside_chunks.h"
 #include "lib/base/backoff.h"
 #include "lib/env/limited_log.h"
 
@@ -221,6 +222,14 @@ env::Task<StatusOr<bool>> PartitionWorker::Advance() {
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
   plan_options_.backup_start = backup == nullptr ? Offset(INT64_MAX) : backup->start_offset;
   plan_options_.unusable_bytes = catalog == nullptr ? 0 : UnusableBytes(*catalog, *archived);
+  plan_options_.set_aside_may_expire = true;
+  if (log->leader && !archived->set_aside.empty() && context_.options.stored_losses != nullptr) {
+    const SetAsideReview review =
+        ReviewSetAside(id_, report_.name.topic, *archived,
+                       context_.options.stored_losses(id_.topic_id, id_.index), plan_options_.now_ms);
+    if (review.unreported) context_.options.report_loss(*review.unreported);
+    plan_options_.set_aside_may_expire = review.acknowledged;
+  }
   const TieringStep step = PlanTiering(*log, *archived, plan_options_);
   report_.missing_records = step.action == StepAction::kReportMissing ? step.end - step.offset : 0;
   auto problem = ProblemOfPlan(step, *log, *archived, report_.name, context_.options.url);
@@ -318,7 +327,7 @@ env::Task<StatusOr<bool>> PartitionWorker::Perform(TieringStep step, const Obser
     const Chunk& first = *archived.Find(std::max(step.offset, archived.start_offset));
     log::Warning("tiering",
                  "The new leader of {} lacks the archived offsets {} to {}. Their objects in {}, from {} to "
-                 "{}, are set aside until retention.ms has passed.",
+                 "{}, are set aside until their loss is acknowledged and retention.ms has passed.",
                  ToString(report_.name), step.offset.value(), archived.end_offset().value() - 1,
                  context_.options.url, ChunkKey(id_, first), ChunkKey(id_, archived.chunks.back()));
   }

@@ -119,7 +119,8 @@ std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog&
                                       const PlanOptions& options) {
   if (!options.retention_due || log.config->restoring()) return std::nullopt;
   const auto expired = [&](const Chunk& chunk) { return IsTooOld(chunk, *log.config, options.now_ms); };
-  if (std::ranges::any_of(archived.set_aside, expired)) return TieringStep{Action::kReleaseSetAside};
+  if (options.set_aside_may_expire && std::ranges::any_of(archived.set_aside, expired))
+    return TieringStep{Action::kReleaseSetAside};
   if (archived.chunks.empty()) return std::nullopt;
   const Offset start = StartAfterRetention(log, archived, options.now_ms, options.unusable_bytes);
   if (start > log.log_start) return TieringStep{Action::kRaiseLogStart, start};

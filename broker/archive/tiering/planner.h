@@ -46,6 +46,7 @@ struct PlanOptions {
   Offset backup_start{INT64_MAX};
   // The size of the chunks that are unusable. A partial replacement would make their records count twice.
   int64_t unusable_bytes = 0;
+  bool set_aside_may_expire = true;  // It is false until the loss of those chunks is acknowledged.
 };
 
 // Returns the next step. `archived` is a default value if the catalog lacks the partition. It must come from a catalog

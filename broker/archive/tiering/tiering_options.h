@@ -3,10 +3,13 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "broker/archive/catalog/rules.h"
+#include "lib/base/ids.h"
 #include "lib/env/task.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::archive {
 
@@ -21,6 +24,10 @@ struct TieringOptions {
   ArchiveRules rules;
   // Makes the log start offsets of all replicas durable, and returns whether it has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
+  // The first function returns the losses of a partition. Chunks that are set aside are reported with the second one,
+  // and do not expire until their loss is acknowledged. Either both are null or neither is.
+  std::function<std::vector<kafka::Loss>(const TopicId&, PartitionIndex)> stored_losses;
+  kafka::LossSink report_loss;
 };
 
 }  // namespace dohle::archive

@@ -159,10 +159,13 @@ class TieringTest : public replica::LeadTest {
   CatalogWithoutJournal catalog_;
   ArchiveReader reader_{node_.env(), *store_, catalog_, {}};
   replica::PartitionRegistry partitions_;
+  std::vector<kafka::Loss> losses_;
   Tiering tiering_{{.url = "s3://bucket/x",
                     .credentials_dir = "/secret",
                     .copy_rate = [this] { return copy_rate_; },
-                    .write_checkpoints = [this] { return WriteCheckpoints(); }},
+                    .write_checkpoints = [this] { return WriteCheckpoints(); },
+                    .stored_losses = [this](const TopicId&, PartitionIndex) { return losses_; },
+                    .report_loss = [this](kafka::Loss loss) { losses_.push_back(std::move(loss)); }},
                    node_.env(),
                    partitions_,
                    catalog_,
@@ -476,6 +479,23 @@ TEST_F(TieringTest, EmptyLeaderSetsTheArchiveAside) {
   config_.remote_storage_enable = false;
   Publish();
   Wait(1);
+  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+}
+
+TEST_F(TieringTest, ChunksThatAreSetAsideExpireOnlyAfterTheirLossIsAcknowledged) {
+  const PartitionId id{topic_id_, PartitionIndex(0)};
+  const LogChange upload{.partition = id,
+                         .append = Chunk{.end_offset = Offset(5), .record_bytes = 50},
+                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
+  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  config_.retention_ms = 1;
+  Publish();
+  Wait(100);
+  ASSERT_EQ(losses_.size(), 1u);
+  EXPECT_EQ(LostOffsetsText(losses_[0]), "0 to 4");
+  EXPECT_EQ(catalog_.catalog.Find(id)->set_aside.size(), 1u);
+  losses_[0].acknowledged_ms = 1;
+  Wait(100);
   EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
 }
 

@@ -1,0 +1,41 @@
+#include "broker/archive/tiering/set_aside_chunks.h"
+
+#include <algorithm>
+
+namespace dohle::archive {
+
+SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& topic,
+                              const ArchivedLog& archived, const std::vector<kafka::Loss>& stored,
+                              int64_t now_ms) {
+  SetAsideReview review;
+  for (const Chunk& chunk : archived.set_aside) {
+    // The time distinguishes the chunks that were uploaded at the same offsets after an earlier truncation.
+    const auto covers = [&](const kafka::Loss& loss) {
+      return loss.cause == kafka::LossCause::kArchiveTruncated &&
+             loss.first_offset < chunk.end_offset.value() && chunk.end_offset.value() <= loss.end_offset &&
+             chunk.upload_time_ms <= loss.time_ms;
+    };
+    const auto waits = [&](const kafka::Loss& loss) { return covers(loss) && !loss.acknowledged(); };
+    if (std::ranges::any_of(stored, waits)) review.acknowledged = false;
+    if (std::ranges::any_of(stored, covers)) continue;
+    review.acknowledged = false;
+    if (!review.unreported) {
+      // The archive still serves the beginning of a chunk that the truncation has only shortened.
+      const Chunk* kept = archived.Find(chunk.base_offset);
+      const bool shortened =
+          kept != nullptr && kept->nonce == chunk.nonce && kept->end_offset < chunk.end_offset;
+      review.unreported = {.topic = topic,
+                           .topic_id = partition.topic_id,
+                           .partition = partition.index.value(),
+                           .cause = kafka::LossCause::kArchiveTruncated,
+                           .first_offset = (shortened ? kept->end_offset : chunk.base_offset).value(),
+                           .set_aside = ChunkKey(partition, chunk),
+                           .time_ms = now_ms};
+    }
+    review.unreported->end_offset = std::max(review.unreported->end_offset, chunk.end_offset.value());
+    review.unreported->time_ms = std::max(review.unreported->time_ms, chunk.upload_time_ms);
+  }
+  return review;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,23 @@
+// Relates the chunks that a truncation of the archive has set aside to the losses in the metadata (see
+// lib/kafka/loss.h). The catalog keeps those chunks, so any later leader can report them. The function is pure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/archive/catalog/catalog.h"
+#include "lib/kafka/loss.h"
+
+namespace dohle::archive {
+
+struct SetAsideReview {
+  std::optional<kafka::Loss> unreported;  // It covers the chunks that no stored loss covers.
+  bool acknowledged = true;               // True if all chunks may expire.
+};
+
+// `stored` holds the losses of `partition`, whose topic has the name `topic`. `now_ms` is the wall time.
+SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& topic,
+                              const ArchivedLog& archived, const std::vector<kafka::Loss>& stored,
+                              int64_t now_ms);
+
+}  // namespace dohle::archive
