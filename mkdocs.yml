@@ -118,6 +118,7 @@ nav:
       - runbooks/DohleOperatorNotLeading.md
       - runbooks/DohlePlanStuck.md
       - runbooks/DohleReconciliationsFail.md
+      - runbooks/DohleRecordsLost.md
       - runbooks/DohleStorageRefuses.md
       - runbooks/DohleTopicNotReady.md
       - runbooks/DohleTopicsAtRisk.md

@@ -100,6 +100,18 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+  # The alert lasts while the node is down, and ends with the acknowledgement.
+  - name: DohleRecordsLost
+    interval: 1m
+    input_series:
+      - {series: 'dohle_losses{namespace="n", dohle_cluster="c", dohle_broker="0"}', values: "0 0 2 2 stale _x20 2 0 0"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleRecordsLost", alertstate="firing"}', eval_time: 1m}
+      - expr: ALERTS{alertname="DohleRecordsLost", alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleRecordsLost", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}
+      - {expr: 'ALERTS{alertname="DohleRecordsLost", alertstate="firing"}', eval_time: 27m}
   # One isolated broker of a healthy cluster raises no alert. A cause need not be reported at every scrape.
   - name: DohleBackupTooOld
     interval: 1m

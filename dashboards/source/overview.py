@@ -80,6 +80,7 @@ def _health():
                 f"{total(q.UNDER_REPLICATED)} > 0",
                 f"min(up{{{CLUSTER}}}) == 0",
                 f"{fenced} > 0",
+                f"{largest('dohle_losses')} > 0",
                 f"{degraded} == 1",
                 f"{ACTIVE_CONTROLLERS} != 1",
             ],
@@ -99,7 +100,8 @@ def _health():
         "Critical: a partition is offline or below min.insync.replicas, a log directory has failed or is "
         "full, the Cluster is Degraded and not Ready, no broker is "
         "up, or there has not been exactly one active controller for a minute. Degraded: a broker is down, "
-        "a replica is out of sync, the controller is changing, or the Cluster has the condition Degraded. "
+        "a replica is out of sync, the controller is changing, a loss of records is unacknowledged, or the "
+        "Cluster has the condition Degraded. "
         "At risk: within a day, a volume will be full or a group will lose unread records. Healthy needs "
         "the metrics of every broker and of the active controller, and the operator must not doubt it. "
         "Otherwise the health is Unknown. Lag alone does not count.",
@@ -247,6 +249,33 @@ def _problems():
     ]
 
 
+def _losses():
+    losses = largest("dohle_losses")
+    by_partition = largest("dohle_partition_losses", by="topic, partition, cause")
+    quiet = f'label_replace({losses} == 0, "cause", "No loss is unacknowledged", "", "")'
+    return [
+        "Were records lost?",
+        stat(
+            "Unacknowledged losses",
+            "The losses of records that may have been committed. Each counts until somebody acknowledges it, "
+            "as the runbook DohleRecordsLost describes.",
+            styles.CRITICAL_IF_ANY,
+            losses,
+            width=6,
+            height=5,
+        ),
+        table(
+            "Partitions with lost records",
+            "The partitions with an unacknowledged loss. `dohle cluster losses` also shows the offsets, the "
+            "records that are set aside and the last restore point that has them.",
+            ["topic", "partition", "cause"],
+            Column("Losses", f"{by_partition} or on () {quiet}", styles.COUNT),
+            width=18,
+            height=5,
+        ),
+    ]
+
+
 def _transactions():
     def coordinator(name):
         return f"dohle_transaction_coordinator_{name}"
@@ -349,6 +378,7 @@ def build():
         _traffic(),
         _groups_and_operator(),
         _problems(),
+        _losses(),
         [
             "Which broker is affected?",
             shared.broker_table(CLUSTER),

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
+#include <tuple>
 #include <utility>
 
 #include "broker/controller/controller.h"
@@ -11,6 +13,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
 #include "broker/coordinator/transaction/transaction_coordinator.h"
+#include "broker/metadata/losses.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/replica_set.h"
@@ -202,6 +205,27 @@ void WriteClusterCounts(const metadata::MetadataImage& image, Exposition& out) {
   for (const controller::MetadataAmount& amount : amounts) out.Sample({{"kind", amount.kind}}, amount.used);
 }
 
+// Every node reports the total, so that the alert does not depend on the controllers.
+void WriteLosses(const metadata::MetadataImage& image, bool by_partition, Exposition& out) {
+  int64_t total = 0;
+  std::map<std::tuple<std::string, int32_t, kafka::LossCause>, int64_t> counts;
+  for (const kafka::Loss& loss : metadata::LossesIn(image)) {
+    if (loss.acknowledged()) continue;
+    total += loss.count;
+    // The name of a stray directory can contain any bytes, which would invalidate the page.
+    const bool printable = std::ranges::all_of(loss.topic, [](char c) { return c > ' ' && c <= '~'; });
+    if (loss.partition >= 0 && printable) ++counts[{loss.topic, loss.partition, loss.cause}];
+  }
+  WriteMetric(out, "dohle_losses", total);
+  if (!by_partition) return;
+  BeginFamily(out, "dohle_partition_losses");
+  for (const auto& [key, count] : counts) {
+    const auto& [topic, partition, cause] = key;
+    out.Sample({{"topic", topic}, {"partition", std::to_string(partition)}, {"cause", LossCauseName(cause)}},
+               count);
+  }
+}
+
 void WriteNetwork(std::span<const KafkaServer* const> servers, const FetchSessionCache& sessions,
                   Exposition& out) {
   std::vector<MemoryPoolSample> pools;
@@ -388,6 +412,7 @@ env::Task<std::string> BrokerMetricsSource::ScrapeAll(metrics::Registry& registr
   co_await replica::OnIoThread(env_.blocking_pool, [&] {
     WriteDisks(env_.file_system, logs, config_.metadata_log_dir, out);
     if (config_.controller_role) WriteClusterCounts(*image, out);
+    WriteLosses(*image, config_.controller_role, out);
     const int64_t now_ms = env_.clock.WallTimeMs();
     registry.Collect(now_ms, out);
     WriteFetchers(logs.fetchers, out);

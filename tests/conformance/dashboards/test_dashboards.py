@@ -173,6 +173,8 @@ WITHOUT_SERIES |= {
 }
 # This family needs a fault. broker/archive/rounds/round_member_test.cc checks it.
 WITHOUT_SERIES |= {"dohle_backup_problem"}
+# This family needs a loss of records. tests/backup/test_lost_records.py checks it.
+WITHOUT_SERIES |= {"dohle_partition_losses"}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",

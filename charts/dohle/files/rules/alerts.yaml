@@ -78,6 +78,16 @@ groups:
           summary: Broker {{ $labels.dohle_broker }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} damaged replicas that it has not repaired.
           description: Consumers cannot read the damaged records from this broker. Its log names the partitions and what prevents the repair.
           runbook: docs/runbooks/DohleDamagedReplicas.md
+      # A loss lasts, so the alert bridges the restarts in which no node reports it.
+      - alert: DohleRecordsLost
+        expr: >-
+          (max by (namespace, dohle_cluster) (dohle_losses)
+            or max by (namespace, dohle_cluster) (last_over_time(dohle_losses[1h]))) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} losses of records that nobody has acknowledged."
+          description: Records that may have been committed are no longer served. They may still be set aside or in the backup. Run dohle cluster losses.
+          runbook: docs/runbooks/DohleRecordsLost.md
       # The last stable offset is the high watermark minus the lag. Together with `for`, the wait is five minutes
       # longer than the default of transaction.max.timeout.ms.
       - alert: DohleLastStableOffsetStuck

@@ -1,0 +1,83 @@
+"""Follows the runbook DohleRecordsLost, with and without a backup."""
+
+from backup.backup_cluster import BackupCluster, backup_to
+from harness.object_stores import Directory
+from harness.scenario import check, contains, equal, eventually
+from robustness.test_repair import SEGMENTS, batch_bytes, create_topic, fill, flip, segments
+from robustness.test_unclean_recovery import crash
+
+RUNBOOK = "docs/runbooks/DohleRecordsLost.md"
+
+
+def keys(cluster):
+    return [int(key) for key in cluster.dohle("topic", "consume", "orders", "--format=%k\\n").split()]
+
+
+def test_the_restore_point_brings_back_a_missing_segment(tmp_path):
+    with BackupCluster(tmp_path / "cluster", backup_to(Directory(tmp_path / "store")), count=1) as cluster:
+        create_topic(cluster.start(), [1], SEGMENTS)
+        fill(cluster)
+        cluster.await_point()
+        (node,), dohle = cluster.brokers(), cluster.dohle
+        node.stop()
+        segments(node)[1].unlink()
+        node.start()
+        (loss,) = eventually(
+            lambda: [loss for loss in dohle.json("cluster", "losses") if loss["restore_point"]],
+            "the loss has a restore point",
+        )
+        equal((4, 7), (loss["first_offset"], loss["last_offset"]), "the offsets")
+        words = {
+            "TOPIC": "orders",
+            "TOPIC-saved": "orders-saved",
+            "PARTITION": 0,
+            "FIRST": loss["first_offset"],
+            "COUNT": loss["last_offset"] - loss["first_offset"] + 1,
+            "POINT": loss["restore_point"],
+            "ID": loss["id"],
+        }
+        dohle.run_page(RUNBOOK, "cluster losses|backup restore|topic consume|acknowledge-loss", words)
+        equal([0, 1, 2, 3, 8, 9, 10, 11, 4, 5, 6, 7], keys(cluster), "the records")
+        eventually(lambda: dohle("cluster", "health"), "the cluster is healthy")
+
+
+def test_records_that_are_set_aside_stay_until_an_administrator_acknowledges_them(tmp_path):
+    with BackupCluster(tmp_path / "cluster", {}) as cluster:
+        create_topic(cluster.secure().start(), [1, 2, 3])
+        fill(cluster)
+        crash(cluster.brokers())
+        for node, batch in zip(cluster.brokers(), (2, 3, 4)):
+            segment = segments(node)[0]
+            flip(segment, (batch + 1) * batch_bytes(segment) - 1)
+        dohle = cluster.start().dohle
+
+        def reported():
+            losses = dohle.json("cluster", "losses")
+            return len(losses) == 3 and losses
+
+        losses = eventually(reported, "each replica has reported its directory")
+        equal({(4, 11)}, {(loss["first_offset"], loss["last_offset"]) for loss in losses}, "the offsets")
+        contains(dohle("cluster", "health", code=1), "orders-0 lost the records", "the health")
+        eventually(lambda: cluster.samples("dohle_losses") == [3, 3, 3], "every node reports the losses")
+        check(cluster.samples("dohle_partition_losses", 'topic="orders"'), "no metric names the partition")
+        words = {"DIRECTORY": losses[0]["set_aside"], "ID": losses[0]["id"]}
+        contains(dohle.run_page(RUNBOOK, "log dump", words)[0].out, "0000011", "the last record")
+
+        dohle("user", "set-password", "reader", stdin="secret\n")
+        dohle(
+            "acl", "create", "--principal=User:reader", "--operation=describe_configs", "--cluster-resource"
+        )
+        reader = cluster.login("reader", "secret")
+        equal(3, len(reader.json("cluster", "losses")), "the losses that a reader sees")
+        reader.run("cluster", "acknowledge-loss", "--all", "--yes", code=4)
+
+        def expiring():
+            return sum(len(list(node.data.glob("*-stray/dohle-settled"))) for node in cluster.brokers())
+
+        equal(0, expiring(), "the directories that can expire")
+        dohle.run_page(RUNBOOK, "acknowledge-loss", words)
+        eventually(lambda: expiring() == 1, "the acknowledged directory can expire")
+        dohle.run("cluster", "health", code=1)
+        dohle("cluster", "acknowledge-loss", "--all", "--yes")
+        eventually(lambda: dohle("cluster", "health"), "the cluster is healthy")
+        equal([0, 0, 0], cluster.samples("dohle_losses"), "the metric")
