@@ -179,6 +179,9 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
+    env::Task<StatusOr<std::vector<kafka::Loss>>> losses_task = dependencies_.kafka.DescribeLosses(address);
+    auto losses = co_await env::WithTimeout(kObserveTimeoutWithMissingNodes, std::move(losses_task));
+    observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
   }
 }

@@ -29,6 +29,7 @@
 #include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/restore/restore_record.h"
 #include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/records_lost.h"
 #include "operator/reconcile/status/cluster_status.h"
 #include "operator/resources/object_storage_config.h"
 
@@ -186,9 +187,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   // Balancing waits for the next sample of the brokers' metrics.
   if (observation.topology.droppable_unknown) resync = std::min(resync, kSamplePoll);
   if (observation.plan.steps.empty() || cluster->spec.paused) {
-    const bool idle =
-        status.phase == api::ClusterPhase::kReady || status.phase == api::ClusterPhase::kPaused ||
-        status.phase == api::ClusterPhase::kInvalid || status.phase == api::ClusterPhase::kHibernated;
+    const bool idle = IsReadyApartFromLosses(status) || status.phase == api::ClusterPhase::kPaused ||
+                      status.phase == api::ClusterPhase::kInvalid ||
+                      status.phase == api::ClusterPhase::kHibernated;
     co_return std::optional(idle || catches_up ? resync : Poll(observation));
   }
   const bool long_wait = std::all_of(observation.plan.steps.begin(), observation.plan.steps.end(),

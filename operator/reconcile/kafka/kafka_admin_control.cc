@@ -9,6 +9,7 @@
 #include "lib/backup/client.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 
@@ -361,6 +362,11 @@ env::Task<StatusOr<std::vector<std::string>>> KafkaAdminControl::SelectTieredTop
     if (!absl::EqualsIgnoreCase(*values[i], "false")) tiered.push_back(topics[i]);
   }
   co_return tiered;
+}
+
+env::Task<StatusOr<std::vector<kafka::Loss>>> KafkaAdminControl::DescribeLosses(KafkaAddress bootstrap) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> cluster, clusters_.Get(bootstrap));
+  co_return co_await client::DescribeLosses(cluster->client);
 }
 
 env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {

@@ -33,6 +33,7 @@ class KafkaAdminControl : public KafkaControl {
   env::Task<StatusOr<std::vector<std::string>>> SelectTieredTopics(KafkaAddress bootstrap,
                                                                    std::vector<std::string> topics) override;
   env::Task<StatusOr<backup::BackupStatus>> DescribeBackup(KafkaAddress bootstrap) override;
+  env::Task<StatusOr<std::vector<kafka::Loss>>> DescribeLosses(KafkaAddress bootstrap) override;
   env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:

@@ -12,6 +12,7 @@
 #include "lib/backup/messages.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
+#include "lib/kafka/loss.h"
 #include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/kafka_action.h"
@@ -49,6 +50,10 @@ class KafkaControl {
   // Returns the state of the backup and of all restores.
   virtual env::Task<StatusOr<backup::BackupStatus>> DescribeBackup(KafkaAddress /*bootstrap*/) {
     co_return UnavailableError("the state of the backup is unknown");
+  }
+  // Returns all losses, including the acknowledged ones.
+  virtual env::Task<StatusOr<std::vector<kafka::Loss>>> DescribeLosses(KafkaAddress /*bootstrap*/) {
+    co_return std::vector<kafka::Loss>();
   }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.

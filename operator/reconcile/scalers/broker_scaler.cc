@@ -13,6 +13,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
+#include "operator/reconcile/state/records_lost.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -55,7 +56,7 @@ std::string ScaleInBlocker(const ClusterResource& cluster) {
   if (*lagging > 0) {
     return fmt::format("the cluster has {}", CountText(*lagging, "under-replicated partition"));
   }
-  if (status.phase != api::ClusterPhase::kReady)
+  if (!IsReadyApartFromLosses(status))
     return fmt::format("the Cluster's phase is {}", api::PhaseName(status.phase));
   return "";
 }

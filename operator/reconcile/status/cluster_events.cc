@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/records_lost.h"
 #include "operator/reconcile/status/cluster_status.h"
 
 namespace dohle::reconcile {
@@ -33,7 +34,8 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
   const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
   const bool is_ready = ready.status == "True";
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
-  const std::string_view problem = DegradedReason(status);
+  // A loss has events of its own, and must not hide those of the operations that continue.
+  const std::string_view problem = DegradedReason(status) == kRecordsLost ? "" : DegradedReason(status);
   const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
   const api::Condition& progressing = *api::FindCondition(status.conditions, "Progressing");
   const bool idle = !operation && progressing.status != "True";

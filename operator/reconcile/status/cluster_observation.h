@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/kafka/loss.h"
 #include "operator/reconcile/balancing/remaining_moves.h"
 #include "operator/reconcile/certificates/certificate_report.h"
 #include "operator/reconcile/healing/heal_plan.h"
@@ -52,6 +53,8 @@ struct ClusterObservation {
   // kFailedPrecondition if no broker was ready.
   Status observe_status;
   Topology topology;
+  // The losses in the metadata. Like `topology`, they need `observe_status`. They are unset if their request has failed.
+  std::optional<std::vector<kafka::Loss>> losses = std::vector<kafka::Loss>();
   std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
   KafkaAddress bootstrap;              // The address of the broker that responded. Actions are sent to it.
   std::optional<Operation> operation;  // The long operation that is in progress.

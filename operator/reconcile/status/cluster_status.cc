@@ -16,6 +16,7 @@
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/diagnosis.h"
 #include "operator/reconcile/status/fault_tolerance.h"
+#include "operator/reconcile/status/loss_report.h"
 #include "operator/reconcile/status/platform_conditions.h"
 #include "operator/reconcile/status/progress.h"
 #include "operator/resources/cluster_context.h"
@@ -73,6 +74,14 @@ ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis)
   if (!diagnosis.summary.known()) return NotObserved(s);
   if (outage != nullptr) return {std::nullopt, kReasonWritesInterrupted, outage->message};
   return {false, kReasonHealthy, "The operator has found no problem."};
+}
+
+// A loss stops neither clients nor the operator, so every other problem takes precedence in Degraded.
+ConditionValue WithLosses(const ClusterObservation& s, ConditionValue degraded, const std::string& loss) {
+  if (degraded.reason != kReasonHealthy) return degraded;
+  if (!loss.empty()) return {true, kRecordsLost, loss};
+  if (!s.losses) return {std::nullopt, kReasonNotObserved, "The operator cannot read the list of losses."};
+  return degraded;
 }
 
 ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnosis) {
@@ -279,7 +288,14 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   };
   set("Ready", ready);
   set("Progressing", progressing);
-  set("Degraded", degraded);
+  const std::string loss = LossMessage(s);
+  set("Degraded", WithLosses(s, degraded, loss));
+  if (loss.empty()) {
+    api::RemoveCondition(status.conditions, kRecordsLost);
+  } else {
+    set(kRecordsLost.data(), {true, "Unacknowledged", loss});
+    if (status.phase == api::ClusterPhase::kReady) status.phase = api::ClusterPhase::kDegraded;
+  }
   status.replicas = static_cast<int32_t>(
       std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));
   status.ready_replicas = s.ready_brokers();

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
+#include "operator/reconcile/status/loss_report.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/progress.h"
 
@@ -42,7 +43,7 @@ void SetKstatusConditions(int64_t now_ms, api::ClusterStatus* status) {
   };
   // Rebalancing can take hours and leaves the phase Ready, so it does not hold up a deployment.
   const bool progressing = api::FindCondition(status->conditions, "Progressing")->status == "True";
-  set("Reconciling", progressing && status->phase != api::ClusterPhase::kReady, "Progressing");
+  set("Reconciling", progressing && !IsReadyApartFromLosses(*status), "Progressing");
   set("Stalled", status->phase == api::ClusterPhase::kInvalid, "Degraded");
 }
 
@@ -92,6 +93,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
     history.unwritable_topics = FindUnwritableTopics(observed->topology);
   SetKstatusConditions(clock_.WallTimeMs(), &status);
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
+  EmitLossEvents(cluster, previous.conditions, status.conditions, &events_);
   EmitMaintenanceEvents(cluster, previous, status, &events_);
   if (status.phase != previous.phase)
     log::Info("operator", "Cluster {} is in phase {}.", ToString(name), api::PhaseName(status.phase));

@@ -5,6 +5,7 @@
 
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/state/records_lost.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -68,6 +69,34 @@ TEST_F(StatusReporterTest, ANewClusterWaitsForAllBrokersButARunningOneDoesNot) {
   observed_.pods[4].ready = false;
   EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=False");
   EXPECT_EQ(Condition("Ready").reason, "Serving");
+}
+
+TEST_F(StatusReporterTest, ALossDegradesTheClusterUntilItIsAcknowledged) {
+  ReportAfter(1);
+  observed_.losses = std::vector<kafka::Loss>{{.topic = "orders", .partition = 1}};
+  events_.clear();
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=True Degraded=True");
+  EXPECT_THAT(Condition("RecordsLost").message, ::testing::HasSubstr("orders-1"));
+  EXPECT_TRUE(IsReadyApartFromLosses(status_));
+  cluster_.status = status_;
+  const int64_t since_ms = Condition("Degraded").last_transition_time_ms;
+  observed_.pods[4].ready = false;
+  EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=True");
+  observed_.pods[4].ready = true;
+  const auto losses = std::exchange(observed_.losses, std::nullopt);
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=True Degraded=True");
+  EXPECT_EQ(Condition("Degraded").last_transition_time_ms, since_ms);
+  observed_.losses = losses;
+  observed_.losses->front().acknowledged_ms = 1;
+  EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
+  EXPECT_EQ(api::FindCondition(status_.conditions, "RecordsLost"), nullptr);
+  EXPECT_THAT(events_, ::testing::ElementsAre("Warning RecordsLost", "LossesAcknowledged"));
+}
+
+TEST_F(StatusReporterTest, AClusterWhoseLossesAreUnknownIsNotCalledHealthy) {
+  observed_.losses.reset();
+  ReportAfter(1);
+  EXPECT_EQ(Condition("Degraded").status, "Unknown");
 }
 
 TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {

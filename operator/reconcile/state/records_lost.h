@@ -1,0 +1,22 @@
+// A Cluster is Degraded while it has an unacknowledged loss (see lib/kafka/loss.h). Only a person can end that state,
+// so the operator's own work must not wait for it.
+#pragma once
+
+#include <string_view>
+
+#include "operator/api/cluster.h"
+#include "operator/api/condition.h"
+
+namespace dohle::reconcile {
+
+// This is both the type of a condition and a reason of Degraded.
+inline constexpr std::string_view kRecordsLost = "RecordsLost";
+
+// Returns true if the phase is Ready, or would be Ready if all losses were acknowledged.
+inline bool IsReadyApartFromLosses(const api::ClusterStatus& status) {
+  if (status.phase != api::ClusterPhase::kDegraded) return status.phase == api::ClusterPhase::kReady;
+  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  return degraded != nullptr && degraded->reason == kRecordsLost;
+}
+
+}  // namespace dohle::reconcile
