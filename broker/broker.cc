@@ -159,6 +159,7 @@ struct Broker::Parts {
   server::WaitingRequests waiting;
   server::ProgressMonitor progress{env, UsedDirectories(config())};
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle_io_threads};
+  server::ReplicaListing replica_listing;
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners controller_listeners;
   Listeners broker_listeners;
@@ -275,6 +276,7 @@ Status Broker::Parts::OpenStorage() {
   options.on_fatal = [this](const Status& status) { Fail(status); };
   options.on_loaded = [this](const metadata::MetadataImage& image) {
     security.authentication().RememberUsersOnDisk(image);
+    replica_listing.Load(image);
   };
   DOHLE_RETURN_IF_ERROR(recovery_file.Apply(options));
   DOHLE_ASSIGN_OR_RETURN(metadata_log, metadata::MetadataLog::Open(std::move(options)));
@@ -410,6 +412,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&suspected_brokers);
   metadata_log->AddPublisher(&live_config);
   metadata_log->AddPublisher(&quotas);
+  metadata_log->AddPublisher(&replica_listing);
   if (client_metrics != nullptr) metadata_log->AddPublisher(client_metrics.get());
   if (config().broker_role) {
     metadata_log->AddPublisher(&group_plane->consumer_metadata);
@@ -437,6 +440,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
 
 void Broker::Parts::OfferQuorumRecovery() {
   if (admin == nullptr) return;
+  admin->ServeReplicas(&replica_listing);
   admin->ServeQuorum(metadata_log->quorum_api());
   if (!config().controller_role) return;
   const auto restart = [this] { Fail(metadata::RestartForRecovery()); };

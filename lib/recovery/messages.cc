@@ -66,6 +66,32 @@ std::string Encode(const Request& request) {
                      fmt::join(request.intact, ","), fmt::join(request.emptied, ","));
 }
 
+std::string Encode(const std::vector<Placement>& placements) {
+  std::string text;
+  for (const Placement& each : placements) {
+    text += fmt::format("topic={} partition={} replicas={} complete={}\n", each.topic, each.partition,
+                        fmt::join(each.replicas, ","), fmt::join(each.complete, ","));
+  }
+  return text + fmt::format("partitions={}\n", placements.size());
+}
+
+std::optional<std::vector<Placement>> ParsePlacements(std::string_view text) {
+  std::vector<std::string_view> lines = NonEmptyParts(text, '\n');
+  if (lines.empty() || lines.back() != fmt::format("partitions={}", lines.size() - 1)) return std::nullopt;
+  lines.pop_back();
+  std::vector<Placement> placements;
+  for (const std::string_view line : lines) {
+    WordReader words(line);
+    const std::set<int32_t> replicas = words.Ids("replicas"), complete = words.Ids("complete");
+    placements.push_back({words.Text("topic"),
+                          words.Int32("partition"),
+                          {replicas.begin(), replicas.end()},
+                          {complete.begin(), complete.end()}});
+    if (!words.ok()) return std::nullopt;
+  }
+  return placements;
+}
+
 std::optional<Report> ParseReport(std::string_view text) {
   WordReader words(text);
   Report report{.cluster_id = words.Text("cluster"),

@@ -4,7 +4,8 @@
 // Each recovery starts a new generation of the metadata log, which continues at the next multiple of
 // kGenerationOffsets. An offset therefore reveals how many recoveries a log has seen.
 //
-// Both messages are one line of NAME=VALUE words. All functions are pure.
+// Both messages are one line of NAME=VALUE words. A list of placements has one such line for each partition, and a
+// last line that shows that it is complete. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dohle::recovery {
 
@@ -20,6 +22,16 @@ inline constexpr int64_t kGenerationOffsets = 1'000'000'000'000;
 inline constexpr int64_t kMaxGeneration = 1'000;
 
 constexpr int64_t GenerationOf(int64_t offset) { return offset / kGenerationOffsets; }
+
+// Says where the replicas of one partition are.
+struct Placement {
+  std::string topic;
+  int32_t partition = 0;
+  std::vector<int32_t> replicas;
+  std::vector<int32_t> complete;  // The replicas that were last known to have all committed records.
+
+  friend bool operator==(const Placement&, const Placement&) = default;
+};
 
 // Describes one node's copy of the metadata log.
 struct Report {
@@ -34,6 +46,8 @@ struct Report {
   int64_t last_record_ms = 0;  // The Unix time of the last record, or 0 if unknown.
   // Maps the voters in this log to their directory ids, which are empty in a static quorum.
   std::map<int32_t, std::string> voters;
+  // The partitions in this log. They are a message of their own, which is only fetched from a proposed survivor.
+  std::optional<std::vector<Placement>> placements = {};
 
   int64_t generation() const { return GenerationOf(end_offset); }
   friend bool operator==(const Report&, const Report&) = default;
@@ -60,8 +74,10 @@ struct Request {
 
 std::string Encode(const Report& report);
 std::string Encode(const Request& request);
+std::string Encode(const std::vector<Placement>& placements);
 // These return nothing if `text` is empty or malformed.
 std::optional<Report> ParseReport(std::string_view text);
 std::optional<Request> ParseRequest(std::string_view text);
+std::optional<std::vector<Placement>> ParsePlacements(std::string_view text);
 
 }  // namespace dohle::recovery

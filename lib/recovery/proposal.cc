@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -15,6 +16,47 @@ bool CanVote(const Report& node, const Report& best) {
   const auto voter = best.voters.find(node.node);
   return voter != best.voters.end() && node.controller && !node.abstains &&
          (voter->second.empty() || voter->second == node.directory);
+}
+
+// Returns a heading and one line for each topic of `partitions`. The size is limited, because a status holds the text.
+std::string ListPartitions(const std::vector<const Placement*>& partitions, std::string_view problem) {
+  constexpr size_t kMaxTopics = 50, kMaxIndexes = 50, kMaxTopicBytes = 249;
+  if (partitions.empty()) return "";
+  std::map<std::pair<bool, std::string_view>, std::vector<int32_t>>
+      by_topic;  // The internal topics are last.
+  for (const Placement* each : partitions)
+    by_topic[{each->topic.starts_with("__"), each->topic}].push_back(each->partition);
+  std::string text = fmt::format("{} {} {}:\n", partitions.size(),
+                                 partitions.size() == 1 ? "partition has" : "partitions have", problem);
+  size_t topics = 0;
+  for (auto& [key, indexes] : by_topic) {
+    if (++topics > kMaxTopics)
+      return text + fmt::format("  {} more topics are affected.\n", by_topic.size() - kMaxTopics);
+    std::ranges::sort(indexes);
+    const size_t others = indexes.size() - std::min(indexes.size(), kMaxIndexes);
+    indexes.resize(indexes.size() - others);
+    text += fmt::format("  {}: {}{}\n", key.second.substr(0, kMaxTopicBytes), fmt::join(indexes, ", "),
+                        others == 0 ? "" : fmt::format(" and {} more", others));
+  }
+  return text;
+}
+
+std::string DescribePartitions(const Report& best, const std::set<int32_t>& intact) {
+  if (!best.placements)
+    return fmt::format("Node {} has not listed its partitions, so it is unknown which have survived.\n",
+                       best.node);
+  const auto survives = [&](int32_t node) { return intact.contains(node); };
+  std::vector<const Placement*> lost, outdated;
+  for (const Placement& placement : *best.placements) {
+    if (std::ranges::none_of(placement.replicas, survives)) {
+      lost.push_back(&placement);
+    } else if (std::ranges::none_of(placement.complete, survives)) {
+      outdated.push_back(&placement);
+    }
+  }
+  if (lost.empty() && outdated.empty()) return "Every partition has a surviving replica that was in sync.\n";
+  return ListPartitions(lost, "no surviving replica") +
+         ListPartitions(outdated, "only surviving replicas that may lack records");
 }
 
 std::string DescribeProposal(const Proposal& proposal, const std::vector<Report>& reports, const Report& best,
@@ -37,6 +79,7 @@ std::string DescribeProposal(const Proposal& proposal, const std::vector<Report>
       "  Changes to topics, settings, users and ACLs after {}.\n"
       "  Records that only the lost nodes had.\n",
       best.node, since);
+  text += DescribePartitions(best, proposal.request.intact);
   if (proposal.may_return) {
     text +=
         "The nodes that do not respond may still have a majority. If you can start them, do that instead.\n"

@@ -51,6 +51,27 @@ TEST(ProposalTest, SilentVotersMayStillCompleteAMajority) {
   EXPECT_FALSE(Propose({Intact(0, 1, 10), Emptied(1), Emptied(2)}, {3}, 0).value().may_return);
 }
 
+TEST(ProposalTest, ListsThePartitionsWithoutASurvivingReplica) {
+  Report survivor = Intact(0, 1, 10);
+  const auto lists = [&](std::string_view text) {
+    return Propose({survivor, Emptied(1)}, {}, 0).value().description.find(text) != std::string::npos;
+  };
+  EXPECT_TRUE(lists("it is unknown which have survived"));
+  survivor.placements = std::vector<Placement>{{"safe", 0, {0, 1}, {0}}};
+  EXPECT_TRUE(lists("Every partition has a surviving replica"));
+  const std::string page = Encode(std::vector<Placement>{{"__x", 0, {1}, {1}},
+                                                         {"a", 2, {1, 2}, {1}},
+                                                         {"a", 0, {2}, {}},
+                                                         {"b", 1, {0, 1}, {1}},
+                                                         {"safe", 0, {0}, {0}}});
+  survivor.placements = ParsePlacements(page);
+  EXPECT_TRUE(
+      lists("3 partitions have no surviving replica:\n  a: 0, 2\n  __x: 0\n"
+            "1 partition has only surviving replicas that may lack records:\n  b: 1\n"));
+  EXPECT_FALSE(lists("safe"));
+  EXPECT_FALSE(ParsePlacements(page.substr(0, page.find('\n') + 1))) << "the page is incomplete";
+}
+
 TEST(ProposalTest, ARequestAppliesOnlyToTheApprovedLog) {
   const Request request = Propose({Intact(0, 1, 10)}, {}, 0).value().request;
   EXPECT_TRUE(request.Promotes(Intact(0, 1, 10)));

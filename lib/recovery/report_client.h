@@ -10,7 +10,8 @@
 namespace dohle::recovery {
 
 // Queries `endpoints` concurrently, and returns the reports sorted by node id. It omits the nodes that send no
-// valid report within a second. The task must run on an executor, and `transport` must outlive it.
+// valid report within a second. If the quorum needs a recovery, it also fetches the placements of the best
+// survivor from /replicas. The task must run on an executor, and `transport` must outlive it.
 env::Task<std::vector<Report>> FetchReports(env::Transport* transport, std::vector<env::Endpoint> endpoints);
 
 }  // namespace dohle::recovery

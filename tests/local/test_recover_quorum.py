@@ -71,6 +71,7 @@ def _approve(world, **spec):
     proposal = _recovery(world, "plan")
     equal("Proposed", proposal["phase"], "the phase")
     contains(proposal["message"], "may be lost", "the proposal")
+    contains(proposal["message"], "surviving replica", "the proposal")
     manifest = world.cluster(**spec)
     manifest["metadata"]["annotations"] = {"dohle.dev/approve": proposal["plan"]}
     world.write("cluster.yaml", manifest)

@@ -9,6 +9,7 @@ from harness.broker import dohle_executable, free_port
 from harness.cluster import BOTH, BROKER, DOHLE
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
 from robustness.test_repair import START_MS, create_topic, fill, produce, stored, succeed
 from robustness.test_unclean_recovery import check_replicas, crash
 
@@ -106,6 +107,22 @@ def test_two_disks_are_lost(new_cluster, voters):
     survivor.start()
     await_recovered(cluster, stored(lost[0]))
     equal(1, survivor.log_path.read_text().count("Recovered the metadata quorum"), "the number of recoveries")
+
+
+def test_the_proposal_lists_the_partitions_that_are_then_reported_as_lost(new_cluster, tmp_path):
+    cluster = new_cluster(voters="dynamic")
+    *lost, survivor = start(cluster)
+    create_topic(cluster, [1, 2], topic="unlucky")
+    survivor.stop()
+    crash(lost)
+    survivor.launch()  # Without a quorum, it knows the partitions only from its disk.
+    replace_disks(lost)
+    proposal = recover(survivor, code=1)
+    contains(proposal, "1 partition has no surviving replica:\n  unlucky: 0\n", "the proposal")
+    recover(survivor, "--yes")
+    await_recovered(cluster, stored(survivor))
+    dohle = Tool(tmp_path, cluster.bootstrap)
+    eventually(lambda: "unlucky" in dohle("cluster", "losses"), "the loss is reported")
 
 
 def test_the_newer_of_two_survivors_is_chosen(new_cluster):

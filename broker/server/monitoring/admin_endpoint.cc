@@ -20,6 +20,7 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
                                                                std::string version, http::HttpLimits limits) {
   std::unique_ptr<AdminEndpoint> made(new AdminEndpoint());
   AdminEndpoint* self = made.get();
+  self->pool_ = &env.blocking_pool;
   std::vector<http::HttpRoute> routes;
   const auto add_metrics = [&](std::string path, MetricsView view) {
     routes.push_back(
@@ -32,6 +33,7 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
   routes.push_back({"/certificates", [self] { return self->Certificates(); }});
   routes.push_back({"/quorum", [self] { return self->Quorum(); }});
+  routes.push_back({"/replicas", [self] { return self->Replicas(); }, http::RouteCost::kExpensive});
   routes.push_back({"/restore", [self] { return self->Restore(); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
@@ -85,6 +87,13 @@ env::Task<http::HttpResponse> AdminEndpoint::Quorum() {
   if (quorum_ != nullptr) report = co_await metadata::ReportLog(*quorum_.load());
   if (!report) co_return Text(503, "The metadata log is not open.\n");
   co_return Text(200, Encode(*report));
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Replicas() {
+  if (replicas_ == nullptr) co_return Text(503, "The metadata log is not open.\n");
+  auto render = [listing = replicas_.load()] { return listing->Page(); };
+  std::string page = co_await env::RunBlocking<std::string>(*pool_, render);
+  co_return Text(200, std::move(page));
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Restore() {

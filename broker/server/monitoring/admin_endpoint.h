@@ -1,4 +1,4 @@
-// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version, /certificates, /quorum and
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version, /certificates, /quorum, /replicas and
 // /restore. It starts listening before log recovery and stops last, so that liveness probes succeed for the
 // whole life of the process.
 //
@@ -14,6 +14,7 @@
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/quorum_api.h"
 #include "broker/server/monitoring/metrics_view.h"
+#include "broker/server/monitoring/replica_listing.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
@@ -36,6 +37,9 @@ class AdminEndpoint {
   // Makes /quorum return the report of `quorum` instead of 503. `quorum` must stay alive until the environment has
   // stopped.
   void ServeQuorum(metadata::QuorumMember* quorum) { quorum_ = quorum; }
+  // Makes /replicas return the page of `listing` instead of 503. `listing` must stay alive until the environment has
+  // stopped.
+  void ServeReplicas(const ReplicaListing* listing) { replicas_ = listing; }
   // Makes /restore return the backup::ClusterRestore in `metadata`, or 404 if there is none. `metadata` must stay
   // alive until the environment has stopped.
   void ServeRestore(const metadata::MetadataCache* metadata) { metadata_ = metadata; }
@@ -60,9 +64,12 @@ class AdminEndpoint {
   env::Task<http::HttpResponse> Readiness();
   env::Task<http::HttpResponse> Certificates();
   env::Task<http::HttpResponse> Quorum();
+  env::Task<http::HttpResponse> Replicas();
   env::Task<http::HttpResponse> Restore();
 
+  env::BlockingPool* pool_ = nullptr;
   std::atomic<metadata::QuorumMember*> quorum_{nullptr};
+  std::atomic<const ReplicaListing*> replicas_{nullptr};
   std::atomic<const metadata::MetadataCache*> metadata_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
