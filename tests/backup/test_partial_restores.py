@@ -55,6 +55,7 @@ def test_stalled_restore_continues_when_a_partial_result_is_allowed(store, tmp_p
             result = cluster.dohle.json("backup", "restore", "--topic=orders", "--to=copy", "--allow-partial")
         equal([("copy", 10, 10)], omitted(result), "the omissions")
         equal(list(range(20)), cluster.numbers("copy"), "the records")
+        contains(cluster.dohle.run("cluster", "health", code=None).out, "copy-0", "the cluster's health")
 
 
 @pytest.mark.parametrize("take_over", [False, True])

@@ -6,6 +6,7 @@
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/history/verify.h"
 #include "broker/archive/journal/journal_reader.h"
+#include "broker/controller/losses.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
 
@@ -314,16 +315,20 @@ env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
   controller::DecisionRunner::Decide decide = [&ready,
                                                &retention](const controller::DecisionContext& context) {
     controller::Changes changes;
+    std::vector<kafka::Loss> losses;
     for (; !ready.empty() && changes.records.size() < kCompletionBatchRecords; ready.pop_back()) {
       const auto& [id, reports] = ready.back();
       metadata::RecordList records = CompleteTopicRestore(context, id, reports, retention);
       if (records.empty()) {
         records = RecordOmissions(context.image, id, reports);
       } else {
-        log::Info("restore", "Completing the restore of the topic {}.", context.image.topics.Find(id)->name);
+        const metadata::TopicImage& topic = *context.image.topics.Find(id);
+        log::Info("restore", "Completing the restore of the topic {}.", topic.name);
+        AppendLossesOfRestore(context.image, topic, &losses);
       }
       controller::AppendAll(std::move(records), &changes.records);
     }
+    controller::AppendLosses(context, std::move(losses), &changes.records);
     changes.more = !ready.empty();
     return changes;
   };

@@ -390,4 +390,16 @@ RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& i
   return records;
 }
 
+void AppendLossesOfRestore(const MetadataImage& image, const metadata::TopicImage& topic,
+                           std::vector<kafka::Loss>* losses) {
+  const std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, topic.name);
+  DOHLE_CHECK(origin.has_value());
+  for (const backup::Omission& omission : origin->omissions) {
+    losses->push_back({topic.name, topic.id, omission.partition, kafka::LossCause::kPartialRestore,
+                       omission.first_offset, omission.end_offset});
+  }
+  if (origin->omissions_overflow)
+    losses->push_back({topic.name, topic.id, -1, kafka::LossCause::kPartialRestore});
+}
+
 }  // namespace dohle::archive

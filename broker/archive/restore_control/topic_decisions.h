@@ -6,9 +6,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/archive/restore_control/restore_plan.h"
 #include "broker/controller/decision.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::archive {
 
@@ -58,5 +60,8 @@ bool IsReadyToComplete(const metadata::MetadataImage& image, const TopicId& id, 
 // becomes inherited again if `retention` shows that all replicas have the same value as their default.
 metadata::RecordList CompleteTopicRestore(const controller::DecisionContext& context, const TopicId& id,
                                           const TopicReports& reports, const BrokerRetention& retention);
+// Appends one loss for each omission of the running restore of `topic`. They belong into the batch that completes it.
+void AppendLossesOfRestore(const metadata::MetadataImage& image, const metadata::TopicImage& topic,
+                           std::vector<kafka::Loss>* losses);
 
 }  // namespace dohle::archive
