@@ -17,8 +17,8 @@ namespace dohle::controller {
 // Appends the records that store those `losses` that the image lacks. Call it at most once for a batch. A loss without
 // a time gets the current one. If the list is full of unacknowledged losses, the others are only counted.
 //
-// A repeated loss with the cause kDisksLost replaces the first offset if it names a higher one, because the partition
-// has then recovered the earlier records.
+// A repeated loss with the cause kDisksLost or kUncleanElection replaces the first offset if it names a higher one,
+// because the partition has then recovered the earlier records.
 void AppendLosses(const DecisionContext& context, std::vector<kafka::Loss> losses, RecordList* records);
 
 // Returns the losses that the elections in `records` cause. `records` must be a decision about the image of `context`.

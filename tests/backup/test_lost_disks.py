@@ -40,6 +40,12 @@ def test_all_replicas_continue_from_the_backup(tmp_path):
         after = cluster.produce("orders", 300, 400).read("orders")
         equal(before, after[:300], "the records from before the loss")
         equal(list(range(400)), [record.offset for record in after], "the offsets")
+        eventually(
+            lambda: any(
+                "orders" in line and "300" in line for line in cluster.dohle("cluster", "losses").splitlines()
+            ),
+            "the reported loss begins after the recovered records",
+        )
         cluster.await_point()
 
 

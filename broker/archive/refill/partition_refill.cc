@@ -40,7 +40,10 @@ struct PartitionRefill {
       DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     }
     if (progress.own_end == kNoOffset) co_return OkStatus();
-    if (progress.recovered_end == kNoOffset) progress.recovered_end = observed.log_end;
+    if (progress.recovered_end == kNoOffset) {
+      progress.recovered_end = observed.log_end;
+      progress.recovered_epoch = tail.epoch;
+    }
     DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(clock.WallTimeMs()));
     DOHLE_CO_RETURN_IF_ERROR(co_await RecordRemovedTombstones());

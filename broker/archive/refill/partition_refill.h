@@ -38,6 +38,7 @@ struct RefillProgress {
   Offset own_end = kNoOffset;
   // The end of the recovered records, which is set on success. Any later records of the partition are lost.
   Offset recovered_end = kNoOffset;
+  LeaderEpoch recovered_epoch = kNoLeaderEpoch;  // The epoch of the last recovered record, if there is one.
   // The first and the exclusive end offset of each range that was left empty, because its object is lost.
   std::vector<std::pair<Offset, Offset>> skipped;
 

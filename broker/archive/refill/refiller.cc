@@ -58,6 +58,30 @@ void LogRefill(const RefillJob& job) {
   }
 }
 
+// The loss that the election has recorded begins at the end of the elected log, although the bucket has had more.
+void ReportLossesOfRefill(const RefillJob& job, const TieringOptions& options) {
+  const RefillProgress& progress = job.progress;
+  if (progress.own_end == kNoOffset || options.report_loss == nullptr) return;
+  for (kafka::Loss loss : options.stored_losses(job.id.topic_id, job.id.index)) {
+    const bool of_election =
+        loss.cause == kafka::LossCause::kDisksLost || loss.cause == kafka::LossCause::kUncleanElection;
+    // The copy has caught up with a loss only if it ends with records that the loss can include.
+    if (!of_election || loss.acknowledged() || progress.recovered_epoch == kNoLeaderEpoch ||
+        loss.leader_epoch < progress.recovered_epoch.value())
+      continue;
+    loss.first_offset = progress.recovered_end.value();
+    options.report_loss(std::move(loss));
+  }
+  for (const auto& [first, end] : progress.skipped) {
+    options.report_loss({.topic = job.name.topic,
+                         .topic_id = job.id.topic_id,
+                         .partition = job.id.index.value(),
+                         .cause = kafka::LossCause::kMissingSegment,
+                         .first_offset = first.value(),
+                         .end_offset = end.value()});
+  }
+}
+
 }  // namespace
 
 struct Refiller::Driver {
@@ -147,6 +171,7 @@ struct Refiller::Driver {
     }
     job->waits = false;
     if (!ended()) LogRefill(*job);
+    if (!ended()) ReportLossesOfRefill(*job, options.archive);
     // Only the metadata ends the job, so the response does not matter.
     for (int64_t attempts = 0; !ended(); ++attempts) {
       const std::optional<PartitionEpoch> partition_epoch = PartitionEpochOf(*job);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
 #include "broker/storage/set_aside.h"
@@ -47,8 +48,14 @@ const metadata::TopicImage* TopicOfDirectory(const MetadataImage& image, const s
   return nullptr;
 }
 
-bool ServesInSync(const PartitionRegistration& state, NodeId broker) {
-  return state.leader != kNoNode && state.InIsr(broker);
+// A leader that awaits a refill may still get its records back from the bucket.
+bool ServesInSync(const MetadataImage& image, const PartitionRegistration& state, NodeId broker) {
+  return state.leader != kNoNode && state.InIsr(broker) && !metadata::AwaitsRefill(image, state);
+}
+
+// Returns true if a repeated report of `loss` can raise its first offset. See controller::AppendLosses().
+bool CanBeNarrowed(const Loss& loss) {
+  return loss.cause == kafka::LossCause::kDisksLost || loss.cause == kafka::LossCause::kUncleanElection;
 }
 
 LeaderEpoch DoubtfulEpoch(const MetadataImage& image, const Loss& loss, const PartitionRegistration& state,
@@ -98,8 +105,7 @@ void LossWatcher::Add(Suspicion suspicion) {
     unsaved_ = true;
   }
   int64_t& first_offset = entry->second.loss.first_offset;
-  const bool narrows =
-      suspicion.loss.cause == kafka::LossCause::kDisksLost && suspicion.loss.first_offset > first_offset;
+  const bool narrows = CanBeNarrowed(suspicion.loss) && suspicion.loss.first_offset > first_offset;
   if (narrows) first_offset = suspicion.loss.first_offset;
   unsaved_ = unsaved_ || is_new || narrows;
 }
@@ -323,7 +329,7 @@ env::Task<void> LossWatcher::Decide(metadata::ImagePtr image, std::string key) {
   LossEvidence evidence;
   if (!is_stray && state->HasReplica(node_id_)) {
     const std::shared_ptr<Partition> partition = partitions_.Find(loss.topic_id, index);
-    DOHLE_CHECK(ServesInSync(*state, node_id_));
+    DOHLE_CHECK(ServesInSync(*image, *state, node_id_));
     if (partition == nullptr) co_return;
     // The lane also ensures that a truncation has finished filling the directory.
     auto read = [&](storage::Log& log, Offset) {
@@ -396,7 +402,7 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     // A replica sets its records aside before it rejoins the ISR, so the search has seen those directories.
     std::erase_if(starts_, [&](const auto& entry) {
       const PartitionRegistration* state = FindState(*image, entry.first.topic_id, entry.first.partition);
-      return state == nullptr || !state->HasReplica(node_id_) || ServesInSync(*state, node_id_);
+      return state == nullptr || !state->HasReplica(node_id_) || ServesInSync(*image, *state, node_id_);
     });
   }
   // Only this coroutine removes suspicions from now on, so the keys stay valid while it is suspended.
@@ -405,7 +411,7 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     const PartitionRegistration* state =
         FindState(*image, suspicion.loss.topic_id, PartitionIndex(suspicion.loss.partition));
     const bool catches_up = suspicion.kind != SuspicionKind::kStrayLog && state != nullptr &&
-                            state->HasReplica(node_id_) && !ServesInSync(*state, node_id_);
+                            state->HasReplica(node_id_) && !ServesInSync(*image, *state, node_id_);
     if (suspicion.kind != SuspicionKind::kLost && !catches_up) undecided.push_back(key);
   }
   for (const std::string& key : undecided) co_await Decide(image, key);
@@ -415,8 +421,7 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     const Loss& loss = suspicion.loss;
     const auto entry = entries.find(LossIdOf(loss));
     const Loss stored = entry == entries.end() ? Loss() : kafka::ParseLoss(entry->second);
-    if (entry == entries.end() ||
-        (loss.cause == kafka::LossCause::kDisksLost && stored.first_offset < loss.first_offset)) {
+    if (entry == entries.end() || (CanBeNarrowed(loss) && stored.first_offset < loss.first_offset)) {
       unreported.push_back(loss);
     } else if (stored.acknowledged() || !loss.has_directory()) {
       finished.push_back(key);
