@@ -35,7 +35,7 @@ dohle_test(broker_replica_test
        partition/verification_guards_test.cc
        repair/replica_rebuilder_test.cc repair/replica_repairer_test.cc
        tiered/starting_state_test.cc tiered/tiered_log_test.cc
-  DEPS broker_replica env_posix env_sim)
+  DEPS broker_replica broker_storage_set_aside env_posix env_sim)
 
 dohle_library(broker_replica_loss PROFILE broker_compact
   SRCS loss/loss_watcher.cc loss/suspicion.cc

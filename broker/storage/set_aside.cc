@@ -121,12 +121,17 @@ Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
   return status;
 }
 
-StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, uint64_t start, uint64_t end) {
+StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, Offset end_offset,
+                                    uint64_t start, uint64_t end) {
   env::FileSystem& file_system = log.file_system();
   const std::string directory = UnusedStrayPath(file_system, log.directory(), log.partition(), offset);
   Status kept = CreateSetAsideDirectory(file_system, directory);
   if (kept.ok()) kept = CopySegmentBytes(segment, start, SegmentPathIn(directory, offset), end);
-  if (kept.ok()) kept = file_system.SyncDirectory(directory);
+  // This file reveals the loss if the broker crashes before it has stored its report.
+  if (kept.ok()) {
+    kept = file_system.WriteFileAtomically(env::JoinPath(directory, kCorruptOffsetsFile),
+                                           fmt::format("{} {}", offset.value(), end_offset.value()));
+  }
   if (kept.ok()) return directory;
   (void)RemoveOwnFiles(file_system, directory);
   return kept;
@@ -161,13 +166,15 @@ Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
 
 bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) return false;
+  // The copy is only a precaution, so it must not count as a loss.
+  (void)SettleSetAside(file_system, path);
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
   const Status renamed = file_system.Rename(path, kept);
   if (renamed.ok()) {
     log::Info(
         "storage",
         "The broker crashed before it removed a replica that was reassigned. The replica was moved to {}, "
-        "and will be removed in seven days.",
+        "and is kept for seven days.",
         kept);
   } else {
     log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));

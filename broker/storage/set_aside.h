@@ -19,6 +19,8 @@ inline constexpr std::string_view kSetAsideFile = "dohle-set-aside";
 inline constexpr std::string_view kSettledFile = "dohle-settled";
 // A follower writes the first offset that it gives up and its high watermark into this file.
 inline constexpr std::string_view kDivergenceFile = "dohle-divergence";
+// This file holds the first offset and the end offset of corrupt batches that a leader gives up.
+inline constexpr std::string_view kCorruptOffsetsFile = "dohle-corrupt-offsets";
 inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 
 // Durably sets aside the batches of `log` from the one that contains `from` on, and then calls `truncate`, which must
@@ -29,9 +31,10 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
                            absl::FunctionRef<Status()> truncate);
 
-// Durably copies the bytes [start, end) of `segment`, which belong at `offset` of `log`, into a new
-// directory, and returns that directory. The caller must be in the lane of the log.
-StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, uint64_t start, uint64_t end);
+// Durably copies the corrupt bytes [start, end) of `segment`, which held the offsets [offset, end_offset) of
+// `log`, into a new directory, and returns that directory. The caller must be in the lane of the log.
+StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, Offset end_offset,
+                                    uint64_t start, uint64_t end);
 
 // Sets aside the batches that the recovery of one log removes because they follow damaged or lost records. On a
 // full disk, the methods log an error and return OK, and the batches are then lost. Otherwise the log would stay

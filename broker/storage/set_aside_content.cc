@@ -35,6 +35,18 @@ Status VisitIntactBatches(env::FileSystem& file_system, const std::string& path,
   return OkStatus();
 }
 
+// Returns an empty content if the directory `path` lacks kCorruptOffsetsFile.
+StatusOr<SetAsideContent> ReadCorruptOffsets(env::FileSystem& file_system, const std::string& path) {
+  const StatusOr<std::string> note = file_system.ReadFileToString(env::JoinPath(path, kCorruptOffsetsFile));
+  if (absl::IsNotFound(note.status())) return SetAsideContent();
+  DOHLE_RETURN_IF_ERROR(note.status());
+  const std::vector<std::string_view> words = NonEmptyParts(*note, ' ');
+  const auto first = words.size() == 2 ? ParseNumber<int64_t>(words[0]) : std::nullopt;
+  const auto end = words.size() == 2 ? ParseNumber<int64_t>(words[1]) : std::nullopt;
+  if (!first || !end || *first < 0 || *first >= *end) return SetAsideContent{.corrupt = true};
+  return SetAsideContent{.first_offset = Offset(*first), .end_offset = Offset(*end), .corrupt = true};
+}
+
 }  // namespace
 
 StatusOr<std::vector<StrayDirectory>> ListUnsettledDirectories(env::FileSystem& file_system,
@@ -60,7 +72,8 @@ StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, cons
     if (name && !entry.is_directory && name->suffix == kLogSuffix)
       segments[name->base_offset] = env::JoinPath(path, entry.name);
   }
-  SetAsideContent content;
+  DOHLE_ASSIGN_OR_RETURN(SetAsideContent content, ReadCorruptOffsets(file_system, path));
+  if (content.corrupt) return content;
   const auto take_first = [&](const BatchHeader& header) {
     content.first_offset = header.base_offset;
     return false;

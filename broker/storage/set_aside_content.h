@@ -30,7 +30,8 @@ struct SetAsideContent {
   Offset end_offset = kNoOffset;
   LeaderEpoch last_epoch = kNoLeaderEpoch;
   // It is set if a follower has given up the records, and holds that follower's high watermark.
-  std::optional<Offset> diverged_high_watermark;
+  std::optional<Offset> diverged_high_watermark = {};
+  bool corrupt = false;  // If it is true, the offsets are those of corrupt batches that were given up.
 };
 
 // Reads the last segment of the directory `path` and the beginning of its first one. Returns kNotFound if the directory

@@ -113,3 +113,16 @@ def test_a_missing_segment_is_reported_once(cluster, dohle):
     await_verdicts(cluster)
     equal([], dohle.json("cluster", "losses"), "the losses")
     equal(records, stored(node), "the remaining records")
+
+
+def test_a_corrupt_batch_is_reported_once(cluster, dohle):
+    create_topic(cluster, [1], SEGMENTS)
+    fill(cluster)
+    node = cluster.brokers()[0]
+    path = segments(node)[0]
+    flip(path, batch_bytes(path) + 100)
+    cluster.restart(node)
+    await_losses(dohle, ("orders", "corrupt-batch", 1, 1))
+    cluster.restart(node)
+    cluster.await_whole()
+    equal(1, len(dohle.json("cluster", "losses")), "the number of losses")

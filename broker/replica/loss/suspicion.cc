@@ -58,6 +58,7 @@ std::optional<Loss> Judge(const Suspicion& suspicion, const LossEvidence& eviden
     return WithRange(loss, is_stray ? LossCause::kStrayLog : LossCause::kLogShortened, kNoOffset, kNoOffset,
                      epoch);
   }
+  if (content.corrupt) return set_aside(LossCause::kCorruptBatch, content.first_offset);
   if (suspicion.kind == Suspicion::Kind::kStrayLog) {
     if (!suspicion.in_doubt || !has_records) return std::nullopt;
     return set_aside(LossCause::kStrayLog, content.first_offset);

@@ -44,6 +44,11 @@ TEST_F(SuspicionTest, RecordsBehindDamageAreLostUnlessAnotherReplicaHadThem) {
   EXPECT_EQ(Verdict(), "log-shortened 25 to 39") << "the partition has other records at these offsets";
 }
 
+TEST_F(SuspicionTest, CorruptBatchesThatWereGivenUpAreAlwaysLost) {
+  evidence_.content = {.first_offset = Offset(25), .end_offset = Offset(40), .corrupt = true};
+  EXPECT_EQ(Verdict(), "corrupt-batch 25 to 39");
+}
+
 TEST_F(SuspicionTest, RecordsThatRetentionHasPassedAreNotLost) {
   suspicion_.in_doubt = true;
   evidence_.kept->epochs.TruncateFromStart(Offset(45));

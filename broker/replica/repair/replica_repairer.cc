@@ -249,7 +249,9 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
         "The records at the offsets {} to {} of {} are lost, because they are corrupt and no replica has an "
         "intact copy. Consumers skip these offsets.{}",
         ranges[i].first_offset.value(), ranges[i].end_offset.value() - 1, ToString(attempt.partition.name()),
-        directories[i].empty() ? "" : " The damaged bytes stay in " + directories[i] + " for seven days.");
+        directories[i].empty() ? "" : " The damaged bytes were moved to " + directories[i] + ".");
+    ReportLoss(attempt.partition, kafka::LossCause::kCorruptBatch, ranges[i].first_offset,
+               ranges[i].end_offset, directories[i]);
   }
   // The followers are about to copy the empty batches, which must not acknowledge the lost records.
   if (!ranges.empty() && ranges.back().end_offset > replica.high_watermark)
@@ -257,11 +259,16 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
   return OkStatus();
 }
 
-void ReplicaRepairer::ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first,
-                                 Offset end) const {
+void ReplicaRepairer::ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end,
+                                 std::string set_aside) const {
   if (report_loss_ == nullptr) return;
-  report_loss_({partition.name().topic, partition.topic_id(), partition.name().partition.value(), cause,
-                first.value(), end.value()});
+  report_loss_({.topic = partition.name().topic,
+                .topic_id = partition.topic_id(),
+                .partition = partition.name().partition.value(),
+                .cause = cause,
+                .first_offset = first.value(),
+                .end_offset = end.value(),
+                .set_aside = std::move(set_aside)});
 }
 
 void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {

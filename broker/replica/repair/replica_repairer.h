@@ -72,7 +72,8 @@ class ReplicaRepairer {
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
   env::Task<void> RepairNext(Partition& partition);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
-  void ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end) const;
+  void ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end,
+                  std::string set_aside = {}) const;
   env::Task<Status> Repair(Attempt& attempt);
   // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
   // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.

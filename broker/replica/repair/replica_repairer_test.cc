@@ -7,6 +7,7 @@
 #include "broker/replica/repair/log_scrubber.h"
 #include "broker/replica/repair/log_verification.h"
 #include "broker/replica/testing/test_lead.h"
+#include "broker/storage/set_aside_content.h"
 
 namespace dohle::replica {
 namespace {
@@ -173,6 +174,8 @@ TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
 TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   Prepare({1});
   const std::string damaged = SegmentBytes();
+  std::vector<kafka::Loss> losses;
+  repairer_.SetLossSink([&](kafka::Loss loss) { losses.push_back(std::move(loss)); });
   Scrub();
   for (const StatusCode unknown : {StatusCode::kUnavailable, StatusCode::kNotFound}) {
     peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, unknown}};
@@ -183,6 +186,10 @@ TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   Repair();
   EXPECT_FALSE(partition_->local_log().damaged());
   EXPECT_EQ(RecordCounts(), (std::vector{2, 0, 2}));
+  ASSERT_EQ(losses.size(), 1u);
+  EXPECT_EQ(LostOffsetsText(losses[0]), "2 to 3");
+  const auto content = storage::ReadSetAsideContent(node_.env().file_system, losses[0].set_aside).value();
+  EXPECT_TRUE(content.corrupt && content.first_offset == Offset(2) && content.end_offset == Offset(4));
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
 }
 

@@ -374,7 +374,8 @@ StatusOr<std::string> SegmentRepair::SetAside(Log& log, const GivenUp& range) co
   Segment* segment = view_.FindIn(log);
   if (segment == nullptr) return SegmentChangedError();
   if (range.position == range.end_position) return std::string();
-  return SetAsideBytes(log, *segment, range.first_offset, range.position, range.end_position);
+  return SetAsideBytes(log, *segment, range.first_offset, range.end_offset, range.position,
+                       range.end_position);
 }
 
 // Returns true if the header that seems to end the hole is part of a record of `batch`.
