@@ -7,10 +7,14 @@
 #include <optional>
 #include <utility>
 
+#include "lib/kafka/loss.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record_batch.h"
+#include "lib/kafka/user_registry.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/checkers.h"
@@ -80,6 +84,7 @@ class Run {
   env::Task<void> AwaitFullIsr();
   env::Task<void> AwaitVoters();
   env::Task<void> QueryQuorum();
+  env::Task<void> CheckNoLossIsReported();
   bool ReplicasHaveAll();
   bool MetadataIsEverywhere();
   void AwaitReplicas(const std::function<bool()>& complete);
@@ -289,8 +294,31 @@ env::Task<void> Run::VerifyCluster() {
   }
   co_await AwaitVoters();
   co_await AwaitFullIsr();
+  if (history_.power_cuts().empty()) co_await CheckNoLossIsReported();
   co_await QueryQuorum();
   looked_ = true;
+}
+
+// The faults of this workload leave an intact copy of every committed record, so any report is a false alarm.
+env::Task<void> Run::CheckNoLossIsReported() {
+  // A broker judges its findings within two checks after its replica is in sync.
+  co_await env::Sleep(absl::Seconds(3));
+  for (step_ = "listing the losses";;) {
+    kafka::DescribeConfigsRequest request;
+    request.resources.push_back({kafka::kUserRegistryResourceType, kafka::kLossesResourceName, std::nullopt});
+    auto response =
+        co_await looker_->Call<kafka::DescribeConfigsResponse>(RequestTarget::Any(), std::move(request), 4);
+    if (response.ok() && response->message.results.at(0).error_code == 0) {
+      for (const auto& entry : response->message.results[0].configs) {
+        const kafka::Loss loss = kafka::ParseLoss(entry.value->view());
+        // The administrator's other topics can have a single replica.
+        if (std::ranges::count(kTopics, loss.topic) > 0)
+          history_.Violation("false alarm: " + DescribeLoss(loss));
+      }
+      co_return;
+    }
+    co_await env::Sleep(absl::Milliseconds(200));
+  }
 }
 
 // Waits until every controller is a voter again.
