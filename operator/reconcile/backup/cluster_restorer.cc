@@ -11,6 +11,7 @@
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/networking/network_policies.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/tiering/object_storage_report.h"
@@ -50,7 +51,8 @@ struct ClaimedRestore {
 ClaimedRestore ReadClaimedRestore(const LiveObjects& live) {
   ClaimedRestore claimed;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (NodeOf(claim->meta) < 0 || claim->meta.deleting()) continue;
+    if (NodeOf(claim->meta) < 0) continue;
+    if (claim->meta.deleting() && !claim->meta.HasFinalizer(kClaimFinalizer)) continue;
     const std::string mark(claim->meta.Annotation(kRestorePointAnnotation));
     claimed.has_claims = true;
     claimed.complete = claimed.complete || mark == kRestoreCompleteMark;
@@ -148,6 +150,9 @@ env::Task<void> ClusterRestorer::Prepare(ClusterResource* cluster, const LiveObj
     report_.status->point = claimed.point;
   } else if (!cluster->spec.restore) {
     report_ = {};
+  } else if (!claimed.has_claims && !cluster->status.cluster_id.empty() && report_.in_progress() &&
+             report_.status && report_.status->point >= 0) {
+    // The claims were deleted. The restore continues on the retained volumes, whose new claims get the mark.
   } else if (claimed.has_claims || !cluster->status.cluster_id.empty()) {
     report_ = {"ExistingVolumes",
                "The field spec.restore has no effect, because the cluster already exists. To restore the "

@@ -159,7 +159,7 @@ class Planner {
     if (failure.problem == "NodeLost" && !IsVoter(*input_.topology, broker.id)) scope = WipeScope::kLostNode;
     if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty()) {
       *waiting = false;
-      return blocker + "; repair the disk, or delete the claim and the Pod manually";
+      return blocker + "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually";
     }
     if (broker.unusable_ms < input_.replace_after_ms)
       return fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)",

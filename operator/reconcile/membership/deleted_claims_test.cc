@@ -72,6 +72,24 @@ TEST_F(DeletedClaimTest, IsReleasedIfItsVolumeIsLost) {
   EXPECT_EQ(Actions(), "ReleaseClaim");
 }
 
+TEST_F(DeletedClaimTest, NeverBringsBackAVolumeThatWasFoundBroken) {
+  k8s::Json volume = *Volume("Retain").body;
+  volume["metadata"]["annotations"]["dohle.dev/reclaim-policy"] = "Delete";
+  Endanger(*ReadOwnedObject(volume));
+  EXPECT_EQ(Actions(), "ReleaseClaim");
+}
+
+TEST_F(DeletedClaimTest, ReturnsWithTheIdOfItsRetainedVolume) {
+  live_[k8s::kPersistentVolumeClaims.plural].clear();
+  k8s::Json volume = *Volume("Retain").body;
+  volume["spec"]["claimRef"]["name"] = "data-main-4";
+  storage_.retained.push_back(*ReadOwnedObject(volume));
+  const Membership membership = ComputeMembership(cluster_, live_, nullptr, &storage_);
+  ASSERT_EQ(membership.members.size(), 1U);
+  EXPECT_EQ(membership.members.front().id, 4);
+  EXPECT_FALSE(membership.members.front().initial_voter);
+}
+
 TEST_F(DeletedClaimTest, KeepsItsFinalizerButNeverGetsItAgain) {
   const k8s::Json finalizers = DesiredClaim()["metadata"]["finalizers"];
   EXPECT_EQ(finalizers, k8s::Json::array({std::string(kClaimFinalizer)}));

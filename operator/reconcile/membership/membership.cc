@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/parse_number.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
@@ -22,6 +23,19 @@ namespace {
 using resources::Member;
 using resources::Quorum;
 using resources::Removal;
+
+// After the deletion of their claims, only the retained volumes record the IDs of the brokers.
+void AddRetainedBrokers(const ClusterResource& cluster, const StorageState& storage, ClaimState* data) {
+  auto staying = std::ranges::count_if(
+      data->brokers, [](const auto& entry) { return entry.second.removal != Removal::kDone; });
+  for (const OwnedObject& volume : storage.retained) {
+    const std::string claim = k8s::FindString(*volume.body, "spec.claimRef.name");
+    const auto id = ParseNumber<int32_t>(claim.substr(claim.rfind('-') + 1));
+    if (!id || resources::IsDedicated(*id) || volume.meta.deleting() || staying >= cluster.spec.brokers)
+      continue;
+    if (data->brokers.try_emplace(*id, Member{.id = *id}).second) ++staying;
+  }
+}
 
 void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, const Quorum& quorum,
                        const Topology* topology, std::map<int32_t, Member>* members) {
@@ -272,6 +286,7 @@ const Member* Membership::Find(int32_t id) const {
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology, const StorageState* storage) {
   ClaimState data = ReadClaims(cluster, live);
+  if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &data);
   // Claims without annotations start with a provisional cluster id (see restore/volume_identity.h).
   if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
   Membership membership = data.quorum ? ExistingMembership(cluster, live, data, topology, storage)

@@ -115,9 +115,13 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const OwnedOb
   const auto volume = input.storage.endangered.find(claim.meta.uid);
   if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
   // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
+  // The annotation without the label records that decision, because the evidence disappears with the Pod.
+  if (PolicyOf(volume->second) == "Retain" &&
+      !volume->second.meta.Annotation(kPreviousPolicyAnnotation).empty())
+    return std::nullopt;
   const int32_t id = NodeOf(claim.meta);
   const bool broken = HasBrokenVolume(input, id);
-  if (broken && (PolicyOf(volume->second) == "Retain" || IsDispensable(input, id))) return std::nullopt;
+  if (broken && IsDispensable(input, id)) return std::nullopt;
   const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.live));
   return PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
                      fmt::format("claim {} was deleted while it is in use", claim.meta.name.name));
