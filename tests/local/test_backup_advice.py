@@ -1,11 +1,13 @@
-"""Breaks the backup of a Cluster, and follows the advice in the condition BackupReady."""
+"""Breaks the backup of a Cluster, and follows the advice in the conditions."""
 
 import re
 
 import pytest
 
+from backup.backup_cluster import contents
+from backup.test_disturbed_restores import MARK, stalled
 from harness.object_stores import Directory
-from harness.scenario import eventually
+from harness.scenario import contains, eventually
 from harness.tool import Tool
 from local.edits import start_editable
 from local.world import LONG, condition, topic
@@ -74,3 +76,25 @@ def test_lost_records_are_reported_until_they_are_given_up(world, store):
     command = re.search(r"`dohle (.*?)`", _await_condition(world, "False", "topic trim logs"))[1]
     tool(*command.split(), "--yes")
     _await_condition(world, "True")
+
+
+def test_stalled_restore_of_a_topic_continues_when_a_partial_result_is_allowed(world, store):
+    tool = Tool(world.log.parent, world.bootstrap)
+    world.write("marked.yaml", topic("marked", partitions=1))
+    world.ready("Topic", "marked", LONG)
+    world.produce("marked", [MARK])
+    eventually(
+        lambda: any(str(MARK).encode() in data for data in contents(store).values()), "it is uploaded", LONG
+    )
+    uploaded = tool.json("backup", "list")["point"]
+
+    def has_newer_point():
+        world.produce("ticks", [0])
+        return tool.json("backup", "list")["point"] > uploaded + 1
+
+    eventually(has_newer_point, "a restore point has the record", LONG, 1)
+    with stalled(store):
+        world.write("copy.yaml", topic("copy", restore={"topicName": "marked"}))
+        contains(world.not_ready("copy", "RestoreFailed", LONG), "artial", "the advice")
+        world.write("copy.yaml", topic("copy", restore={"topicName": "marked", "allowPartial": True}))
+        world.event("copy", "PartiallyRestored", LONG)

@@ -78,6 +78,26 @@ env::Task<StatusOr<int64_t>> SelectOwnPoint(KafkaClient* kafka, const TopicResou
   co_return response->plan->point;
 }
 
+// Returns the request that lets the running restore of `candidate` leave out damaged objects, if its spec has
+// allowed that since the start.
+std::optional<backup::Request> LaterConsentOf(const TopicCandidate& candidate,
+                                              const ObservedCluster& observed) {
+  const TopicResource& resource = *candidate.resource;
+  const auto found = observed.restores.find(resource.KafkaName());
+  if (found == observed.restores.end() || found->second.complete || !candidate.owns_topic() ||
+      resource.meta.deleting() || !resource.spec.restore || !resource.spec.restore->allow_partial ||
+      !resource.status.restore)
+    return std::nullopt;
+  const backup::TopicRestore& origin = found->second.origin;
+  backup::Request request = PlanRequestOf(resource);
+  if (origin.allow_partial || origin.with_cluster || origin.bucket || origin.source_topic != request.topic ||
+      origin.point != resource.status.restore->point)
+    return std::nullopt;
+  request.operation = backup::Operation::kRestoreTopic;
+  request.point = origin.point;
+  return request;
+}
+
 }  // namespace
 
 bool MayRestore(const TopicResource& resource, const backup::Plan& plan) {
@@ -141,6 +161,11 @@ env::Task<void> ObserveTopicRestores(KafkaClient* kafka, const std::vector<Topic
       snapshot->observed.restores[progress.topic] = progress;
   } else if (IsRestoreDelayed(response.status())) {
     for (const std::string& name : names) snapshot->configs.erase(name);
+  }
+  for (const TopicCandidate& candidate : *candidates) {
+    // The restore keeps reporting its error until a later pass has succeeded with this request.
+    if (const std::optional<backup::Request> consent = LaterConsentOf(candidate, snapshot->observed))
+      (void)co_await backup::Call(kafka->client, *consent);
   }
 }
 
