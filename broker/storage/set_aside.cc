@@ -97,7 +97,17 @@ Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
         log.file_system().WriteFileAtomically(env::JoinPath(directory, kDivergenceFile),
                                               fmt::format("{} {}", start.value(), high_watermark.value()));
   }
+  // Without a high watermark, the records are in the object store, and are no loss.
+  const bool uploaded = high_watermark == kNoOffset;
+  if (status.ok() && uploaded) status = SettleSetAside(log.file_system(), directory);
   if (status.ok()) status = truncate();
+  if (status.ok() && uploaded) {
+    log::Info("storage",
+              "The offsets {} to {} of {} are in the object store. In case an object is damaged, their local "
+              "copies stay in {} for seven days, or until the disk is almost full.",
+              start.value(), end.value() - 1, ToString(log.partition()), directory);
+    return status;
+  }
   if (status.ok()) {
     log::Warning("storage",
                  "The leader of {} does not have the offsets {} to {} of this replica, which may have been "
@@ -198,6 +208,14 @@ Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& lo
     const StatusOr<int64_t> marked_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
     const int64_t wanted_ms = retention_ms(name->partition);
     const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
+    if (marked_ms.ok() && space_is_low &&
+        file_system.ReadFileToString(env::JoinPath(path, kDivergenceFile), 64)
+            .value_or("")
+            .ends_with(" -1")) {
+      log::Info("storage", "Removing {} to free space. Its records are in the object store.", path);
+      DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
+      continue;
+    }
     if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
     if (!space_is_low && !file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
     log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);

@@ -28,6 +28,9 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 //
 // If the batches cannot be set aside, it returns that error without calling `truncate`. Otherwise, it returns the
 // result of `truncate`. The caller must be in the lane of the log.
+//
+// A `high_watermark` of kNoOffset means that the object store should have the records too. The directory is then
+// settled at once, and is removed as soon as space is low.
 Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
                            absl::FunctionRef<Status()> truncate);
 

@@ -256,8 +256,13 @@ env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const st
       return InvalidArgumentError("the leader sent the future epoch {}", prefix.epochs.back().epoch.value());
     if (diverged || prefix.end_offset > log.log_end_offset()) {
       future_replica_.InvalidateFrom(Offset(0));
-      DOHLE_RETURN_IF_ERROR(
-          RemoveRecords(diverged ? Offset(0) : prefix.end_offset, [&] { return log.RestartAfter(prefix); }));
+      const auto remove = [&] { return log.RestartAfter(prefix); };
+      // This replica has not verified the chunks that replace its segments, and may have their last copy.
+      const bool unverified =
+          !diverged && !prefix.empty() && log.size_bytes() > 0 && log.log_end_offset() > prefix.start_offset;
+      DOHLE_RETURN_IF_ERROR(unverified ? storage::SetAsideAndTruncate(log, /*from=*/kNoOffset,
+                                                                      /*high_watermark=*/kNoOffset, remove)
+                                       : RemoveRecords(diverged ? Offset(0) : prefix.end_offset, remove));
     }
     started_in_ = leader_epoch;
     return OkStatus();

@@ -2,6 +2,7 @@
 #include "broker/replica/tiered/starting_state.h"
 
 #include "broker/replica/testing/test_replica_fetchers.h"
+#include "broker/storage/set_aside.h"
 
 namespace dohle::replica {
 namespace {
@@ -59,6 +60,27 @@ TEST_F(StartingStateTest, EmptyFollowerWaitsForTheUploadWithoutDelayingOtherPart
   world_.network().ResetConnections("leader", "follower");
   leader_.led[Key(0)].uploading = false;
   ExpectLocalStart(30);
+}
+
+TEST_F(StartingStateTest, AReturningFollowerKeepsItsUnverifiedSegmentsUntilSpaceIsLow) {
+  Tier(/*skips=*/false);
+  Follow({0}, 3);
+  ExpectLocalStart(0);
+  AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
+  ASSERT_TRUE(source_.Roll(0).ok());
+  AppendTo(Lead(0, 3), LeaderEpoch(3), 10);
+  ASSERT_TRUE(source_.DropSegmentsBelow(Offset(50)).ok());
+  ExpectLocalStart(50);
+  env::FileSystem& files = follower_node_.env().file_system;
+  const int64_t now_ms = follower_node_.env().clock.WallTimeMs();
+  const auto unlimited = [](const TopicPartition&) { return int64_t{-1}; };
+  for (const bool space_is_low : {false, true}) {
+    ASSERT_EQ(storage::RemoveExpiredSetAside(files, "/data", now_ms, space_is_low, unlimited), OkStatus());
+    const std::vector<env::DirectoryEntry> entries = files.List("/data").value();
+    EXPECT_EQ(
+        std::ranges::count_if(entries, [](const auto& entry) { return entry.name.ends_with("-stray"); }),
+        space_is_low ? 0 : 1);
+  }
 }
 
 TEST_F(StartingStateTest, FollowerCopiesEverythingDuringARecall) {
