@@ -17,8 +17,7 @@ Status CheckFormatLevel(env::FileSystem& file_system, const std::vector<std::str
     if (level && *level <= kMaxFormatLevel) continue;
     return FailedPreconditionError(
         "A newer version of Dohle has written {}. It has {}, and this version supports only level {}. No "
-        "file was "
-        "changed. Start the newer version again, because an upgrade cannot be rolled back after "
+        "file was changed. Start the newer version again, because an upgrade cannot be rolled back after "
         "dohle.format.version has been raised.",
         directory, level ? fmt::format("the format level {}", *level) : "an unknown format level",
         kMaxFormatLevel);

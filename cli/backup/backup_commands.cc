@@ -179,8 +179,7 @@ StatusOr<backup::Bucket> BucketOf(const Invocation& invocation) {
     if (!invocation.Has(flag)) continue;
     return InvalidArgumentError(
         "{} cannot be used with --topic, because the nodes read the bucket with their own endpoint, "
-        "credentials "
-        "and authorities. Change those with the nodes' properties dohle.restore.*.",
+        "credentials and authorities. Change those with the nodes' properties dohle.restore.*.",
         flag);
   }
   const std::string keys = invocation.Value("--encryption-keys-dir");
@@ -252,14 +251,12 @@ Subject BackupCommands() {
             {kTopicRestoreFlags, kClusterRestoreFlags}),
         "With --topic, the command creates a topic from the cluster's own backup, and waits. It changes an "
         "existing topic only with --replace. The restore continues if you interrupt the command, and "
-        "deleting the "
-        "topic cancels it. The command fails if an error blocks the restore for longer than --timeout.\n\n"
+        "deleting the topic cancels it. The command fails if an error blocks the restore for longer than "
+        "--timeout.\n\n"
         "With --topic and --url, the topic comes from the backup of another cluster, which the nodes read "
-        "with "
-        "their own credentials. --encryption-keys-dir is then a directory on the nodes.\n\n"
+        "with their own credentials. --encryption-keys-dir is then a directory on the nodes.\n\n"
         "With only --url, it checks that the objects of the point exist, and prints the configuration for a "
-        "new "
-        "cluster. It changes nothing.\n\n"
+        "new cluster. It changes nothing.\n\n"
         "  dohle backup restore --topic orders --to orders-before --time -15m\n"
         "  dohle backup restore --topic orders --url s3://acme/old-shop\n"
         "  dohle backup restore --url s3://acme/shop --take-over >> server.properties\n"

@@ -162,18 +162,15 @@ template std::optional<BrokerReport> Parse(std::string_view);
 std::string DescribeOlderMetadata(int64_t time_ms) {
   return fmt::format(
       "The metadata of the point is unreadable, so that of {} was used. Repeat all later changes of "
-      "settings, "
-      "permissions and credentials. Newer topics have unlimited retention, and newer partitions without "
-      "records "
-      "may be missing.",
+      "settings, permissions and credentials. Newer topics have unlimited retention, and newer partitions "
+      "without records may be missing.",
       FormatTime(time_ms));
 }
 
 std::string DescribeOmission(std::string_view topic, const Omission& omission) {
   std::string text = fmt::format(
       "The offsets {} to {} of {}-{} were left out, because their objects are unreadable. Any transaction "
-      "that "
-      "overlaps them may be incomplete.",
+      "that overlaps them may be incomplete.",
       omission.first_offset, omission.end_offset - 1, topic, omission.partition);
   if (omission.open_transactions > 0) {
     text += fmt::format(" The {} transaction(s) that were open there, from offset {} on, were aborted.",

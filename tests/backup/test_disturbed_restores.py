@@ -119,7 +119,8 @@ def test_second_disaster_does_not_revive_undone_records(cluster, store, tmp_path
     with stalled(store), BackupCluster(tmp_path / "second", settings, 1, dedicated_controller=True) as second:
         await_stall(second.start(), "--watch")
         second.await_point(partial=True)
-    # The source itself is not complete if the second cluster has noticed the damage, and was lost before its repair.
+    # The source itself is not complete if the second cluster has noticed the damage, and was lost before
+    # its repair.
     periods = dohle.json("backup", "list", *flags)["periods"]
     complete = [min(p["last_point"], point) for p in periods if p["complete"] and p["first_point"] <= point]
     contains(dohle.run("backup", "restore", *flags, code=1).err, f"point is {max(complete)} at", "the error")

@@ -83,9 +83,8 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
     return MakeStatus(
         kForeignOwnerCode,
         "This cluster's metadata does not name the archive {}, so it belongs to another cluster with the "
-        "same "
-        "id, which has the owner {}. Use another prefix. If you meant to restore its backup, start again on "
-        "empty volumes with a new cluster id, and request the restore.",
+        "same id, which has the owner {}. Use another prefix. If you meant to restore its backup, start "
+        "again on empty volumes with a new cluster id, and request the restore.",
         ToString(last.archive_id), last.owner);
   }
   // A recovery of the quorum can lose the records of later writers, and an administrator has confirmed it.

@@ -271,8 +271,7 @@ struct Restorer::Driver {
         job.failed_at = job.log_end;
         job.report.error = fmt::format(
             "Partition {} can leave out its unreadable offsets only while all its replicas are in sync. "
-            "Start "
-            "their brokers, or reassign the partition.",
+            "Start their brokers, or reassign the partition.",
             omission.partition);
       }
       const bool stopped = co_await job.stop.SleepFor(kMinReportInterval);

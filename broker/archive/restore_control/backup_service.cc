@@ -44,8 +44,7 @@ env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& l
     if (!unusable.empty() && std::ssize(unusable) >= verified.total_objects - 1) {
       co_return DataLossError(
           "No object of the topic {} is intact at point {}, so nothing has been replaced. Check the "
-          "encryption "
-          "keys, or choose another point.",
+          "encryption keys, or choose another point.",
           name, loaded.point().sequence);
     }
   }

@@ -194,8 +194,7 @@ Status CheckReplacement(const MetadataImage& image, const kafka::BrokerSettings&
       loaded.metadata.topics.at(request.topic).id == existing->id) {
     return FailedPreconditionError(
         "The latest point has the existing topic {} itself, so replacing it would only lose its newest "
-        "records. "
-        "Choose a time before the topic was deleted or damaged.",
+        "records. Choose a time before the topic was deleted or damaged.",
         request.target_topic);
   }
   return OkStatus();

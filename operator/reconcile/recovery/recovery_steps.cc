@@ -57,10 +57,8 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
   const bool has_backup = cluster.spec.object_storage && cluster.spec.object_storage->backup;
   const std::string obstacle = fmt::format(
       "every node has an empty metadata volume, and a Cluster that has served does not start again without "
-      "its "
-      "data. If the old volumes still exist, attach them. Otherwise, delete the Cluster and then its claims, "
-      "and "
-      "apply it again {}. See \"All volumes are lost\" in docs/how-to/restore.md",
+      "its data. If the old volumes still exist, attach them. Otherwise, delete the Cluster and then its "
+      "claims, and apply it again {}. See \"All volumes are lost\" in docs/how-to/restore.md",
       has_backup
           ? fmt::format("with spec.restore to restore the backup in {}", cluster.spec.object_storage->url)
           : "to start an empty cluster, because it has no backup");
@@ -88,8 +86,7 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
   if (HasTerminatingClaim(cluster, live, survivor)) {
     last.description.blocked_by =
         "a claim of this Pod is being deleted, so a new Pod would lose the metadata; set the reclaim policy "
-        "of "
-        "its PersistentVolume to Retain, and bind that volume to a new claim";
+        "of its PersistentVolume to Retain, and bind that volume to a new claim";
     last.degraded_reason = kReasonQuorumLost;
     return {std::move(last)};
   }

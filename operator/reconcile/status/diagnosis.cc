@@ -233,10 +233,9 @@ class ProblemFinder {
       Add({.reason = kReasonVolumeFull,
            .message = fmt::format(
                "The volume of broker {} at {} ({}) is full, so the broker refuses new records. Raise its "
-               "size in "
-               "spec.storage.volumes, or lower retention.ms in the spec.config of a Topic.{} Deleting a "
-               "Topic frees "
-               "no space during its grace period, so set its spec.deletionGracePeriodSeconds to 0 first.",
+               "size in spec.storage.volumes, or lower retention.ms in the spec.config of a Topic.{} "
+               "Deleting a Topic frees no space during its grace period, so set its "
+               "spec.deletionGracePeriodSeconds to 0 first.",
                broker.id.value(), dir->path, BytesText(static_cast<double>(dir->total_bytes)),
                largest.empty() ? "" : fmt::format(" The largest topic on this broker is {}.", largest)),
            .stops_writes = summary_->brokers.at(broker.id).leaders > 0,
