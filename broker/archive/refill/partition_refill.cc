@@ -1,6 +1,7 @@
 #include "broker/archive/refill/partition_refill.h"
 
 #include "absl/strings/numbers.h"
+#include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/refill/refill_plan.h"
 #include "broker/archive/restore/partition_fill.h"
@@ -129,6 +130,13 @@ struct PartitionRefill {
     co_return OkStatus();
   }
 
+  // A broker with the wrong bucket or without the encryption keys would find every object unusable.
+  env::Task<bool> CanReadJournal() {
+    const StatusOr<JournalObject> commit =
+        co_await ReadEitherCopy(downloads.store, kCommitPrefix, last_commit);
+    co_return commit.ok();
+  }
+
   // Returns true if `error` names an object for which the refill waits no longer.
   env::Task<bool> IsLost(Status error) {
     const std::optional<std::string> key = UnusableObjectOf(error);
@@ -142,10 +150,9 @@ struct PartitionRefill {
     if (++progress.failures < kFailuresOfLostObject ||
         clock.Now() - progress.failing_since < kLostObjectPatience)
       co_return false;
-    // A broker with the wrong bucket would find every object missing.
-    const auto journal = co_await downloads.store.List(std::string(kCommitPrefix), std::string());
-    if (!journal.ok() || journal->objects.empty()) co_return false;
-    log::Warning("refill", "{} continues without the object {}, which is missing or damaged.",
+    const bool has_access = co_await CanReadJournal();
+    if (!has_access) co_return false;
+    log::Warning("refill", "{} continues without the object {}, which is unusable.",
                  ToString(partition.name()), *key);
     progress.lost_objects.insert(*key);
     co_return true;
@@ -169,7 +176,17 @@ struct PartitionRefill {
     storage::RemotePrefix prefix{start, end};
     prefix.epochs = storage::EpochsBetween(source.archived->epochs, start, end);
     if (footer && footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
-    const bool keeps_local = options.archive_is_damaged || !footer;
+    // The local records may be the last copy of a chunk whose loss nobody has noticed yet.
+    bool keeps_local = options.archive_is_damaged || !footer;
+    for (Offset next = std::max(start, observed.local_start); !keeps_local && next < observed.log_end;) {
+      const Chunk* chunk = source.archived->Find(next);
+      DOHLE_CHECK(chunk != nullptr);
+      const StoredObject object{source.id, *chunk};
+      const ObjectVerdict verdict = co_await ConfirmObject(downloads.store, object);
+      if (!verdict.status.ok() && !verdict.unusable()) co_return verdict.status;
+      keeps_local = verdict.unusable();
+      next = chunk->end_offset;
+    }
     DOHLE_CO_RETURN_IF_ERROR(co_await follower.StartAfter(epoch, prefix, /*diverged=*/keeps_local));
     co_return co_await WriteCheckpoints();
   }
@@ -240,6 +257,7 @@ struct PartitionRefill {
       gap.end_offset = ObjectEnd(gap.end_offset);
     DOHLE_CHECK(tail.end < gap.end_offset);
     progress.skipped.emplace_back(tail.end, gap.end_offset);
+    if (options.on_skip) options.on_skip(tail.end, gap.end_offset);
     std::string markers;
     Offset offset = tail.end;
     for (const storage::ProducerDescription& producer : open) {
@@ -309,7 +327,9 @@ struct PartitionRefill {
       co_return committing;
     const StatusOr<JournalObject> commit =
         co_await ReadEitherCopy(downloads.store, kCommitPrefix, source.log->sequence);
-    if (!commit.ok() && !absl::IsDataLoss(commit.status())) co_return commit.status();
+    bool unusable = IndicatesUnusableObject(commit.status());
+    if (absl::IsUnauthenticated(commit.status())) unusable = co_await CanReadJournal();
+    if (!commit.ok() && !unusable) co_return commit.status();
     if (!commit.ok()) co_return committing;
     if (const StatusOr<RestorePoint> point = DecodePoint(commit->bytes); point.ok()) {
       source.point = std::make_shared<const RestorePoint>(*point);
@@ -353,6 +373,7 @@ struct PartitionRefill {
   const DownloadContext& downloads;
   const RefillOptions& options;
   RefillProgress& progress;
+  const int64_t last_commit;
 
   const env::Clock& clock = downloads.executor.clock();
   const LeaderEpoch epoch = options.leader_epoch;
@@ -374,7 +395,7 @@ env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& 
                                   RefillProgress& progress) {
   PartitionBackup source(catalog, {partition.topic_id(), partition.name().partition});
   if (!options.uses_backup) source.log = std::make_shared<const BackupLog>();
-  PartitionRefill refill{partition, std::move(source), downloads, options, progress};
+  PartitionRefill refill{partition, std::move(source), downloads, options, progress, catalog.sequence};
   co_return co_await refill.Run();
 }
 

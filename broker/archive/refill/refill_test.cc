@@ -84,9 +84,15 @@ TEST(RefillPlanTest, TheBackupContinuesTheChunks) {
   EXPECT_EQ(PlanFor("", "...", ".1111"), Step(kCopyBackup, 0, 5));
 }
 
+std::string FirstCommit() {
+  JournalCommit commit;
+  commit.header.sequence = 0;
+  return EncodeCommit(commit);
+}
+
 class RefillTest : public replica::LeadTest {
  protected:
-  RefillTest() { archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit"; }
+  RefillTest() { archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = FirstCommit(); }
   ~RefillTest() override { world_.RunFor(absl::Minutes(1)); }
 
   // Appends `batch` to the lost leader's log, and returns it as it was stored.
@@ -130,7 +136,9 @@ class RefillTest : public replica::LeadTest {
   }
   Status Refill(replica::Partition& partition) {
     Catalog catalog = **Run(archive_.Refresh());
+    catalog.sequence = 0;
     RefillOptions options{LeaderEpoch(kElectedEpoch)};
+    options.on_skip = [this](Offset first, Offset) { reported_skips_.push_back(first); };
     Catalog::BackupPartitions partitions;
     partitions.Set(kId.index, std::make_shared<const BackupLog>(backup_));
     catalog.backups.Set(kId.topic_id, partitions);
@@ -167,6 +175,7 @@ class RefillTest : public replica::LeadTest {
                              running_, std::make_shared<DownloadBudget>(DownloadBudget{128 << 20})};
   BackupLog backup_;
   RefillProgress progress_;
+  std::vector<Offset> reported_skips_;
 };
 
 TEST_F(RefillTest, ServesNobodyUntilItContinuesAtTheEndOfTheArchive) {
@@ -210,12 +219,32 @@ TEST_F(RefillTest, EndsTransactionsAfterACrashButNotInACompleteLog) {
   EXPECT_FALSE(node_.env().file_system.Exists("/data-1/t-0/dohle-refill"));
 }
 
+TEST_F(RefillTest, SetsItsRecordsAsideIfTheirChunkIsMissing) {
+  AddChunk({SimpleBatch(2)});
+  const std::string first =
+      *storage::ReadIntoMemory(original_->Read({Offset(0), 1 << 20, Offset(2)})->records);
+  AddChunk({SimpleBatch(2)});
+  archive_.bucket.objects().erase(ChunkKey(kId, archive_.logs[kId].chunks[0]));
+  const auto partition = Elect({first});
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(progress_.recovered_end, Offset(4));
+  EXPECT_TRUE(HasSetAside());
+}
+
+TEST_F(RefillTest, GivesUpNothingWithoutTheEncryptionKeys) {
+  AddChunk({SimpleBatch(5)});
+  archive_.bucket.faults().outage = absl::UnauthenticatedError("no key");
+  const Status refused = RefillPatiently(*Elect());
+  EXPECT_TRUE(absl::IsUnauthenticated(refused) && UnusableObjectOf(refused).has_value()) << refused;
+  EXPECT_TRUE(progress_.lost_objects.empty());
+}
+
 TEST_F(RefillTest, ALostChunkBlocksForAMinuteButAWrongBucketForEver) {
   AddChunk({SimpleBatch(5)});
   const auto partition = Elect();
   archive_.bucket.objects().clear();
   EXPECT_FALSE(RefillPatiently(*partition).ok());
-  archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit";
+  archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = FirstCommit();
   EXPECT_EQ(Refill(*partition), OkStatus());
   EXPECT_EQ(progress_.recovered_end, Offset(5));
 }
@@ -288,7 +317,7 @@ TEST_F(RefillTest, ALostPackCostsItsRecordsAndExposesNoAbortedOnes) {
   EXPECT_TRUE(absl::IsDataLoss(Refill(*partition)));
   ASSERT_EQ(RefillPatiently(*partition), OkStatus());
   EXPECT_EQ(Describe(*partition), "0-0:1 abort7 2-4:0 5-5:1 commit7 ");
-  EXPECT_EQ(progress_.skipped.size(), 2u);
+  EXPECT_EQ(reported_skips_, (std::vector{Offset(1), Offset(2)}));
 }
 
 TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {

@@ -34,9 +34,11 @@ struct RefillJob {
 };
 
 TieringProblem CauseOfFailedRefill(const Status& error, const TieringOptions& options) {
-  if (const std::optional<std::string> key = UnusableObjectOf(error)) {
+  if (const std::optional<std::string> key = UnusableObjectOf(error); key && absl::IsDataLoss(error)) {
     return {ProblemKind::kArchiveDamaged,
-            fmt::format("The object {} is missing or damaged, and is given up after a minute.", *key)};
+            fmt::format("The object {} is missing or damaged. It is given up after a minute, provided that "
+                        "this broker can read the journal.",
+                        *key)};
   }
   if (absl::IsResourceExhausted(error))
     return {ProblemKind::kRefillPending, "The broker's disk is too full. Enlarge the volume."};
@@ -52,10 +54,6 @@ void LogRefill(const RefillJob& job) {
       "The log of the new leader of {} ended at offset {}. It now has the records of the bucket below "
       "offset {}. Any later records are lost.",
       ToString(job.name), progress.own_end.value(), progress.recovered_end.value());
-  for (const auto& [first, end] : progress.skipped) {
-    log::Warning("refill", "The offsets {} to {} of {} are lost, because their object is missing or damaged.",
-                 first.value(), end.value() - 1, ToString(job.name));
-  }
 }
 
 // The loss that the election has recorded begins at the end of the elected log, although the bucket has had more.
@@ -72,13 +70,27 @@ void ReportLossesOfRefill(const RefillJob& job, const TieringOptions& options) {
     loss.first_offset = progress.recovered_end.value();
     options.report_loss(std::move(loss));
   }
-  for (const auto& [first, end] : progress.skipped) {
-    options.report_loss({.topic = job.name.topic,
-                         .topic_id = job.id.topic_id,
-                         .partition = job.id.index.value(),
-                         .cause = kafka::LossCause::kMissingSegment,
-                         .first_offset = first.value(),
-                         .end_offset = end.value()});
+}
+
+// A skip is reported at once, because a later job would continue behind it without noticing it.
+void ReportSkip(const RefillJob& job, const TieringOptions& options, Offset first, Offset end) {
+  log::Warning("refill", "The offsets {} to {} of {} are lost, because their object is unusable.",
+               first.value(), end.value() - 1, ToString(job.name));
+  if (options.report_loss == nullptr) return;
+  options.report_loss({.topic = job.name.topic,
+                       .topic_id = job.id.topic_id,
+                       .partition = job.id.index.value(),
+                       .cause = kafka::LossCause::kMissingSegment,
+                       .first_offset = first.value(),
+                       .end_offset = end.value()});
+}
+
+// Lets `job` know the offsets that an interrupted job has skipped.
+void RecallSkips(RefillJob& job, const TieringOptions& options) {
+  if (options.stored_losses == nullptr || !job.progress.skipped.empty()) return;
+  for (const kafka::Loss& loss : options.stored_losses(job.id.topic_id, job.id.index)) {
+    if (loss.cause == kafka::LossCause::kMissingSegment && !loss.acknowledged())
+      job.progress.skipped.emplace_back(Offset(loss.first_offset), Offset(loss.end_offset));
   }
 }
 
@@ -195,6 +207,8 @@ struct Refiller::Driver {
     RefillOptions refill{job.leader_epoch};
     refill.uses_backup = options.archive.backup_enabled && job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
+    refill.on_skip = [&](Offset first, Offset end) { ReportSkip(job, options.archive, first, end); };
+    RecallSkips(job, options.archive);
     Catalog copies;
     if ((config->remote_storage_enable || refill.uses_backup) && !config->restoring() &&
         !AnchoredArchiveId(*latest_metadata.Current()).empty()) {

@@ -46,6 +46,11 @@ env::Task<StatusOr<std::string>> GetExactly(object_store::ObjectStore& store, co
     error.SetPayload(kMissingObjectPayload, absl::Cord());
     co_return error;
   }
+  if (absl::IsUnauthenticated(bytes.status())) {
+    Status error = bytes.status();
+    error.SetPayload(kObjectKeyPayload, absl::Cord(absl::string_view(key.data(), key.size())));
+    co_return error;
+  }
   if (bytes.ok() ? bytes->size() != size : absl::IsDataLoss(bytes.status()))
     co_return UnusableObjectError(key, "damaged");
   co_return bytes;
