@@ -8,6 +8,7 @@ with BackupCluster(path / "new", restore_from(store)) as new:
 
 import base64
 import collections
+import contextlib
 import json
 import os
 import re
@@ -63,7 +64,11 @@ def recipe(dohle, *words):
 
 def contents(store):
     """Maps the keys of a Directory to their stored bytes."""
-    return {key: (store.path / key).read_bytes() for key in store.objects()}
+    found = {}
+    for key in store.objects():
+        with contextlib.suppress(FileNotFoundError):  # A running cluster deletes objects.
+            found[key] = (store.path / key).read_bytes()
+    return found
 
 
 def now_ms():
