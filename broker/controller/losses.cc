@@ -52,7 +52,7 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
   if (state.leader != kNoNode) return LossCause::kUncleanElection;
   const LogComparison logs = CompareLogs(context, partition);
   if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kUncleanElection;
-  // The leader has the best log that is left. It lacks records only if all replicas that had them are gone.
+  // The leader has the best remaining log. It lacks records only if all replicas that had them were lost.
   const Replicas& last_complete = state.isr.empty() ? state.last_known_elr : state.isr;
   int32_t emptied = 0, given_up = 0;
   for (const NodeId id : state.replicas) {

@@ -86,7 +86,7 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
   accepted.member_id = request.member_id;
   accepted.group_instance_id = request.group_instance_id;
   accepted.retention_time_ms = request.retention_time_ms;
-  // The id and the name must refer to the same topic, even if it is deleted and created again meanwhile.
+  // The id and the name must refer to the same topic, even if it is recreated during the request.
   const std::shared_ptr<const TopicLookup> pinned = topics.Pin();
   auto slice = env::TimeSlice::WithMaxWork(kElementsPerTurn);
   for (const auto& topic : request.topics) {

@@ -51,7 +51,7 @@ class DownloadCache {
  public:
   using Part = std::shared_ptr<ChunkPart>;
 
-  // The references must stay valid until Stop() has finished. `catalog` is told of each chunk that seems unusable.
+  // The references must stay valid until Stop() has finished. Unusable chunks are reported to `catalog`.
   DownloadCache(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
                 const ReaderOptions& options);
 

@@ -176,7 +176,7 @@ struct PartitionRefill {
     storage::RemotePrefix prefix{start, end};
     prefix.epochs = storage::EpochsBetween(source.archived->epochs, start, end);
     if (footer && footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
-    // The local records may be the last copy of a chunk whose loss nobody has noticed yet.
+    // The local records may be the last copy of a chunk whose loss has not been detected yet.
     bool keeps_local = options.archive_is_damaged || !footer;
     for (Offset next = std::max(start, observed.local_start); !keeps_local && next < observed.log_end;) {
       const Chunk* chunk = source.archived->Find(next);

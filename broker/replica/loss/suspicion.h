@@ -1,4 +1,4 @@
-// A replica that lacks records, or has set them aside, cannot tell at once whether the cluster has lost them. Another
+// A replica that lacks records, or has set them aside, does not yet know whether the cluster has lost them. Another
 // replica may have them, or they may never have been committed. A Suspicion holds the facts until the replica is in
 // sync again, and Judge() then compares them with its log. The functions are pure.
 #pragma once

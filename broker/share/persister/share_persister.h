@@ -59,7 +59,7 @@ struct ShareState {
   // The number of acknowledged or archived records from `start_offset` on, or -1 if it is unknown (KIP-1226).
   int32_t delivery_complete_count = -1;
   std::vector<StateBatch> batches;  // Disjoint and in ascending order. An offset in no batch is available.
-  // The offsets of the state refer to the log as it was in this leader epoch, so they say nothing about the records of
+  // The offsets of the state refer to the log as it was in this leader epoch, so they do not apply to the records of
   // later epochs. Each initialisation and each write sets it. It is kNoLeaderEpoch after a change by Apache Kafka, which
   // neither sends nor stores this field.
   LeaderEpoch log_epoch = kNoLeaderEpoch;

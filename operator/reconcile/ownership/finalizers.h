@@ -21,7 +21,7 @@ k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer
 
 // Removes kClaimFinalizer from the claim `name`, if the claim meets the preconditions in `deletion`. It then
 // updates those preconditions, so that they still hold for the changed claim. Returns kAborted if they do not
-// hold, and kNotFound if the claim is gone. The pointers must outlive the task.
+// hold, and kNotFound if the claim no longer exists. The pointers must outlive the task.
 env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::DeleteOptions* deletion);
 
 // Removes `finalizer` from all objects of `kind` in the namespace `ns`, or in all namespaces if `ns` is

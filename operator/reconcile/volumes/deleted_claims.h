@@ -1,6 +1,6 @@
-// Protects the data of claims that somebody other than the operator has deleted. The functions are pure.
+// Protects the data of claims that a user or another program has deleted. The functions are pure.
 //
-// Kubernetes cannot undo such a deletion, and it erases the volume when the claim is gone. Every claim of a node
+// Kubernetes cannot undo such a deletion, and it erases the volume after the claim. Every claim of a node
 // therefore has a finalizer, so that the protection does not depend on how soon the operator reacts. The operator
 // sets the reclaim policy of the PersistentVolume to Retain before it removes the finalizer, and it binds the
 // node's next claim to that volume unless the other nodes have all of its data. It restores the policy afterwards.
