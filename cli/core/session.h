@@ -47,6 +47,8 @@ class Session {
 
   // Opens the target on the first call, without contacting a broker.
   StatusOr<Access> Open();
+  // Returns the resources of the target's Cluster, as Target::Api() does.
+  StatusOr<ClusterApi> Api() { return target_.Api(); }
   // Returns the client, which the session owns. The first call checks that a broker responds, and its
   // failure is final.
   StatusOr<kafka::client::ClusterClient*> Connect();

@@ -1,5 +1,6 @@
 // A Target is the cluster on which a command acts, together with the way to reach it. It is either a list of
-// addresses or a Cluster on Kubernetes. Its methods block, and only the main thread may call them.
+// addresses or a Cluster, which runs on Kubernetes or in local mode. Its methods block, and only the main thread
+// may call them.
 #pragma once
 
 #include <string>
@@ -8,6 +9,10 @@
 
 #include "lib/base/status.h"
 #include "lib/env/transport.h"
+
+namespace dohle::k8s {
+class Client;
+}
 
 namespace dohle::cli {
 
@@ -27,6 +32,17 @@ struct Access {
   std::string sasl_mechanism;           // It is empty without SASL.
 };
 
+// The resources of a Cluster, such as the Cluster itself, its Topics and its events.
+struct ClusterApi {
+  // The client belongs to the target, and must be used on the first executor. In local mode, it supports only
+  // Get(), List() and MergePatch(), so a caller polls instead of watching. Its requests fail with kUnavailable
+  // while local mode is stopped.
+  k8s::Client* client = nullptr;
+  std::string ns;
+  std::string cluster;          // The name of the Cluster.
+  std::string local_directory;  // The directory of the manifests in local mode. It is empty on Kubernetes.
+};
+
 class Target {
  public:
   virtual ~Target() = default;
@@ -34,6 +50,9 @@ class Target {
   // Loads the addresses and the credentials, but contacts no broker. Commands use Session::Open() instead,
   // because a target need not support a second call.
   virtual StatusOr<Access> Open() = 0;
+  // Selects the Cluster without contacting a broker, so it also works while no broker runs. It may be called
+  // repeatedly, and before Open(). Returns kUnimplemented if the target is only a list of addresses.
+  virtual StatusOr<ClusterApi> Api() { return absl::UnimplementedError("the target is not a Cluster"); }
   // Ends the background work while the executors still run. The target is destroyed after they have stopped.
   virtual void Close() {}
 

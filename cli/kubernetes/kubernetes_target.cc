@@ -102,6 +102,20 @@ class KubernetesTarget final : public Target {
   KubernetesTarget(env::Env& env, Invocation invocation)
       : env_(env), executor_(*env.executors[0]), invocation_(std::move(invocation)) {}
 
+  StatusOr<ClusterApi> Api() override {
+    if (client_ == nullptr) {
+      DOHLE_ASSIGN_OR_RETURN(client_, OpenApiClient(env_, invocation_));
+    }
+    if (name_.name.empty()) {
+      DOHLE_ASSIGN_OR_RETURN(name_.ns, SelectedNamespace(env_, invocation_));
+      if (invocation_.Has("--as-user")) {
+        DOHLE_ASSIGN_OR_RETURN(user_, Get(k8s::kUsers, invocation_.Value("--as-user")));
+      }
+      DOHLE_ASSIGN_OR_RETURN(name_.name, ClusterName(k8s::FindString(user_, "spec.cluster")));
+    }
+    return ClusterApi{.client = client_.get(), .ns = name_.ns, .cluster = name_.name};
+  }
+
   StatusOr<Access> Open() override {
     // Ignoring the user's own credentials would silently run the command as a super user.
     if (invocation_.Has("--command-config") || invocation_.Has("-X")) {
@@ -109,19 +123,15 @@ class KubernetesTarget final : public Target {
           "--command-config and -X need --bootstrap-server. On Kubernetes, choose the credentials with "
           "--as-user");
     }
-    DOHLE_ASSIGN_OR_RETURN(client_, OpenApiClient(env_, invocation_));
-    DOHLE_ASSIGN_OR_RETURN(name_.ns, SelectedNamespace(env_, invocation_));
-    Json user;
+    DOHLE_RETURN_IF_ERROR(Api().status());
     std::optional<api::AuthenticationType> login;
-    if (invocation_.Has("--as-user")) {
-      DOHLE_ASSIGN_OR_RETURN(user, Get(k8s::kUsers, invocation_.Value("--as-user")));
-      DOHLE_ASSIGN_OR_RETURN(login, LoginOf(user));
+    if (!user_.is_null()) {
+      DOHLE_ASSIGN_OR_RETURN(login, LoginOf(user_));
     }
-    DOHLE_ASSIGN_OR_RETURN(name_.name, ClusterName(k8s::FindString(user, "spec.cluster")));
     DOHLE_ASSIGN_OR_RETURN(const Json cluster, Get(k8s::kClusters, name_.name));
     DOHLE_ASSIGN_OR_RETURN(const ChosenListener listener, ChooseListener(cluster, login));
     DOHLE_ASSIGN_OR_RETURN(const ClientSecurity security,
-                           login ? UserSecurity(user, *login, listener.tls) : NodeSecurity(listener.tls));
+                           login ? UserSecurity(user_, *login, listener.tls) : NodeSecurity(listener.tls));
     tcp_.emplace(env_.transport, *client_, name_, listener, KubectlCommand(invocation_, name_.ns));
     DOHLE_RETURN_IF_ERROR(env::RunAndWait(executor_, tcp_->RefreshPods(executor_)));
     if (tcp_->pods().empty()) {
@@ -255,6 +265,7 @@ class KubernetesTarget final : public Target {
   env::Executor& executor_;
   const Invocation invocation_;
   k8s::ObjectName name_;  // The name of the Cluster.
+  Json user_;             // The User that --as-user names, or null.
   std::unique_ptr<k8s::Client> client_;
   std::optional<PodTransport> tcp_;
   std::unique_ptr<env::Transport> tls_, sasl_;
