@@ -4,7 +4,7 @@
 //  - A consumer with read_committed receives no aborted record.
 //  - If only one node was damaged, reads, writes and transactions resume, and that node can lead again.
 //
-// The outcomes that begin with "limit" are the known exceptions, which docs/testing.md explains.
+// The outcomes that begin with "limit" are the known exceptions, which tests/sim/README.md explains.
 #pragma once
 
 #include <cstdint>
