@@ -53,7 +53,12 @@ bool ParseField(std::string_view line, HttpRequest& request) {
   if (colon == std::string_view::npos || !IsToken(line.substr(0, colon))) return false;
   const std::string name = absl::AsciiStrToLower(std::string(line.substr(0, colon)));
   const std::string value = absl::AsciiStrToLower(std::string(Trimmed(line.substr(colon + 1))));
-  if (name == "connection") {
+  if (name == "host") {
+    if (!request.host.empty()) return false;  // RFC 9112, section 3.2, forbids a second one.
+    request.host = value;
+  } else if (name == "authorization") {
+    request.authorization = std::string(Trimmed(line.substr(colon + 1)));
+  } else if (name == "connection") {
     if (value == "close") request.keep_alive = false;
     if (value == "keep-alive") request.keep_alive = true;
   } else if (name == "content-length") {
@@ -82,6 +87,20 @@ HttpParse ParseHttpRequest(std::string_view received) {
   parse.kind = HttpParse::Kind::kDone;
   parse.bytes = length;
   return parse;
+}
+
+bool IsLoopbackHost(std::string_view host) {
+  const size_t colon = host.find_last_not_of("0123456789");
+  if (colon != std::string_view::npos && host[colon] == ':') host = host.substr(0, colon);
+  return host == "localhost" || host == "127.0.0.1" || host == "[::1]";
+}
+
+bool MatchesSecret(std::string_view presented, std::string_view secret) {
+  if (secret.empty() || presented.size() != secret.size()) return false;
+  // The variable is volatile, so that the compiler cannot end the loop at the first difference.
+  volatile int difference = 0;
+  for (size_t i = 0; i < secret.size(); ++i) difference = difference | (presented[i] ^ secret[i]);
+  return difference == 0;
 }
 
 }  // namespace dohle::http

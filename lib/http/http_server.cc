@@ -51,12 +51,10 @@ struct HttpServer::Shared {
 namespace {
 
 std::string_view Reason(int status) {
-  constexpr std::pair<int, std::string_view> kReasons[] = {{400, "Bad Request"},
-                                                           {404, "Not Found"},
-                                                           {405, "Method Not Allowed"},
-                                                           {413, "Content Too Large"},
-                                                           {431, "Request Header Fields Too Large"},
-                                                           {503, "Service Unavailable"}};
+  constexpr std::pair<int, std::string_view> kReasons[] = {
+      {400, "Bad Request"},        {403, "Forbidden"},         {404, "Not Found"},
+      {405, "Method Not Allowed"}, {413, "Content Too Large"}, {431, "Request Header Fields Too Large"},
+      {503, "Service Unavailable"}};
   for (const auto& [code, reason] : kReasons) {
     if (code == status) return reason;
   }
@@ -65,9 +63,9 @@ std::string_view Reason(int status) {
 
 std::string HeadOf(const HttpResponse& response, bool keep_alive) {
   return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}Cache-Control: no-store\r\n"
+      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\n{}{}Cache-Control: no-store\r\n"
       "Connection: {}\r\n\r\n",
-      response.status, Reason(response.status), response.content_type, response.body.size(),
+      response.status, Reason(response.status), response.content_type, response.body.size(), response.headers,
       response.status == 405 ? "Allow: GET, HEAD\r\n" : "", keep_alive ? "keep-alive" : "close");
 }
 
@@ -102,6 +100,11 @@ env::Task<Status> WriteResponse(env::Connection& connection, const HttpResponse&
 }
 
 }  // namespace
+
+std::optional<HttpResponse> RequireLoopbackHost(const HttpRequest& request) {
+  if (IsLoopbackHost(request.host)) return std::nullopt;
+  return HttpResponse{403, "this page is served only under the host names 127.0.0.1 and localhost\n"};
+}
 
 HttpServer::HttpServer(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
 
@@ -143,6 +146,8 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
     const HttpRequest& request = parse.request;
     const HttpRoute* route = shared->Find(request.target);
     if (route == nullptr) route = shared->Find(request.path);
+    std::optional<HttpResponse> refusal;
+    if (route != nullptr && route->check) refusal = route->check(request);
     HttpResponse response;
     ConnectionTable::Page page;
     if (parse.kind == HttpParse::Kind::kTooLarge) {
@@ -155,6 +160,10 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
       response = {413, "the request must not have a body\n"};
     } else if (route == nullptr) {
       response = {404, "no such page\n"};
+    } else if (refusal) {
+      response = *std::move(refusal);
+    } else if (route->request_handler) {
+      response = co_await route->request_handler(request);
     } else if (route->cost == RouteCost::kCheap) {
       response = co_await route->handler();
     } else {

@@ -12,12 +12,14 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
+#include "lib/http/http_request.h"
 
 namespace dohle::http {
 
@@ -25,6 +27,7 @@ struct HttpResponse {
   int status = 200;
   std::string body;
   std::string content_type = "text/plain; charset=utf-8";
+  std::string headers = {};  // Further header lines, each of which ends with "\r\n".
 };
 
 inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";
@@ -34,6 +37,14 @@ inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0
 // until the task has finished. The objects that it refers to must stay alive until the environment has
 // stopped.
 using HttpHandler = std::function<env::Task<HttpResponse>()>;
+
+// Returns the response with which a request is refused, or nothing to admit the request. Calls may run
+// concurrently.
+using HttpCheck = std::function<std::optional<HttpResponse>(const HttpRequest&)>;
+
+// An HttpCheck for pages that no web site may read. It responds with 403 unless IsLoopbackHost() accepts the
+// Host header.
+std::optional<HttpResponse> RequireLoopbackHost(const HttpRequest& request);
 
 enum class RouteCost {
   // The handler is called once for each request.
@@ -50,6 +61,9 @@ struct HttpRoute {
   std::string path;
   HttpHandler handler;
   RouteCost cost = RouteCost::kCheap;
+  HttpCheck check = {};  // If it is empty, all requests are admitted.
+  // A cheap route whose response depends on the request sets this function instead of `handler`.
+  std::function<env::Task<HttpResponse>(HttpRequest)> request_handler = {};
 };
 
 // The limits that the server imposes on clients.

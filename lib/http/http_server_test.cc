@@ -41,6 +41,8 @@ class HttpServerTest : public ::testing::Test {
     std::vector<HttpRoute> routes;
     routes.push_back({"/readyz", [this] { return ready_ ? Page(200, "ready\n") : Page(503, "starting\n"); }});
     routes.push_back({"/metrics", [] { return Page(200, std::string(3000000, 'm')); }});
+    routes.push_back(
+        {"/private", [] { return Page(200, "secret"); }, RouteCost::kExpensive, RequireLoopbackHost});
     env::Endpoint endpoint{"127.0.0.1", 0};
     auto server = HttpServer::Listen(posix_.env(), endpoint, std::move(routes), limits);
     ASSERT_TRUE(server.ok()) << server.status();
@@ -58,6 +60,20 @@ class HttpServerTest : public ::testing::Test {
   std::atomic<bool> ready_{false};
   std::unique_ptr<HttpServer> server_;
 };
+
+TEST_F(HttpServerTest, ServesACheckedRouteOnlyToLoopbackNames) {
+  Serve();
+  const auto ask = [&](const std::string& headers) {
+    return Ask("GET /private HTTP/1.0\r\n" + headers + "\r\n");
+  };
+  for (const std::string host : {"localhost", "LocalHost:8", "127.0.0.1:8", "[::1]", "[::1]:8"})
+    EXPECT_THAT(ask("Host: " + host + "\r\n"), EndsWith("secret")) << host;
+  for (const std::string host :
+       {"", "8", "example.com", "localhost.example.com:8", "127.0.0.1.example.com", "localhost:8@a"})
+    EXPECT_THAT(ask("Host: " + host + "\r\n"), StartsWith("HTTP/1.1 403 Forbidden\r\n")) << host;
+  EXPECT_THAT(ask(""), StartsWith("HTTP/1.1 403 "));
+  EXPECT_THAT(ask("Host: example.com\r\nHost: localhost\r\n"), StartsWith("HTTP/1.1 400 "));
+}
 
 TEST_F(HttpServerTest, ServesOnlyGetAndHead) {
   Serve();
