@@ -67,11 +67,7 @@ Status TopicClient::Open(bool auto_create) {
     status = session_.Retry([&] { return Refresh(Route::Any(), auto_create); });
     return !auto_create || !absl::IsNotFound(status);
   });
-  if (!auto_create || !absl::IsNotFound(status)) return TopicFailure(session_, "access", name_, status);
-  return MakeStatus(
-      StatusCode::kNotFound,
-      "Topic {0} does not exist, and the broker has not created it. Create it with `{1} topic create {0}`.",
-      name_, session_.options().program);
+  return TopicFailure(session_, "access", name_, status);
 }
 
 Status TopicClient::Refresh(Route from, bool auto_create) {

@@ -47,20 +47,6 @@ bool TakesNextWord(const std::vector<Flag>& flags, const std::string& word) {
   return first != nullptr && first->value.empty() && TakesNextWord(flags, "-" + word.substr(2));
 }
 
-// Returns a remark about the name that the user probably meant, or an empty string.
-std::string Suggestion(std::string_view typed, const std::vector<std::string>& names) {
-  std::string remark;
-  size_t best = 3;
-  for (const std::string& name : names) {
-    const size_t distance =
-        typed.size() > 2 && name.starts_with(typed) ? 1 : kafka::EditDistance(typed, name);
-    if (distance >= best) continue;
-    best = distance;
-    remark = fmt::format(" (did you mean '{}'?)", name);
-  }
-  return remark;
-}
-
 std::string UnknownCommand(const std::vector<Subject>& subjects, const SortedWords& sorted) {
   const std::string& typed = sorted.arguments.front();
   std::string remark = Suggestion(typed, NextWords(subjects, sorted.path));
@@ -132,6 +118,19 @@ Status ApplyCommonFlags(std::string_view program, CommandLine& line) {
 }
 
 }  // namespace
+
+std::string Suggestion(std::string_view typed, const std::vector<std::string>& names) {
+  std::string remark;
+  size_t best = 3;
+  for (const std::string& name : names) {
+    const size_t distance =
+        typed.size() > 2 && name.starts_with(typed) ? 1 : kafka::EditDistance(typed, name);
+    if (distance >= best) continue;
+    best = distance;
+    remark = fmt::format(" (did you mean '{}'?)", name);
+  }
+  return remark;
+}
 
 std::string JoinWords(std::string_view first, std::string_view second) {
   return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : " ", second);

@@ -25,6 +25,8 @@ struct NamedCommand {
 std::vector<NamedCommand> CommandsAt(const std::vector<Subject>& subjects, std::string_view path);
 // Returns the words that can follow `path`.
 std::vector<std::string> NextWords(const std::vector<Subject>& subjects, std::string_view path);
+// Returns a remark such as " (did you mean 'list'?)", or an empty string if none of `names` resembles `typed`.
+std::string Suggestion(std::string_view typed, const std::vector<std::string>& names);
 // Joins two texts with a space, unless one of them is empty.
 std::string JoinWords(std::string_view first, std::string_view second);
 

@@ -59,9 +59,10 @@ std::vector<ScriptForm> ConsoleForms() {
                                 {"--sync --request-required-acks= --command-property=acks="},
                                 {"--compression-codec=", "--compression"}};
   return {
-      {"kafka-console-producer", "--property=parse.key=true", "topic produce", "--key-separator \\t",
+      {"kafka-console-producer", "--property=parse.key=true", "topic produce",
+       "--auto-create --key-separator \\t",
        Extended(producer, {{"--property=key.separator=", "--key-separator"}})},
-      {"kafka-console-producer", "", "topic produce", "",
+      {"kafka-console-producer", "", "topic produce", "--auto-create",
        Extended(producer, {{"--property=parse.key=false --property=key.separator="}})},
       // translation.cc adds --format, which depends on several properties at once.
       {"kafka-console-consumer",

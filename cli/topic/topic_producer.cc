@@ -4,8 +4,10 @@
 #include <deque>
 
 #include "cli/configs/topic_client.h"
+#include "cli/core/parser.h"
 #include "cli/topic/input_record.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/messages/init_producer_id_request.h"
 #include "lib/kafka/messages/init_producer_id_response.h"
 #include "lib/kafka/messages/produce_request.h"
@@ -241,12 +243,28 @@ Status ProduceLines(std::string_view lines, const ProduceOptions& options, int64
                     written == 0 ? "Nothing was written." : "Only the lines before it were written.");
 }
 
+Status OpenForWriting(Session& session, TopicClient& topic, bool auto_create) {
+  DOHLE_ASSIGN_OR_RETURN(auto* client, session.Connect());
+  const Status status = topic.Open(auto_create);
+  if (!absl::IsNotFound(status)) return status;
+  std::vector<std::string> names;
+  if (const auto topics = session.Wait(kafka::client::TopicAdmin(*client).ListTopics()); topics.ok()) {
+    for (const kafka::client::TopicDescription& other : *topics) {
+      if (!other.internal && other.name != topic.name()) names.push_back(other.name);
+    }
+  }
+  return MakeStatus(StatusCode::kNotFound,
+                    "Topic {0} does not exist{1}{2}. Create it with `{3} topic create {0}`.", topic.name(),
+                    Suggestion(topic.name(), names), auto_create ? ", and the broker has not created it" : "",
+                    session.options().program);
+}
+
 Status RunTopicProduce(const Invocation& invocation, Session& session) {
   constexpr size_t kReadBytes = 1 << 20, kMaxLineBytes = 100 << 20;
   constexpr absl::Duration kMetadataAge = absl::Seconds(30);
   DOHLE_ASSIGN_OR_RETURN(const ProduceOptions options, ParseProduceOptions(invocation));
   TopicClient topic(session, invocation.arguments[0]);
-  DOHLE_RETURN_IF_ERROR(topic.Open(/*auto_create=*/true));
+  DOHLE_RETURN_IF_ERROR(OpenForWriting(session, topic, invocation.Has("--auto-create")));
   DOHLE_RETURN_IF_ERROR(topic.CheckPartition(options.fixed.partition.value_or(0)));
   TopicProducer producer(session, topic, options.codec);
   DOHLE_RETURN_IF_ERROR(producer.Start());
@@ -299,10 +317,11 @@ CommandSpec TopicProduceCommand() {
        {"--tombstones", "", "Writes an empty value as null, which deletes its key from a compacted topic."},
        {"--from-json", "", "Reads keys, values and headers as `topic consume -o json` prints them."},
        {"--keep-partitions", "", "Also takes each record's partition from the JSON."},
-       {"--keep-timestamps", "", "Also takes each record's timestamp from the JSON."}},
+       {"--keep-timestamps", "", "Also takes each record's timestamp from the JSON."},
+       {"--auto-create", "", "Lets the broker create a missing topic if auto.create.topics.enable is true."}},
       "The command succeeds when all in-sync replicas have every record. A change of the leader neither "
       "loses "
-      "nor duplicates a record. The broker creates a missing topic if auto.create.topics.enable is true.\n\n"
+      "nor duplicates a record.\n\n"
       "  echo hello | dohle topic produce orders\n"
       "  echo alice:tea | dohle topic produce orders --key-separator : --header source=shell"};
 }

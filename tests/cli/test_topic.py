@@ -365,7 +365,13 @@ def test_follow_notices_changes_of_the_topic(cluster, dohle, new_topic):
 def test_automatic_creation_and_compaction(private):
     cluster, dohle = private
     dohle("topic", "consume", "typo", code=5)
-    dohle("topic", "produce", "state", "--key-separator", ":", stdin="a:old\nb:kept\nc:old\n")
+    dohle.shell(
+        "exec -a kafka-console-producer dohle --topic state "
+        "--property parse.key=true --property key.separator=:",
+        stdin="a:old\nb:kept\nc:old\n",
+    )
+    refused = dohle.run("topic", "produce", "stale", stdin="lost\n", code=5).err
+    contains(refused, "(did you mean 'state'?). Create it with `dohle topic create stale`", "the error")
     equal(["state"], [row["topic"] for row in dohle.json("topic", "list")], "the topics")
     dohle(
         "topic",
