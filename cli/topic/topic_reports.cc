@@ -1,11 +1,13 @@
 #include "cli/topic/topic_reports.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/strings/numbers.h"
 #include "cli/configs/settings.h"
 #include "cli/configs/topic_client.h"
 #include "lib/kafka/client/cluster_admin.h"
+#include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/min_in_sync.h"
 
@@ -107,9 +109,44 @@ Status PrintImpairedPartitions(const Invocation& invocation, Session& session, c
   return OkStatus();
 }
 
+// Maps a topic, a partition and a broker to the size of that replica in bytes.
+using ReplicaSizes = std::map<std::tuple<std::string, int32_t, NodeId>, int64_t>;
+
+// Omits the brokers that do not respond. It returns nothing to a user who may not describe the cluster.
+ReplicaSizes ReplicaSizesIfAvailable(Session& session) {
+  ReplicaSizes sizes;
+  const auto client = session.Connect();
+  // Kafka's scripts show no size, and a health check must not wait for a broker that it does not need.
+  if (!client.ok() || session.options().format) return sizes;
+  const kafka::client::LogDirs found = session.Wait(kafka::client::LogAdmin(**client).DescribeLogDirs());
+  for (const kafka::client::LogDirDescription& directory : found.dirs) {
+    for (const kafka::client::ReplicaSize& replica : directory.replicas)
+      sizes[{replica.topic, replica.partition, directory.broker}] = replica.bytes;
+  }
+  return sizes;
+}
+
+// Returns the size of the leader's replica, or -1 if it is unknown.
+int64_t PartitionBytes(const ReplicaSizes& sizes, const std::string& topic,
+                       const kafka::client::PartitionDescription& partition) {
+  const auto found = sizes.find({topic, partition.index, partition.leader});
+  return found == sizes.end() ? -1 : found->second;
+}
+
+Cell TopicSizeCell(const ReplicaSizes& sizes, const TopicDescription& topic) {
+  int64_t total = 0;
+  for (const auto& partition : topic.partitions) {
+    const int64_t bytes = PartitionBytes(sizes, topic.name, partition);
+    if (bytes < 0) return Cell();
+    total += bytes;
+  }
+  return Cell::Bytes(total);
+}
+
 // Adds a row for each partition, even if the lookup of some offsets fails. `tiers` is null unless the topic
 // is tiered.
-Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& table, Table* tiers) {
+Status AddPartitionRows(Session& session, const TopicDescription& topic, const ReplicaSizes& sizes,
+                        Table& table, Table* tiers) {
   constexpr absl::Duration kLeaderWait = absl::Seconds(2);
   TopicClient client(session, topic.name, std::min(kLeaderWait, session.options().timeout));
   Status status = client.Open();
@@ -130,7 +167,8 @@ Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& 
       return offsets.contains(partition.index) ? Cell(offsets[partition.index]) : Cell();
     };
     table.rows.push_back({topic.name, partition.index, partition.leader, partition.replicas, partition.isr,
-                          cell(starts), cell(ends)});
+                          cell(starts), cell(ends),
+                          Cell::Bytes(PartitionBytes(sizes, topic.name, partition))});
     if (tiers != nullptr)
       tiers->rows.push_back({topic.name, partition.index, cell(local_starts), cell(last_tiered)});
   }
@@ -142,14 +180,16 @@ Status RunTopicDescribe(const Invocation& invocation, Session& session) {
   if (invocation.Has("--under-replicated") || invocation.Has("--under-min-isr") ||
       invocation.Has("--offline"))
     return PrintImpairedPartitions(invocation, session, topics);
-  Table summary{{"topic", "id", "partitions", "replicas"}};
-  Table partitions{{"topic", "partition", "leader", "replicas", "isr", "start_offset", "end_offset"}};
+  Table summary{{"topic", "id", "partitions", "replicas", "size"}};
+  Table partitions{{"topic", "partition", "leader", "replicas", "isr", "start_offset", "end_offset", "size"}};
   Table tiers{{"topic", "partition", "local_start_offset", "last_tiered_offset"}};
   Table configs{{"topic", "setting", "value", "source"}};
+  const ReplicaSizes sizes = ReplicaSizesIfAvailable(session);
   Status incomplete;
   for (const auto& [name, topic] : topics) {
     if (topic.internal && invocation.arguments.empty()) continue;
-    summary.rows.push_back({name, ToString(topic.id), topic.partitions.size(), ReplicationFactorOf(topic)});
+    summary.rows.push_back({name, ToString(topic.id), topic.partitions.size(), ReplicationFactorOf(topic),
+                            TopicSizeCell(sizes, topic)});
     const auto settings = ListSettings(session, {.name = name}, invocation.Has("--all-configs"));
     incomplete.Update(settings.status());
     for (const Setting& setting : settings.value_or(std::vector<Setting>())) {
@@ -157,7 +197,7 @@ Status RunTopicDescribe(const Invocation& invocation, Session& session) {
           {name, setting.name, setting.value ? Cell(*setting.value) : Cell(), setting.source});
     }
     const bool tiered = settings.ok() && IsEnabled(*settings, "remote.storage.enable");
-    incomplete.Update(AddPartitionRows(session, topic, partitions, tiered ? &tiers : nullptr));
+    incomplete.Update(AddPartitionRows(session, topic, sizes, partitions, tiered ? &tiers : nullptr));
   }
   DOHLE_RETURN_IF_ERROR(session.Print(Report{
       {}, {{"topics", summary}, {"partitions", partitions}, {"tiered", tiers}, {"configs", configs}}}));
@@ -175,21 +215,21 @@ CommandSpec TopicListCommand() {
 }
 
 CommandSpec TopicDescribeCommand() {
-  return {
-      "describe",
-      "[TOPIC...]",
-      "Shows the partitions, offsets and settings of topics.",
-      RunTopicDescribe,
-      {{"--all-configs", "", "Includes the settings that a topic inherits."},
-       {"--under-replicated", "", "Lists only the partitions with a replica that is not in sync."},
-       {"--under-min-isr", "", "Lists only the partitions with too few in-sync replicas for acks=all."},
-       {"--offline", "", "Lists only the partitions without a leader."}},
-      "Without a name, the command covers all topics. The three filters also search the internal topics, and "
-      "each of them lists a partition without a leader. A replica that a reassignment is still copying is "
-      "not in sync. For a tiered topic, the command also shows the first offset on the leader's disk and the "
-      "last offset in the object store.\n\n"
-      "  dohle topic describe orders\n"
-      "  dohle topic describe --under-replicated"};
+  return {"describe",
+          "[TOPIC...]",
+          "Shows the partitions, offsets, sizes and settings of topics.",
+          RunTopicDescribe,
+          {{"--all-configs", "", "Includes the settings that a topic inherits."},
+           {"--under-replicated", "", "Lists only the partitions with a replica that is not in sync."},
+           {"--under-min-isr", "", "Lists only the partitions with too few in-sync replicas for acks=all."},
+           {"--offline", "", "Lists only the partitions without a leader."}},
+          "Without a name, the command covers all topics. The three filters also search the internal topics, "
+          "and each of them lists a partition without a leader. A replica that a reassignment is still "
+          "copying is not in sync. For a tiered topic, the command also shows the first offset on the "
+          "leader's disk and the last offset in the object store. A size counts only the files on the "
+          "leader's disk. It is unknown without the permission to describe the cluster.\n\n"
+          "  dohle topic describe orders\n"
+          "  dohle topic describe --under-replicated"};
 }
 
 }  // namespace dohle::cli

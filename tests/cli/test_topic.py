@@ -93,6 +93,15 @@ def test_create_alter_and_delete(cluster, dohle, unique):
         [(row["leader"], row["end_offset"]) for row in described["partitions"]],
         "the partitions",
     )
+    size = sum(
+        log.stat().st_size
+        for log in cluster.state.leader(topic, 2).partition_directory(topic, 2).glob("*.log")
+    )
+    equal(
+        [size, 0, 0, size],
+        [row["size"] for row in described["topics"] + described["partitions"]],
+        "the sizes",
+    )
     equal(
         [topic, "3", "2"],
         dohle.run("topic", "delete", topic, stdin="no\n", code=1).err.split()[3:6],
@@ -452,7 +461,7 @@ def test_runbooks_find_impaired_partitions(private):
 
         eventually(matches, f"the command of {page} lists {topics}")
     [row] = dohle.json("topic", "describe", "lost")["partitions"]
-    equal((None, None), (row["leader"], row["end_offset"]), "the offline partition")
+    equal((None, None, None), (row["leader"], row["end_offset"], row["size"]), "the offline partition")
     equal(3, reader.finish(), "the exit code of a consumer that cannot know whether the topic is idle")
     contains(dohle.run("topic", "delete", "lost", "--yes").err, "unknown", "the number of records")
 
