@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
+#include "cli/configs/topic_client.h"
 #include "cli/group/group_requests.h"
 #include "cli/group/log_ranges.h"
 #include "cli/group/offset_plan.h"
@@ -105,6 +106,46 @@ LogRanges RangesOfGoals(Session& session, const OffsetGoals& goals) {
                        [&goals](const TopicPartition& partition) { return goals.contains(partition); });
 }
 
+// Omits the topics that do not exist.
+StatusOr<TopicIdTexts> ReadTopicIds(Session& session, const GroupOffsets& offsets) {
+  std::set<std::string> names;
+  for (const auto& [partition, offset] : offsets) names.insert(partition.topic);
+  TopicIdTexts ids;
+  for (const std::string& name : names) {
+    TopicClient topic(session, name);
+    const Status status = topic.Open();
+    if (absl::IsNotFound(status)) continue;
+    DOHLE_RETURN_IF_ERROR(status);
+    ids[name] = ToString(topic.id());
+  }
+  return ids;
+}
+
+// Compares the ids of topics rather than of clusters, because container images give all clusters the same id.
+Status CheckOffsetsBelongHere(const GroupOffsets& offsets, const TopicIdTexts& exported,
+                              const TopicIdTexts& current, const LogRanges& ranges) {
+  for (const auto& [partition, offset] : offsets) {
+    const auto before = exported.find(partition.topic), now = current.find(partition.topic);
+    const auto range = ranges.partitions.find(partition);
+    std::string evidence;
+    if (before != exported.end() && now != current.end() && before->second != now->second) {
+      evidence = fmt::format("The topic {} has the id {} in the file, but {} here.", partition.topic,
+                             before->second, now->second);
+    } else if (range != ranges.partitions.end() && range->second.end >= 0 && offset > range->second.end) {
+      evidence = fmt::format("The file has the offset {} for {}, which ends at offset {}.", offset,
+                             ToString(partition), range->second.end);
+    } else {
+      continue;
+    }
+    return FailedPreconditionError(
+        "{} The offsets probably come from another cluster or from a deleted topic, so the group would skip "
+        "or repeat records. Use `group reset --to-time` instead, or pass --force if the records have the "
+        "same offsets here.",
+        evidence);
+  }
+  return OkStatus();
+}
+
 Status DeleteTopicOffsets(const Invocation& invocation, Session& session) {
   if (invocation.arguments.size() != 1 || invocation.Values("--topic").size() != 1)
     return absl::InvalidArgumentError("With --topic, name one group and one topic.");
@@ -164,6 +205,23 @@ Status RunGroupReset(const Invocation& invocation, Session& session) {
   return MoveOffsets(invocation, session, group, goals, ranges);
 }
 
+Status RunGroupExport(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const Group group, ReadGroup(session, invocation.arguments[0]));
+  if (!group.offsets || group.offsets->empty())
+    return MakeStatus(StatusCode::kNotFound, "The group {} has no committed offsets to export.", group.id);
+  if (session.options().json) {
+    Table table{{"topic", "partition", "committed_offset"}};
+    for (const auto& [partition, offset] : *group.offsets)
+      table.rows.push_back({partition.topic, partition.partition.value(), offset});
+    return session.Print(table);
+  }
+  TopicIdTexts ids;
+  if (!invocation.Has("--plain")) {
+    DOHLE_ASSIGN_OR_RETURN(ids, ReadTopicIds(session, *group.offsets));
+  }
+  return session.terminal().Write(FormatTopicIds(ids) + FormatOffsetsCsv(*group.offsets));
+}
+
 Status RunGroupImport(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const std::string text,
                          session.terminal().ReadFile(invocation.arguments[1], kMaxCsvBytes));
@@ -173,6 +231,10 @@ Status RunGroupImport(const Invocation& invocation, Session& session) {
   for (const auto& [partition, offset] : offsets) goals[partition].value = offset;
   const LogRanges ranges = RangesOfGoals(session, goals);
   DOHLE_RETURN_IF_ERROR(ranges.status);
+  if (!invocation.Has("--force")) {
+    DOHLE_ASSIGN_OR_RETURN(const TopicIdTexts ids, ReadTopicIds(session, offsets));
+    DOHLE_RETURN_IF_ERROR(CheckOffsetsBelongHere(offsets, ParseTopicIds(text), ids, ranges));
+  }
   return MoveOffsets(invocation, session, group, goals, ranges);
 }
 

@@ -7,6 +7,7 @@
 namespace dohle::cli {
 
 Status RunGroupReset(const Invocation& invocation, Session& session);
+Status RunGroupExport(const Invocation& invocation, Session& session);
 Status RunGroupImport(const Invocation& invocation, Session& session);
 Status RunGroupDelete(const Invocation& invocation, Session& session);
 

@@ -4,7 +4,6 @@
 #include "cli/group/group_changes.h"
 #include "cli/group/group_requests.h"
 #include "cli/group/log_ranges.h"
-#include "cli/group/offsets_csv.h"
 
 namespace dohle::cli {
 namespace {
@@ -124,17 +123,6 @@ Status RunGroupDescribe(const Invocation& invocation, Session& session) {
   }
 }
 
-Status RunGroupExport(const Invocation& invocation, Session& session) {
-  DOHLE_ASSIGN_OR_RETURN(const Group group, ReadGroup(session, invocation.arguments[0]));
-  if (!group.offsets || group.offsets->empty())
-    return MakeStatus(StatusCode::kNotFound, "The group {} has no committed offsets to export.", group.id);
-  if (!session.options().json) return session.terminal().Write(FormatOffsetsCsv(*group.offsets));
-  Table table{{"topic", "partition", "committed_offset"}};
-  for (const auto& [partition, offset] : *group.offsets)
-    table.rows.push_back({partition.topic, partition.partition.value(), offset});
-  return session.Print(table);
-}
-
 ConfigResource GroupResource(const Invocation& invocation) {
   return {ConfigResource::Kind::kGroup, invocation.arguments[0]};
 }
@@ -197,15 +185,21 @@ Subject GroupCommands() {
         "record and repeat the last hour:\n\n"
         "  dohle group reset billing --topic orders --partition 2 --shift-by 1\n"
         "  dohle group reset billing --to-time -1h"},
-       {"export", "GROUP", "Prints a group's offsets as CSV lines of the form TOPIC,PARTITION,OFFSET.",
-        RunGroupExport},
+       {"export",
+        "GROUP",
+        "Prints a group's offsets as CSV lines of the form TOPIC,PARTITION,OFFSET.",
+        RunGroupExport,
+        {{"--plain", "",
+          "Omits the lines with the ids of the topics, so that Apache Kafka's tool can read the file."}}},
        {"import",
         "GROUP FILE",
         "Sets a group's offsets to those in a CSV file.",
         RunGroupImport,
-        {kDryRun},
+        {kDryRun, {"--force", "", "Accepts offsets that appear to come from another cluster."}},
         "The file comes from `dohle group export` or from Apache Kafka's tool, and \"-\" means standard "
-        "input. Other partitions keep their offsets. The consumers must be stopped."},
+        "input. Other partitions keep their offsets. The consumers must be stopped. The command refuses an "
+        "offset beyond the end of its partition, and the offsets of a topic whose id has changed since the "
+        "export."},
        {"delete",
         "GROUP...",
         "Deletes groups, or one group's offsets for a topic.",

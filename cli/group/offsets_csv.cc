@@ -8,6 +8,8 @@
 namespace dohle::cli {
 namespace {
 
+constexpr std::string_view kTopicIdComment = "# topic-id";
+
 // Splits a line as RFC 4180 describes. Returns no fields if a quote is not closed or if there are more than four.
 std::vector<std::string> CsvFields(std::string_view line) {
   std::vector<std::string> fields(1);
@@ -37,6 +39,22 @@ std::string FormatOffsetsCsv(const GroupOffsets& offsets) {
   return text;
 }
 
+std::string FormatTopicIds(const TopicIdTexts& ids) {
+  std::string text;
+  for (const auto& [topic, id] : ids) text += fmt::format("{},{},{}\n", kTopicIdComment, topic, id);
+  return text;
+}
+
+TopicIdTexts ParseTopicIds(std::string_view text) {
+  TopicIdTexts ids;
+  for (std::string_view line : NonEmptyParts(text, '\n')) {
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    const std::vector<std::string> fields = CsvFields(line);
+    if (fields.size() == 3 && fields[0] == kTopicIdComment) ids[fields[1]] = fields[2];
+  }
+  return ids;
+}
+
 StatusOr<GroupOffsets> ParseOffsetsCsv(std::string_view text, std::string_view group) {
   GroupOffsets offsets;
   for (int number = 1; !text.empty(); ++number) {
@@ -45,6 +63,7 @@ StatusOr<GroupOffsets> ParseOffsetsCsv(std::string_view text, std::string_view g
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (Trimmed(line).empty()) continue;
     std::vector<std::string> fields = CsvFields(line);
+    if (fields.size() == 3 && fields[0] == kTopicIdComment) continue;
     const bool foreign = fields.size() == 4 && fields[0] != group;
     if (fields.size() == 4) fields.erase(fields.begin());
     int32_t index = 0;

@@ -194,7 +194,7 @@ def test_a_change_during_the_question_is_noticed(cluster, dohle, client, topic, 
 
 def test_exports_are_interchangeable_with_the_java_tool(cluster, dohle, topic, group, unique, tmp_path):
     file, theirs, ours = tmp_path / "offsets.csv", unique("group"), unique("group")
-    file.write_text(dohle("group", "export", group))
+    file.write_text(dohle("group", "export", group, "--plain"))
     java = [
         "java",
         "-cp",
@@ -212,6 +212,23 @@ def test_exports_are_interchangeable_with_the_java_tool(cluster, dohle, topic, g
     dohle("group", "import", ours, "-", "--yes", stdin=f"{topic},0,0\nmissing,0,0\n", code=5)
     for copy in (theirs, ours):
         equal([2, 5, 10], offsets(cluster, copy, topic), f"the offsets of {copy}")
+
+
+def test_import_refuses_the_offsets_of_another_cluster(
+    cluster, dohle, client, topic, group, new_topic, unique
+):
+    """A topic of the same name in another cluster differs in its id, as `other` does."""
+    other, copy = new_topic(), unique("group")
+    client("produce", other, [10, 10, 10])
+    exported = dohle("group", "export", group)
+    foreign, words = exported.replace(topic, other), ("group", "import", copy, "-", "--yes")
+    for text in (foreign, f"{other},0,11\n"):
+        contains(dohle.run(*words, stdin=text, code=1).err, "another cluster", "the error")
+    dohle("group", "describe", copy, code=5)
+    dohle(*words, stdin=exported)
+    dohle(*words, "--force", stdin=foreign)
+    for name in (topic, other):
+        equal([2, 5, 10], offsets(cluster, copy, name), f"the offsets of {name}")
 
 
 def test_deletion(cluster, dohle, client, topic, group, new_topic):
