@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "cli/core/flag_hints.h"
 #include "lib/base/command_line.h"
+#include "lib/base/java_text.h"
 #include "lib/base/shell_word.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/settings/config_def.h"
@@ -80,8 +82,10 @@ StatusOr<Arguments> ParseFlags(std::string_view name, const SortedWords& sorted,
   std::vector<const char*> words;
   for (const std::string& word : sorted.flags) words.push_back(word.c_str());
   StatusOr<Arguments> result = Parse(name, words, options);
-  if (!result.ok() && !sorted.unknown_flag.empty())
-    return UsageError(name, "unknown flag " + sorted.unknown_flag + Suggestion(sorted.unknown_flag, names));
+  if (const std::string& unknown = sorted.unknown_flag; !result.ok() && !unknown.empty()) {
+    const std::string hint = FlagHint(sorted.path, unknown);
+    return UsageError(name, "unknown flag " + unknown + (hint.empty() ? Suggestion(unknown, names) : hint));
+  }
   for (size_t i = 0; i < flags.size(); ++i) {
     if (parsed[i].present || !parsed[i].values.empty())
       invocation.flags[names[i]] = std::move(parsed[i].values);
@@ -95,7 +99,14 @@ Status ApplyCommonFlags(std::string_view program, CommandLine& line) {
   SessionOptions& options = line.options;
   const std::string output = common.Value("--output", "table");
   if (output != "table" && output != "json")
-    return InvalidArgumentError("--output must be table or json, but it is '{}'.", output);
+    return InvalidArgumentError("--output must be table or json, but it is '{}'{}.", output,
+                                FlagHint(line.path, "-o"));
+  // rpk limits the number of records with -n, which would otherwise end in an error about Kubernetes.
+  if (const std::string hint = FlagHint(line.path, "-n"); !hint.empty() && program != kPluginProgram &&
+                                                          !common.Has("--cluster") &&
+                                                          ParseJavaInt(common.Value("--namespace")))
+    return InvalidArgumentError("-n selects a namespace, and one that is a number also needs --cluster{}.",
+                                hint);
   options.json = output == "json";
   options.yes = common.Has("--yes");
   options.await_broker = common.Has("--timeout");
@@ -182,9 +193,8 @@ SortedWords SortWords(const std::vector<Subject>& subjects, const std::vector<st
       flags_ended = true;
     } else if (word[0] == '-') {
       const std::vector<Flag> flags = AcceptedFlags(sorted.command);
-      const std::string name = word.substr(0, word.find('='));
-      if (sorted.unknown_flag.empty() && word[1] == '-' && FindFlag(flags, name) == nullptr)
-        sorted.unknown_flag = name;
+      const std::string name = word.substr(0, word[1] == '-' ? word.find('=') : 2);
+      if (sorted.unknown_flag.empty() && FindFlag(flags, name) == nullptr) sorted.unknown_flag = name;
       sorted.flags.push_back(word);
       sorted.awaits_value = TakesNextWord(flags, word);
     } else if (sorted.arguments.empty() && !CommandsAt(subjects, JoinWords(sorted.path, word)).empty()) {
@@ -206,7 +216,9 @@ StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vect
   const SortedWords sorted = SortWords(subjects, words);
   const std::string name = JoinWords(program, sorted.path);
   CommandLine line{.path = sorted.path};
-  if (sorted.command == nullptr && !sorted.arguments.empty())
+  // The value of another tool's flag looks like a command, but the hint for the flag helps more.
+  if (sorted.command == nullptr && !sorted.arguments.empty() &&
+      FlagHint(sorted.path, sorted.unknown_flag).empty())
     return UsageError(name, UnknownCommand(subjects, sorted));
   DOHLE_ASSIGN_OR_RETURN(const Arguments parsed, ParseFlags(name, sorted, line.invocation));
   line.version = parsed.version;

@@ -41,7 +41,7 @@ struct SortedWords {
   const CommandSpec* command = nullptr;  // It is null if `path` only names a group of commands.
   std::vector<std::string> arguments;    // These include "-" and all words after "--".
   std::vector<std::string> flags;        // The flags and their values.
-  std::string unknown_flag;              // The first long flag that AcceptedFlags() lacks, even --help.
+  std::string unknown_flag;              // The first flag that AcceptedFlags() lacks, even --help.
   bool awaits_value = false;             // True if the last word is a flag that needs a value.
 };
 SortedWords SortWords(const std::vector<Subject>& subjects, const std::vector<std::string>& words);
