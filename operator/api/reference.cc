@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -14,8 +16,13 @@
 namespace dohle::api {
 namespace {
 
+struct FieldRow {
+  std::string path;
+  std::string cells;  // The other columns of the Markdown table. The last one is the description.
+};
+
 struct Reference {
-  std::string rows;                        // The rows of a Markdown table.
+  std::vector<FieldRow> rows;
   std::vector<std::string> rule_messages;  // The messages of the validation rules, in order.
 };
 
@@ -46,7 +53,11 @@ class ReferenceWriter : public FieldVisitor {
     const std::string_view values =
         field.rules.empty() ? "map of strings, numbers and booleans" : "map of strings and integers";
     Row(field, field.accepts_any_scalar ? values : "map of strings", "");
-    for (const ForbiddenKey& key : field.forbidden_keys) out_.rule_messages.push_back(key.reason);
+    std::vector<std::string_view> keys;
+    for (const ForbiddenKey& forbidden : field.forbidden_keys) keys.push_back(forbidden.key);
+    if (keys.empty()) return;
+    out_.rows.back().cells += fmt::format(" The operator manages these keys, so you cannot set them: `{}`.",
+                                          fmt::join(keys, "`, `"));
   }
   void Raw(const Field& field, RawJson& value) override {
     Row(field,
@@ -79,13 +90,12 @@ class ReferenceWriter : public FieldVisitor {
   }
 
   void Row(const Field& field, std::string_view type, std::string value) {
-    std::string doc = DescriptionOf(field);
-    if (field.form != nullptr) doc += fmt::format(" It {}.", field.form->message);
-    std::string if_omitted = with_defaults_ && !value.empty() ? "`" + value + "`" : "";
+    std::string if_omitted = value.empty() ? "" : "`" + value + "`";
     if (field.kept_if_omitted)
       if_omitted = if_omitted.empty() ? "unchanged" : "unchanged; " + if_omitted + " if new";
-    out_.rows += fmt::format("| `{}{}` | {} | {} | {} |\n", prefix_, field.name, type,
-                             field.required ? "required" : if_omitted, doc);
+    const std::string column = with_defaults_ ? (field.required ? "required" : if_omitted) + " | " : "";
+    out_.rows.push_back({fmt::format("{}{}", prefix_, field.name),
+                         fmt::format("{} | {}{}", type, column, DescriptionOf(field))});
     AddRuleMessages(field.rules);
   }
   void Nested(const Field& field, std::string_view suffix, absl::FunctionRef<void(FieldVisitor&)> describe) {
@@ -106,9 +116,55 @@ class ReferenceWriter : public FieldVisitor {
   Reference& out_;
 };
 
-std::string Section(const Kind& kind) {
+// Returns the rows of the fields that are nested in the first of `rows`.
+std::span<const FieldRow> NestedRows(std::span<const FieldRow> rows) {
+  const std::string object = rows[0].path + ".";
+  const std::string list = rows[0].path + "[].";
+  size_t end = 1;
+  while (end < rows.size() && (rows[end].path.starts_with(object) || rows[end].path.starts_with(list))) ++end;
+  return rows.subspan(1, end - 1);
+}
+
+// Returns a text that is equal for objects with the same fields, and empty if the first row has no fields.
+std::string ShapeOf(std::span<const FieldRow> rows) {
+  std::string shape;
+  for (const FieldRow& row : NestedRows(rows)) shape += row.path.substr(rows[0].path.size()) + row.cells;
+  return shape;
+}
+
+// The object below which the reference lists the fields of one shape.
+struct Home {
+  std::string kind;
+  std::string path;
+};
+using Homes = std::map<std::string, Home>;
+
+// Lists the fields of each shape only once: in the first kind that has it, at the shortest path.
+std::string Table(const std::string& kind, std::span<const FieldRow> rows, Homes& homes) {
+  for (size_t i = 0; i < rows.size(); ++i) {
+    Home& home = homes[ShapeOf(rows.subspan(i))];
+    if (home.kind.empty() || (home.kind == kind && rows[i].path.size() < home.path.size()))
+      home = {kind, rows[i].path};
+  }
+  std::string text;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    text += fmt::format("| `{}` | {}", rows[i].path, rows[i].cells);
+    const size_t nested = NestedRows(rows.subspan(i)).size();
+    const Home& home = homes[ShapeOf(rows.subspan(i))];
+    if (nested > 0 && (home.kind != kind || home.path != rows[i].path)) {
+      text += fmt::format(" It has the fields of `{}`{}.", home.path,
+                          home.kind == kind ? "" : " in a " + home.kind);
+      i += nested;
+    }
+    text += " |\n";
+  }
+  return text;
+}
+
+std::string Section(const Kind& kind, Homes& homes) {
+  const std::string name(kind.resource.kind);
   const std::string intro =
-      fmt::format("## {}\n\nShort name `{}`. It has the {}.", kind.resource.kind, kind.short_name,
+      fmt::format("## {}\n\nShort name `{}`. It has the {}.", name, kind.short_name,
                   kind.scale_field.empty() ? "subresource `status`" : "subresources `status` and `scale`");
   Reference reference;
   ReferenceWriter spec_writer("", true, reference);
@@ -119,12 +175,12 @@ std::string Section(const Kind& kind) {
   for (const CelRule& rule : kind.rules) reference.rule_messages.emplace_back(rule.message);
 
   constexpr std::string_view kHead = "| field | type | if omitted | description |\n|---|---|---|---|\n";
-  constexpr std::string_view kStatusHead = "| field | type | | description |\n|---|---|---|---|\n";
+  constexpr std::string_view kStatusHead = "| field | type | description |\n|---|---|---|\n";
   std::string text =
       fmt::format("{}\n\n{}{}\nThe API server rejects an invalid resource with one of these messages:\n\n",
-                  intro, kHead, reference.rows);
+                  intro, kHead, Table(name, reference.rows, homes));
   for (const std::string& rule_message : reference.rule_messages) text += fmt::format("- {}\n", rule_message);
-  return text + fmt::format("\n{}{}\n", kStatusHead, status_reference.rows);
+  return text + fmt::format("\n{}{}\n", kStatusHead, Table(name, status_reference.rows, homes));
 }
 
 }  // namespace
@@ -135,7 +191,8 @@ std::string CrdReference() {
       "`dohle-crd` generates this file from operator/api, so do not edit it. The definitions are in\n"
       "manifests/crds/*.yaml, with the group `dohle.dev` and the version `v1alpha1`.\n"
       "`kubectl explain cluster.spec` shows the same descriptions.\n\n";
-  for (const Kind& kind : Kinds()) text += Section(kind);
+  Homes homes;
+  for (const Kind& kind : Kinds()) text += Section(kind, homes);
   text.pop_back();
   return text;
 }
