@@ -41,7 +41,6 @@ nav:
           - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
-          - how-to/restore-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md
@@ -70,16 +69,18 @@ nav:
           - how-to/maintenance-windows.md
           - how-to/certificates.md
           - how-to/upgrade.md
+          - how-to/uninstall.md
+      - Recover from failures:
           - how-to/recover.md
+          - how-to/restore-topics.md
+          - how-to/restore.md
+          - how-to/recover-quorum.md
+          - how-to/disaster-recovery.md
           - how-to/disk-failures.md
           - how-to/dump-logs.md
           - how-to/inspect-volume.md
           - how-to/fix-configuration.md
           - how-to/fix-manifests.md
-          - how-to/recover-quorum.md
-          - how-to/restore.md
-          - how-to/disaster-recovery.md
-          - how-to/uninstall.md
       - Work without Kubernetes:
           - how-to/local-mode.md
           - how-to/run-brokers.md
