@@ -1,4 +1,4 @@
-# Publishes a release when a version tag is pushed. docs/installation.md lists the settings that this workflow needs.
+# Publishes a release when a version tag is pushed. CONTRIBUTING.md lists the settings that this workflow needs.
 name: Release
 
 on:
