@@ -30,9 +30,7 @@ dohle_library(broker_command_line PROFILE broker_compact SRCS command_line.cc DE
 
 dohle_program(dohle-broker PROFILE broker_compact
   SRCS backup_command.cc main.cc migrate_command.cc recover_command.cc storage_command.cc
-  # The linker keeps the first copy of a template instantiation, so the libraries of the data path come first.
-  DEPS env_posix broker_network broker_handlers broker_share_fetch broker_fetch broker_replica broker_storage kafka_messages broker_metadata
-       broker broker_command_line broker_container broker_migrate)
+  DEPS broker broker_command_line broker_container broker_migrate env_posix)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

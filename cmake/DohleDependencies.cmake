@@ -26,7 +26,9 @@ pkg_check_modules(CURL REQUIRED libcurl>=7.87)  # Only its header is used. The l
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(XXHASH REQUIRED libxxhash)  # Only its header is used.
+pkg_check_modules(XXHASH REQUIRED libxxhash)
+add_library(xxhash_header INTERFACE)
+target_include_directories(xxhash_header SYSTEM INTERFACE ${XXHASH_INCLUDE_DIRS})
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 # RE2 asks for -pthread, which glibc no longer needs and which would not match the precompiled headers.
 set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")

@@ -84,18 +84,16 @@ if(DOHLE_HARDEN)
   endif()
 endif()
 
+# The system's Python is preferred, because the wrappers of version managers start slowly.
+find_program(DOHLE_PYTHON python3 HINTS /usr/bin REQUIRED)
+
 find_program(DOHLE_MOLD mold)
 if(DOHLE_MOLD)
   add_link_options(-fuse-ld=mold)
-  # The linker keeps the first copy of a template instantiation. The libraries come first, so that the unoptimised copies
-  # in a test's own objects do not slow down the code under test. Unlike GNU ld, mold accepts inputs in any order.
-  string(REGEX REPLACE "<OBJECTS>(.*)<LINK_LIBRARIES>" "\\1<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE
-    "${CMAKE_CXX_LINK_EXECUTABLE}")
+  set(CMAKE_CXX_LINKER_LAUNCHER ${DOHLE_PYTHON} -I -S ${CMAKE_SOURCE_DIR}/cmake/link.py)
 endif()
 
 # Every compilation goes through compile.py, which handles batches and then calls the user's own launcher or ccache.
-# The system's Python is preferred, because the wrappers of version managers start slowly.
-find_program(DOHLE_PYTHON python3 HINTS /usr/bin REQUIRED)
 find_program(DOHLE_CCACHE ccache)
 if(DOHLE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${DOHLE_CCACHE})

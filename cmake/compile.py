@@ -6,26 +6,29 @@
 TOP is the top directory of the source tree. LAUNCHER is a command such as ccache.
 
 Most of the work on a C++ source is spent on templates that its neighbours instantiate, too.
-DohleTargets.cmake therefore writes batch files that include several sources of a directory, which halves the
-build time. The sources of a batch would see each other's private names, so this launcher splits a batch
+DohleTargets.cmake therefore writes batch files that include the sources of a library, or of a unit of several
+libraries. The sources of a batch would see each other's private names, so this launcher splits a batch
 whenever that could matter:
 
 - If a source mentions a name that an earlier source declares privately, the two are compiled apart.
   Otherwise the compiler could silently choose an overload from the wrong file.
 - A source with a private operator is compiled after the others, because a call does not name its operator.
-- If the compiler still reports a conflict of names, the batch is halved.
+- If a source fails in its batch but compiles alone, it stays apart. A conflict in a header halves the batch.
 
 The linker then merges the parts into the one object file that the build expects. The scan cannot see a
 function that only a template calls, so released programs are built without batches, by the preset `dist`.
 """
 
+import glob
 import hashlib
+import json
 import os
 import re
 import subprocess
 import sys
 
 BATCH_SUFFIX = ".batch.cc"
+MAX_EDITED_DIRECTORIES = 4
 
 _COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.S
@@ -33,9 +36,10 @@ _COMMENT_OR_LITERAL = re.compile(
 _UNQUALIFIED_NAME = re.compile(r"(?<![\w.])(?<!->)(?<!\w::)[A-Za-z_]\w*")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>|\[\[.*?\]\]")
 _DECLARED_NAME = re.compile(r"(\w+)(?: final)?\s*(?:[(={;\[]|: )")
-_TEMPORARY_SOURCE = re.compile(r"\.o\.\d+\.cc$")
+_TEMPORARY_SOURCE = re.compile(r"\.o\.\w+\.cc$")
 _OPERATOR = re.compile(r"(?<!::)\boperator\b")
-_NAME_CONFLICT = re.compile(rb"error: .*(redefinition|redeclar|ambiguous|shadows|conflict|overloaded).*")
+_ERROR = re.compile(r"(?m)^(.*?):\d+:\d+: (?:fatal )?error: (.*)")
+_NAME_CONFLICT = re.compile(r"redefinition|redeclar|ambiguous|shadows|conflict|overloaded")
 
 
 class Source:
@@ -46,6 +50,9 @@ class Source:
 
     def __init__(self, path, text):
         self.path = path
+        self.directory = os.path.dirname(path)
+        self.size = len(text)
+        self.checksum = hashlib.sha256(text.encode()).hexdigest()
         code = _COMMENT_OR_LITERAL.sub("", text)
         self.mentioned = set(_UNQUALIFIED_NAME.findall(code)) | {"operator"}  # Every source uses operators.
         self.aliases = {}  # Maps each name that `using` or `namespace a = b` introduces to its declaration.
@@ -112,6 +119,25 @@ def partition(sources):
     return parts
 
 
+def separate_edited(sources, history):
+    """Separates the directories that are being edited from the rest of a batch, which ccache then remembers.
+
+    `history` is what the last call returned for this batch, or an empty dictionary. Returns the groups of
+    sources to compile apart, and the new history. If most of the batch has changed, it stays in one group.
+    """
+    checksums = history.get("checksums", {})
+    edited = set(history.get("edited", []))
+    edited |= {source.directory for source in sources if checksums.get(source.path) != source.checksum}
+    edited_size = sum(source.size for source in sources if source.directory in edited)
+    if len(edited) > MAX_EDITED_DIRECTORIES or 2 * edited_size > sum(source.size for source in sources):
+        edited = set()
+    groups = {}
+    for source in sources:
+        groups.setdefault(source.directory if source.directory in edited else None, []).append(source)
+    checksums = {source.path: source.checksum for source in sources}
+    return list(groups.values()), {"checksums": checksums, "edited": sorted(edited)}
+
+
 def _read(path):
     with open(path, encoding="utf-8", errors="replace") as file:
         return file.read()
@@ -168,8 +194,11 @@ class Command:
     def _compile_batch(self):
         paths = re.findall(r'#include "(.*)"', _read(self.source))
         sources = [Source(path, _read(os.path.join(self.top, path))) for path in paths]
+        for obsolete in glob.glob(glob.escape(self.output) + ".????????.*"):
+            os.remove(obsolete)
         objects = []
-        if not all([self._compile_part(part, objects) for part in partition(sources)]):
+        parts = [part for group in self._separate_edited(sources) for part in partition(group)]
+        if not all([self._compile_part(part, objects) for part in parts]):
             return 1
         # The temporary sources are written after this command has started, so Ninja would always find them
         # too new.
@@ -187,29 +216,48 @@ class Command:
         linker = f"{targets[0]}-ld" if targets else "ld"
         return subprocess.call([linker, "--relocatable", "-o", self.output, *objects])
 
+    def _separate_edited(self, sources):
+        """Returns the result of separate_edited(), and keeps its history in a file next to the object."""
+        path = self.output + ".history"
+        try:
+            history = json.loads(_read(path))
+        except (OSError, ValueError):
+            history = {}
+        groups, history = separate_edited(sources, history)
+        _write(path, json.dumps(history))
+        return groups
+
     def _compile_part(self, part, objects):
         """Compiles the sources and appends the object files to `objects`. Returns whether it succeeded."""
-        source = f"{self.output}.{len(objects)}.cc"
-        output = f"{self.output}.{len(objects)}.o"
-        _write(source, "".join(f'#include "{member.path}"\n' for member in part))
+        output, messages = self._invoke(part)
+        error = _ERROR.search(messages) if output is None and len(part) > 1 else None
+        if error:
+            # The error is the batch's fault if its source compiles alone. A header has no such test.
+            first = [member for member in part if error[1].endswith(member.path)]
+            if self._invoke(first)[0] if first else _NAME_CONFLICT.search(error[2]):
+                print(f"A conflict of names slows the build down. Rename one of the two: {error[0]}")
+                first = first or part[: len(part) // 2]
+                pieces = (first, [member for member in part if member not in first])
+                return all([self._compile_part(piece, objects) for piece in pieces])
+        sys.stderr.write(messages)
+        if output is not None:
+            objects.append(output)
+        return output is not None
+
+    def _invoke(self, part):
+        """Runs the compiler once. Returns the object file, or None after an error, and the messages."""
+        # The names depend only on the contents, so that ccache finds the part whatever its position is.
+        text = "".join(f'#include "{member.path}"\n' for member in part)
+        stem = f"{self.output}.{hashlib.sha256(text.encode()).hexdigest()[:8]}"
+        source, output = stem + ".cc", stem + ".o"
+        _write(source, text)
         replacements = {self.source: source, self.output: output, self.dependency_file: output + ".d"}
         result = subprocess.run(
             self.launcher + [replacements.get(word, word) for word in self.arguments],
             stderr=subprocess.PIPE,
             check=False,
         )
-        if result.returncode != 0 and len(part) > 1 and (conflict := _NAME_CONFLICT.search(result.stderr)):
-            print(
-                f"Compiling the batch of {part[0].path} in pieces, which is slower: "
-                f"{conflict[0][7:].decode()}"
-            )
-            middle = len(part) // 2
-            return all([self._compile_part(half, objects) for half in (part[:middle], part[middle:])])
-        sys.stderr.buffer.write(result.stderr)
-        if result.returncode != 0:
-            return False
-        objects.append(output)
-        return True
+        return output if result.returncode == 0 else None, result.stderr.decode(errors="replace")
 
 
 def main(top, *words):

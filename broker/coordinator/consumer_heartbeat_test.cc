@@ -27,7 +27,7 @@ TEST_P(ConsumerScenario, MatchesTranscript) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Files, ConsumerScenario,
-                         testing::ValuesIn(TranscriptFiles(DOHLE_TESTDATA "/consumer")),
+                         testing::ValuesIn(TranscriptFiles("broker/coordinator/testdata/consumer")),
                          [](const auto& file) { return file.param.stem().string(); });
 
 // Returns the number after `key` in `text`.

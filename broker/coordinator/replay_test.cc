@@ -26,7 +26,7 @@ namespace {
 // Returns __consumer_offsets-3 of an Apache broker that served a classic group and a KIP-848 group, and was
 // restarted once.
 std::string ApacheLog() {
-  std::ifstream in(std::string(DOHLE_TESTDATA) + "/apache-4.3.1.log", std::ios::binary);
+  std::ifstream in("broker/coordinator/testdata/apache-4.3.1.log", std::ios::binary);
   std::ostringstream bytes;
   bytes << in.rdbuf();
   return bytes.str();

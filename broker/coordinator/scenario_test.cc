@@ -40,7 +40,7 @@ TEST_P(Scenario, MatchesTranscript) {
                   [](const std::string& line) { return std::make_unique<ShardHarness>(ConfigFrom(line)); });
 }
 
-INSTANTIATE_TEST_SUITE_P(Files, Scenario, testing::ValuesIn(TranscriptFiles(DOHLE_TESTDATA)),
+INSTANTIATE_TEST_SUITE_P(Files, Scenario, testing::ValuesIn(TranscriptFiles("broker/coordinator/testdata")),
                          [](const auto& file) { return file.param.stem().string(); });
 
 }  // namespace

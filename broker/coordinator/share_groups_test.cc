@@ -30,7 +30,8 @@ TEST_P(ShareScenario, MatchesTranscript) {
   });
 }
 
-INSTANTIATE_TEST_SUITE_P(Files, ShareScenario, testing::ValuesIn(TranscriptFiles(DOHLE_TESTDATA "/share")),
+INSTANTIATE_TEST_SUITE_P(Files, ShareScenario,
+                         testing::ValuesIn(TranscriptFiles("broker/coordinator/testdata/share")),
                          [](const auto& file) { return file.param.stem().string(); });
 
 TEST(ShareRecords, HaveTheKeysOfKafkasSchemasAndKeepAllFields) {

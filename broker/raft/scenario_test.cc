@@ -33,7 +33,7 @@ std::string Play(const std::string& transcript) {
 
 std::vector<std::filesystem::path> ScenarioFiles() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(DOHLE_TESTDATA)) {
+  for (const auto& entry : std::filesystem::directory_iterator("broker/raft/testdata")) {
     if (entry.path().extension() == ".txt") files.push_back(entry.path());
   }
   std::ranges::sort(files);

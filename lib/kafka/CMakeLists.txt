@@ -26,12 +26,12 @@ add_custom_command(
 
 add_custom_target(kafka_protocol DEPENDS ${message_sources} ${message_headers})
 
-# Replaces the generated sources in the list with files that include 60 of them each. Their names never conflict.
+# Replaces the generated sources in the list with files that include 120 of them each. Their names never conflict.
 function(join_messages list)
   list(TRANSFORM ${list} REPLACE "^.*/generated/" "" OUTPUT_VARIABLE sources)
   set(units)
   while(sources)
-    list(SUBLIST sources 0 60 members)
+    list(SUBLIST sources 0 120 members)
     list(REMOVE_ITEM sources ${members})
     list(LENGTH units number)
     dohle_write_includes(${CMAKE_CURRENT_BINARY_DIR}/${list}_${number}.cc ${members})

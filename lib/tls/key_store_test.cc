@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 using ::testing::UnorderedElementsAre;
 
 std::string StoreFile(const std::string& name) {
-  std::ifstream in(DOHLE_TESTDATA "/" + name, std::ios::binary);
+  std::ifstream in("lib/tls/testdata/" + name, std::ios::binary);
   return {std::istreambuf_iterator<char>(in), {}};
 }
 

@@ -151,7 +151,7 @@ std::string ReadFile(const std::string& path) {
 TEST(ObjectsTest, MatchGoldenFiles) {
   for (const Case& from : Cases()) {
     const Built built(from);
-    const std::string path = std::string(DOHLE_TESTDATA) + "/" + from.name + ".yaml";
+    const std::string path = "operator/resources/testdata/" + from.name + ".yaml";
     const std::string text = AsText(BuildObjects(built.subject(), from.services));
     if (std::getenv("DOHLE_UPDATE_GOLDEN") != nullptr) std::ofstream(path, std::ios::binary) << text;
     EXPECT_EQ(text, ReadFile(path)) << path;

@@ -23,7 +23,7 @@ using ::testing::Not;
 
 std::string ReadTestData(const std::string& name) {
   std::ostringstream text;
-  text << std::ifstream(DOHLE_TESTDATA "/" + name).rdbuf();
+  text << std::ifstream("operator/strimzi/testdata/" + name).rdbuf();
   return text.str();
 }
 

@@ -3,8 +3,10 @@
 // runs on one executor in simulated time.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 
 #include "operator/reconcile/cluster/cluster_controller.h"
@@ -46,5 +48,15 @@ class ClusterFixture : public ApiFixture {
   std::unique_ptr<env::StopSignal> stop_;
   std::unique_ptr<reconcile::ClusterController> controller_;
 };
+
+// Returns the IDs of the initial voters in a Pod's annotation, which has the form
+// "0@host:9093:directory,...".
+inline std::set<int32_t> InitialControllers(const k8s::Json& pod) {
+  std::set<int32_t> ids;
+  const std::string text = pod["metadata"]["annotations"].value("dohle.dev/initial-controllers", "");
+  for (size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size() - 1) + 1)
+    ids.insert(std::stoi(text.substr(at)));
+  return ids;
+}
 
 }  // namespace dohle::tests

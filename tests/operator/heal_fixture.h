@@ -20,16 +20,6 @@ using k8s::Json;
 using k8s::ObjectName;
 using Ids = std::set<int32_t>;
 
-// Returns the IDs of the initial voters in a Pod's annotation, which has the form
-// "0@host:9093:directory,...".
-inline Ids InitialControllers(const Json& pod) {
-  Ids ids;
-  const std::string text = pod["metadata"]["annotations"].value("dohle.dev/initial-controllers", "");
-  for (size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size() - 1) + 1)
-    ids.insert(std::stoi(text.substr(at)));
-  return ids;
-}
-
 class HealTest : public ClusterFixture, public testing::TestWithParam<uint64_t> {
  protected:
   HealTest() : ClusterFixture(GetParam()), kafka_(executor_, node_.env().random) { Do(Kubelet()); }

@@ -19,16 +19,6 @@ namespace dohle::tests {
 using k8s::Json;
 using Ids = std::set<int32_t>;
 
-// Returns the IDs of the initial voters in a Pod's annotation, which has the form
-// "0@host:9093:directory,...".
-inline Ids InitialControllers(const Json& pod) {
-  Ids ids;
-  const std::string text = pod["metadata"]["annotations"].value("dohle.dev/initial-controllers", "");
-  for (size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size() - 1) + 1)
-    ids.insert(std::stoi(text.substr(at)));
-  return ids;
-}
-
 // Returns the process.roles in a Pod's arguments. Without that argument, the node has both roles.
 inline KafkaModel::Roles RolesOf(const Json& pod) {
   const std::string arguments = k8s::WriteJson(pod["spec"]["containers"][0]["args"]);

@@ -36,13 +36,13 @@ def test_program_is_linked_with_protections(program):
     )
 
 
-@pytest.mark.parametrize("directory", ["lib", "broker", "operator"])
-def test_own_code_is_compiled_with_protections(directory):
+@pytest.mark.parametrize("unit", ["foundation", "data_path", "server", "resources", "kafka_commands"])
+def test_own_code_is_compiled_with_protections(unit):
     """Looks at Dohle's own libraries, because the system's static libraries add the same symbols to any
     program.
     """
-    libraries = sorted((BUILD / directory).rglob("lib*.a"))
-    check(libraries, f"{BUILD / directory} contains no library. Run `make programs` first.")
+    libraries = sorted(BUILD.glob(f"lib{unit}_unit*.a"))
+    check(libraries, f"{BUILD} lacks the unit {unit}. Run `make programs` first.")
     check_signs(
         readelf("--symbols", "--notes", *libraries),
         {
@@ -50,7 +50,7 @@ def test_own_code_is_compiled_with_protections(directory):
             "the assertions of libstdc++": r"UND \w+__glibcxx_assert_fail",
             "control-flow protection": r"IBT, SHSTK|BTI, PAC",
         },
-        directory,
+        unit,
     )
 
 
@@ -58,7 +58,5 @@ def test_own_code_calls_checked_library_functions():
     """The compiler emits a checked call only where it knows the size of the buffer, so not every library has
     one.
     """
-    libraries = [
-        path for directory in ("lib", "broker", "operator") for path in (BUILD / directory).rglob("lib*.a")
-    ]
+    libraries = sorted(BUILD.glob("lib*_unit*.a"))
     check_signs(readelf("--symbols", *libraries), {"_FORTIFY_SOURCE": r"UND __\w+_chk\b"}, "Dohle's code")

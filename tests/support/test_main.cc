@@ -1,5 +1,5 @@
 // The main function of every C++ test program. It gives RapidCheck a fixed seed, and after a failure or a
-// crash it prints the command that repeats the test.
+// crash it prints the command that repeats the test. The tests run in the top directory of the source tree.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,6 +14,11 @@
 #include <utility>
 
 #include "lib/env/posix/testing/test_seed.h"
+
+// CMake generates the definitions of both variables. Only the program of a unit (cmake/DohleUnits.cmake) has
+// the second one, which holds a line "PROGRAM SOURCE" for each source of the test programs that it combines.
+extern const char* dohle_source_directory;
+extern const char* dohle_test_owners __attribute__((weak));
 
 namespace dohle {
 namespace {
@@ -114,6 +119,40 @@ class RepeatCommands : public testing::EmptyTestEventListener {
   std::set<std::string> failed_;
 };
 
+// Restores the user's filter once GoogleTest has applied the long one, which it would otherwise print.
+class RestoreFilter : public testing::EmptyTestEventListener {
+ private:
+  void OnTestProgramStart(const testing::UnitTest&) override { GTEST_FLAG_SET(filter, filter_); }
+
+  const std::string filter_ = GTEST_FLAG_GET(filter);
+};
+
+// The program of a unit runs under the name of each test program that it combines. This function excludes the
+// tests of the other programs. A test whose source is not listed is never excluded, so it cannot get lost.
+void ExcludeOtherPrograms(std::string_view program_path) {
+  if (&dohle_test_owners == nullptr) return;
+  const std::string owners = std::string("\n") + dohle_test_owners;
+  const std::string prefix = "\n" + std::string(program_path.substr(program_path.rfind('/') + 1)) + " ";
+  if (owners.find(prefix) == std::string::npos) return;
+
+  std::string filter = GTEST_FLAG_GET(filter);
+  if (filter.find('-') == std::string::npos) filter += '-';
+  const testing::UnitTest& tests = *testing::UnitTest::GetInstance();
+  for (int i = 0; i < tests.total_test_suite_count(); ++i) {
+    const testing::TestSuite& suite = *tests.GetTestSuite(i);
+    for (int j = 0; j < suite.total_test_count(); ++j) {
+      const testing::TestInfo& test = *suite.GetTestInfo(j);
+      std::string source = std::string(test.file()) + "\n";
+      source.erase(0, source.find_first_not_of("./"));
+      const bool is_listed = owners.find(" " + source) != std::string::npos;
+      if (is_listed && owners.find(prefix + source) == std::string::npos)
+        filter += std::string(":") + suite.name() + "." + test.name();
+    }
+  }
+  testing::UnitTest::GetInstance()->listeners().Append(new RestoreFilter);
+  GTEST_FLAG_SET(filter, filter);
+}
+
 // GoogleTest reports success when a filter matches nothing, which would hide a mistyped name.
 bool FilterMatchedNothing() {
   return GTEST_FLAG_GET(filter) != "*" && std::getenv("GTEST_TOTAL_SHARDS") == nullptr &&
@@ -130,7 +169,10 @@ bool FilterMatchedNothing() {
 extern "C" const char* __tsan_default_suppressions() { return "race:^~Status$\n"; }
 
 int main(int argc, char** argv) {
+  // Some suites list their data files while GoogleTest starts.
+  if (::chdir(dohle_source_directory) != 0) std::perror(dohle_source_directory);
   testing::InitGoogleMock(&argc, argv);
+  dohle::ExcludeOtherPrograms(argv[0]);
   // GoogleTest takes ownership of the listener.
   auto* commands = new dohle::RepeatCommands(dohle::CommandPrefix(argv[0]));
   testing::UnitTest::GetInstance()->listeners().Append(commands);

@@ -14,7 +14,6 @@ namespace {
 
 using object_store::SimOperation;
 using object_store::SimOutcome;
-using enum ArchiveProblem;
 
 class JournalTest : public JournalFixture {};
 
@@ -39,7 +38,7 @@ TEST_F(JournalTest, RefusesAChunkThatIsNotCompleteInItsOwnBucket) {
   objects_[Key(change)] = "1234567";
   EXPECT_TRUE(absl::IsAborted(Commit(change)));
   EXPECT_EQ(End(), 0);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
   objects_[Key(change)] = "12345678";
   EXPECT_EQ(Commit(change), OkStatus());
 }
@@ -82,7 +81,7 @@ TEST_F(JournalTest, ALateTakeoverDoesNotLockOutTheSuccessor) {
   Wait(20);
   bucket_.faults() = {};
   Wait(60);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
 }
 
 TEST_F(JournalTest, RefusesUploadsWhileABrokerHasNoObjectStorage) {
@@ -98,7 +97,7 @@ TEST_F(JournalTest, ServesDuringAnOutageUnlessATruncationIsInDoubt) {
   Wait(1);
   RestartBroker();
   ASSERT_EQ(Refresh(), OkStatus());
-  EXPECT_EQ(problem(), kUnreachable);
+  EXPECT_EQ(problem(), ArchiveProblem::kUnreachable);
   bucket_.faults().outage = OkStatus();
   Wait(20);
   Append();
@@ -162,7 +161,7 @@ TEST_F(JournalTest, ACommitInTheSlotOfACollectedOneDoesNotCount) {
   RestartBroker();
   objects_[Key(stale)] = "records";  // The successor has collected this object too.
   EXPECT_FALSE(Commit(stale).ok());
-  EXPECT_EQ(problem(), kForeignOwner);
+  EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
   EXPECT_FALSE(Refresh().ok());
   EXPECT_NE(Stored()->Find(kFirst)->chunks.at(0), *stale.append);
 }
@@ -178,7 +177,7 @@ TEST_F(JournalTest, OtherClustersAndCopiesWriteNothing) {
     bucket_.counts() = {};
     StartOtherCluster(image, epoch);
     Wait(120);
-    EXPECT_EQ(problem(), kForeignOwner);
+    EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
     EXPECT_THAT(broker().Health().message, testing::HasSubstr(remedy));
     EXPECT_EQ(bucket_.counts().creates + bucket_.counts().deletes, 0);
   };
@@ -209,7 +208,7 @@ TEST_F(JournalTest, NeitherAStrangerNorACopyOutgrowsTheOwner) {
       for (int i = 0; i < 100; ++i) active_->log.Publish();
       FailOver();
       Wait(60);
-      EXPECT_EQ(problem(), kForeignOwner);
+      EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
     }
     EXPECT_EQ(bucket_.counts().creates + bucket_.counts().deletes, 0);
     active_->journal->Stop();
@@ -232,11 +231,11 @@ TEST_F(JournalTest, AnIdThatAnAdministratorHasSetNeedsConsentToo) {
       metadata::ConfigMap{{std::string(kArchiveIdProperty), AnchoredArchiveId(image())}});
   named.provenance.last_contained_offset = Offset(1000);
   StartOtherCluster(named, 9);
-  EXPECT_EQ(problem(), kForeignOwner);
+  EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
   options_.previous_owner = "a";
   FailOver();
   Wait(600);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
   EXPECT_TRUE(objects_.contains(key));
 }
 
@@ -252,7 +251,7 @@ TEST_F(JournalTest, TheFirstStartSurvivesACrashBeforeOrAfterItsFirstCommit) {
     active_->journal->Stop();
     if (!committed) objects_.clear();
     FailOver();
-    EXPECT_EQ(problem(), kNone);
+    EXPECT_EQ(problem(), ArchiveProblem::kNone);
     Append();
   }
 }
@@ -282,7 +281,7 @@ TEST_F(JournalTest, ARestoreFromBeforeATopicWasTieredDoesNotClearItsArchive) {
   SetTiered("true");
   PublishImage();
   Wait(20);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
   EXPECT_EQ(End(), 10);
 }
 
@@ -290,10 +289,10 @@ TEST_F(JournalTest, AnEmptiedBucketIsRefused) {
   Append();
   const auto saved = std::exchange(objects_, {});
   Wait(60);
-  EXPECT_EQ(problem(), kWrongArchive);
+  EXPECT_EQ(problem(), ArchiveProblem::kWrongArchive);
   EXPECT_FALSE(Refresh().ok());
   FailOver();
-  EXPECT_EQ(problem(), kWrongArchive);
+  EXPECT_EQ(problem(), ArchiveProblem::kWrongArchive);
   EXPECT_TRUE(objects_.empty());
   objects_ = saved;
   Wait(15);
@@ -306,7 +305,7 @@ TEST_F(JournalTest, AStoreThatOverwritesIsRefused) {
     return std::nullopt;
   };
   FailOver();
-  EXPECT_EQ(problem(), kUnsafeStore);
+  EXPECT_EQ(problem(), ArchiveProblem::kUnsafeStore);
   EXPECT_EQ(Stored()->sequence, 0);
 }
 
@@ -330,7 +329,7 @@ TEST_F(JournalTest, AnySingleObjectMayBeLostOrDamaged) {
   EraseCommit(2);
   RestartBroker();
   FailOver();
-  EXPECT_EQ(problem(), kDamaged);
+  EXPECT_EQ(problem(), ArchiveProblem::kDamaged);
 }
 
 TEST_F(JournalTest, ABrokerRevealsALostLastCommit) {
@@ -339,7 +338,7 @@ TEST_F(JournalTest, ABrokerRevealsALostLastCommit) {
   Append();
   EraseCommit(2);
   FailOver();
-  EXPECT_EQ(problem(), kDamaged);
+  EXPECT_EQ(problem(), ArchiveProblem::kDamaged);
   EXPECT_EQ(Stored()->sequence, 1);
   EXPECT_EQ(End(), 10);
 }
@@ -409,7 +408,7 @@ TEST_F(JournalTest, AFailingDeleteIsReportedAndDoesNotStopUploads) {
   };
   Append();
   Wait(60);
-  EXPECT_EQ(problem(), kUnreachable);
+  EXPECT_EQ(problem(), ArchiveProblem::kUnreachable);
   EXPECT_TRUE(broker().Health().accepts_uploads());
   Append();
 }
@@ -427,12 +426,12 @@ TEST_F(JournalTest, AMissingOrShortChunkIsRecordedUntilItReturns) {
     RestartBroker();
     FailOver();
     EXPECT_TRUE(broker().Current()->IsUnusable(*change.append));
-    EXPECT_EQ(problem(), kDamaged);
+    EXPECT_EQ(problem(), ArchiveProblem::kDamaged);
     EXPECT_THAT(broker().Health().message, testing::HasSubstr(key));
     EXPECT_TRUE(broker().Health().accepts_uploads());
     objects_[key] = intact;
     Wait(30);
-    EXPECT_EQ(problem(), kNone);
+    EXPECT_EQ(problem(), ArchiveProblem::kNone);
     EXPECT_EQ(broker().Current()->unusable, nullptr);
   }
 }
@@ -458,7 +457,7 @@ TEST_F(JournalTest, AnyReplicaMayReplaceAChunkButOnlyAnUnusableOne) {
   EXPECT_EQ(replace(4, 10), StatusCode::kOk);
   EXPECT_THAT(broker().Health().message, testing::HasSubstr("--offset 4`"));
   EXPECT_EQ(replace(0, 4), StatusCode::kOk);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
   EXPECT_EQ(Stored()->Find(kFirst)->chunks.size(), 3u);
   EXPECT_EQ(Stored()->unusable, nullptr);
 }
@@ -505,7 +504,7 @@ TEST_F(JournalTest, AnIdleClusterSendsFewRequestsAndNoticesABrokenStore) {
   EXPECT_LT(bucket_.counts().total(), 5 * 60);
   bucket_.faults().outage = absl::PermissionDeniedError("denied");
   Wait(60);
-  EXPECT_EQ(problem(), kAccessDenied);
+  EXPECT_EQ(problem(), ArchiveProblem::kAccessDenied);
 }
 
 TEST_F(JournalTest, ALargeCatalogArrivesInPagesAndThenAsDeltas) {
@@ -556,7 +555,7 @@ TEST_F(JournalTest, NothingIsLostOrLeakedUnderRandomFaults) {
   }
   bucket_.faults() = {};
   Wait(900);
-  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
   EXPECT_GT(acknowledged.size(), 100u);
   const Catalog stored = Stored().value();
   const ArchivedLog& archived = *stored.Find(kFirst);

@@ -22,7 +22,7 @@ using storage::testing::MarkerBatch;
 using storage::testing::ProducerBatchOf;
 using storage::testing::SimpleBatch;
 using ::testing::HasSubstr;
-using enum RefillStep::Action;
+using RefillAction = RefillStep::Action;
 
 constexpr PartitionId kId{TopicId(0, 7), PartitionIndex(0)};
 constexpr int32_t kElectedEpoch = 9;
@@ -59,29 +59,29 @@ RefillStep Step(RefillStep::Action action, int64_t offset = 0, int64_t end = 0) 
 }
 
 TEST(RefillPlanTest, TheNewerAndThenTheLongerCopyWins) {
-  EXPECT_EQ(PlanFor("", ""), Step(kNone));
-  EXPECT_EQ(PlanFor("", "..1122"), Step(kAdoptChunks, 2, 6));
-  EXPECT_EQ(PlanFor(".11", "111122"), Step(kAdoptChunks, 1, 6));
-  EXPECT_EQ(PlanFor("112222", "1122"), Step(kNone));
-  EXPECT_EQ(PlanFor("113", "112222"), Step(kNone));
-  EXPECT_EQ(PlanFor("111111", "1122"), Step(kTruncate, 2));
-  EXPECT_EQ(PlanFor("111111", "2222"), Step(kDiscard));
-  EXPECT_EQ(PlanFor("", "99"), Step(kNone));
+  EXPECT_EQ(PlanFor("", ""), Step(RefillAction::kNone));
+  EXPECT_EQ(PlanFor("", "..1122"), Step(RefillAction::kAdoptChunks, 2, 6));
+  EXPECT_EQ(PlanFor(".11", "111122"), Step(RefillAction::kAdoptChunks, 1, 6));
+  EXPECT_EQ(PlanFor("112222", "1122"), Step(RefillAction::kNone));
+  EXPECT_EQ(PlanFor("113", "112222"), Step(RefillAction::kNone));
+  EXPECT_EQ(PlanFor("111111", "1122"), Step(RefillAction::kTruncate, 2));
+  EXPECT_EQ(PlanFor("111111", "2222"), Step(RefillAction::kDiscard));
+  EXPECT_EQ(PlanFor("", "99"), Step(RefillAction::kNone));
 }
 
 TEST(RefillPlanTest, ExpiredOffsetsAreNotUsedAgain) {
-  EXPECT_EQ(PlanFor("", "...."), Step(kAdoptChunks, 4, 4));
-  EXPECT_EQ(PlanFor("11", "...."), Step(kDiscard));
-  EXPECT_EQ(PlanFor("..", "1111"), Step(kDiscard));
+  EXPECT_EQ(PlanFor("", "...."), Step(RefillAction::kAdoptChunks, 4, 4));
+  EXPECT_EQ(PlanFor("11", "...."), Step(RefillAction::kDiscard));
+  EXPECT_EQ(PlanFor("..", "1111"), Step(RefillAction::kDiscard));
 }
 
 TEST(RefillPlanTest, TheBackupContinuesTheChunks) {
-  EXPECT_EQ(PlanFor("", "1111", ".11122"), Step(kAdoptChunks, 1, 4));
-  EXPECT_EQ(PlanFor(".111", "1111", ".11122"), Step(kCopyBackup, 4, 6));
-  EXPECT_EQ(PlanFor("1122", "1122", "111111"), Step(kNone));
-  EXPECT_EQ(PlanFor("", "111111", "1122"), Step(kCopyBackup, 0, 4));
-  EXPECT_EQ(PlanFor("", "11", "...."), Step(kCopyBackup, 0, 4));
-  EXPECT_EQ(PlanFor("", "...", ".1111"), Step(kCopyBackup, 0, 5));
+  EXPECT_EQ(PlanFor("", "1111", ".11122"), Step(RefillAction::kAdoptChunks, 1, 4));
+  EXPECT_EQ(PlanFor(".111", "1111", ".11122"), Step(RefillAction::kCopyBackup, 4, 6));
+  EXPECT_EQ(PlanFor("1122", "1122", "111111"), Step(RefillAction::kNone));
+  EXPECT_EQ(PlanFor("", "111111", "1122"), Step(RefillAction::kCopyBackup, 0, 4));
+  EXPECT_EQ(PlanFor("", "11", "...."), Step(RefillAction::kCopyBackup, 0, 4));
+  EXPECT_EQ(PlanFor("", "...", ".1111"), Step(RefillAction::kCopyBackup, 0, 5));
 }
 
 std::string FirstCommit() {

@@ -14,7 +14,8 @@ TEST_P(TransactionScenario, MatchesTranscript) {
                   [](const std::string& line) { return std::make_unique<TransactionHarness>(line); });
 }
 
-INSTANTIATE_TEST_SUITE_P(Files, TransactionScenario, testing::ValuesIn(TranscriptFiles(DOHLE_TESTDATA)),
+INSTANTIATE_TEST_SUITE_P(Files, TransactionScenario,
+                         testing::ValuesIn(TranscriptFiles("broker/coordinator/transaction/testdata")),
                          [](const auto& file) { return file.param.stem().string(); });
 
 }  // namespace

@@ -203,7 +203,8 @@ TEST_P(IsrScenario, MatchesTranscript) {
 
 std::vector<std::filesystem::path> ScenarioFiles() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(DOHLE_TESTDATA)) files.push_back(entry.path());
+  for (const auto& entry : std::filesystem::directory_iterator("broker/replica/testdata"))
+    files.push_back(entry.path());
   std::ranges::sort(files);
   return files;
 }

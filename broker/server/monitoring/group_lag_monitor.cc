@@ -16,7 +16,6 @@ namespace dohle::server {
 namespace {
 
 using kafka::lag::BatchRequest;
-using kafka::lag::FetchedBatches;
 using kafka::lag::LogBounds;
 
 // A scrape must not fail because another broker hangs.
@@ -45,9 +44,9 @@ std::vector<kafka::lag::TopicLeaders> ConsumedTopics(const metadata::MetadataIma
 }
 
 // Reads the records with blocking I/O. A result is nullopt if its fetch has failed or its records cannot be read.
-std::vector<std::optional<FetchedBatches>> ReadFetched(
+std::vector<std::optional<kafka::lag::FetchedBatches>> ReadFetched(
     const std::vector<std::optional<replica::FetchedPartition>>& fetches) {
-  std::vector<std::optional<FetchedBatches>> results(fetches.size());
+  std::vector<std::optional<kafka::lag::FetchedBatches>> results(fetches.size());
   for (size_t i = 0; i < fetches.size(); ++i) {
     if (!fetches[i]) continue;
     StatusOr<std::string> bytes = storage::ReadIntoMemory(fetches[i]->records);
@@ -110,12 +109,11 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     co_return histories;
   }
 
-  env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId leader,
-                                                                    std::vector<BatchRequest> requests,
-                                                                    bool read_committed) override {
+  env::Task<std::vector<std::optional<kafka::lag::FetchedBatches>>> ReadBatches(
+      NodeId leader, std::vector<BatchRequest> requests, bool read_committed) override {
     if (leader != config_.node_id) {
       std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
-      if (!remote) co_return std::vector<std::optional<FetchedBatches>>(requests.size());
+      if (!remote) co_return std::vector<std::optional<kafka::lag::FetchedBatches>>(requests.size());
       co_return co_await remote->ReadBatches(leader, std::move(requests), read_committed);
     }
     std::vector<std::optional<replica::FetchedPartition>> fetches(requests.size());
@@ -135,7 +133,8 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       fetches[i] = std::move(fetched);
     }
     auto read = [&fetches] { return ReadFetched(fetches); };
-    co_return co_await env::RunBlocking<std::vector<std::optional<FetchedBatches>>>(env_.blocking_pool, read);
+    co_return co_await env::RunBlocking<std::vector<std::optional<kafka::lag::FetchedBatches>>>(
+        env_.blocking_pool, read);
   }
 
   env::Task<std::vector<std::optional<int64_t>>> ReadEndOffsets(std::vector<TopicPartition> partitions) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/storage/old_messages.h"
 #include "broker/storage/producers/producer_snapshot_format.h"
 #include "lib/base/check.h"
 #include "lib/kafka/control_record.h"
@@ -11,7 +12,6 @@ namespace {
 
 // These are positions in the header of a batch.
 constexpr size_t kLengthPosition = 8;
-constexpr size_t kMagicPosition = 16;
 constexpr size_t kProducerIdPosition = 43;
 // Compaction can add a few bytes to a marker.
 constexpr size_t kSmallestMarkerBytes = 78;

@@ -93,7 +93,9 @@ TEST_F(PosixProcessLauncherTest, ReportsWhyProgramCannotStart) {
 }
 
 TEST_F(PosixProcessLauncherTest, ReturnsOwnExecutablePath) {
-  EXPECT_TRUE(OwnProgramPath().ends_with("env_posix_test")) << OwnProgramPath();
+  // The name of a test program can be a link to the program of its unit.
+  const std::filesystem::path path = OwnProgramPath();
+  EXPECT_TRUE(std::filesystem::equivalent(path, path.parent_path() / "env_posix_test")) << path;
 }
 
 TEST(RunAndCaptureOutputTest, ReturnsStandardOutput) {

@@ -12,7 +12,7 @@ namespace dohle::reconcile {
 namespace {
 
 TEST(BalancePlanTest, MatchesGoldenFile) {
-  CheckPlanCases(DOHLE_TESTDATA "/balance_plan.txt", [](const PlanCase& one) {
+  CheckPlanCases("operator/reconcile/balancing/testdata/balance_plan.txt", [](const PlanCase& one) {
     const TopologyText text(one.scenario);
     const BalancePlan plan = MakeBalancePlan(text.topology, text.goals);
     // After the plan has been executed, the next plan must be empty.

@@ -13,7 +13,7 @@ namespace dohle::reconcile {
 namespace {
 
 TEST(HealPlanTest, MatchesGoldenFile) {
-  CheckPlanCases(DOHLE_TESTDATA "/heal_plan.txt", [](const PlanCase& one) {
+  CheckPlanCases("operator/reconcile/healing/testdata/heal_plan.txt", [](const PlanCase& one) {
     const HealingInputText text(one.scenario);
     const HealPlan plan = PlanHealing(text.input());
     const auto taken = std::count_if(plan.steps.begin(), plan.steps.end(), [](const HealStep& step) {

@@ -282,7 +282,9 @@ std::string RunScenario(const PlanCase& one) {
   return ToText(decision, scenario.resource.status);
 }
 
-TEST(TopicPlanTest, MatchesGoldenFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_plan.txt", &RunScenario); }
+TEST(TopicPlanTest, MatchesGoldenFile) {
+  CheckPlanCases("operator/reconcile/topic/testdata/topic_plan.txt", &RunScenario);
+}
 
 TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   api::TopicStatus a, b;

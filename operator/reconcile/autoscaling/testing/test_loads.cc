@@ -17,7 +17,7 @@ namespace {
 
 // Returns one value for each second of the recording.
 std::vector<double> Read(Recorded figure) {
-  std::ifstream file(DOHLE_TESTDATA "/recorded_load.csv");
+  std::ifstream file("operator/reconcile/autoscaling/testdata/recorded_load.csv");
   std::vector<double> values;
   std::string line;
   while (std::getline(file, line)) {

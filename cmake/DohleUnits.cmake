@@ -1,0 +1,70 @@
+# The units of the everyday build. A unit is a set of sources from several libraries, or from several test programs, that
+# the compiler reads together, so that it parses their headers and instantiates their templates once. docs/building.md
+# explains the design.
+#
+# Each pattern is a regular expression for the whole name of a target, or for the path of a library's source without its
+# suffix. A source belongs to the first unit that matches, and gets that unit's profile. The sources without a unit are
+# compiled library by library, which is slower. A unit should have 250 to 600 KB of sources, because a larger one saves
+# little more and leaves cores idle.
+
+# Only the sources that are hot in the broker's profile, cmake/broker.proftext, are optimised for speed.
+dohle_unit(foundation common
+  base env env_posix kafka kafka_connection kafka_encoding lib/kafka/client/node_client "lib/tls/(session|tls_connection)")
+dohle_unit(data_path broker
+  broker/metadata/image
+  "broker/replica/fetcher/(fetch_plan|followed_partitions|replica_fetcher|replication_quota)"
+  "broker/replica/isr/.*"
+  "broker/replica/partition/(fetched_batches|leader_state|local_log|log_reader|partition|partition_registry|replica_.*)"
+  "broker/server/(api|fetch|metrics)/[a-z_]*"
+  "broker/server/handlers/(fetch|metadata_lookup|produce|produce_validator)"
+  "broker/server/network/(client_connection|dispatcher|frame_reader|memory_.*|message_codec|request_context|response_.*)"
+  "broker/storage/(batch_validator|files/segment_place|flush_schedule|log|log_reader|producers/producer_state)"
+  "broker/storage/segment/(append|batch_.*|index_file|leader_epoch_cache|segment|segment_index|segment_list)")
+
+# These sources are optimised for size, which compiles faster. Without any optimisation, they would slow down the
+# simulations. The first two units of the operator also supply the optimised JSON templates to the rest of it.
+dohle_unit(clients compact
+  backup_client http "kafka_(client|cluster_lag|health.*|lag|loss.*|manager_mark|settings|topic_readers)"
+  "object_store_(keys|url)" recovery regex sasl tls)
+dohle_unit(external_services compact kerberos oauth object_store_open)
+dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
+dohle_unit(coordinators compact
+  "broker_(assignors|coordinator|share_coordinator|share_delivery|share_persister|transaction_coordinator)")
+dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
+dohle_unit(archive broker_compact "broker_archive_.*")
+dohle_unit(server broker_compact
+  "broker_(adapters|authentication|handlers|monitoring|network|node|participant|quotas|share_fetch|share_state_client|tls)")
+dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
+dohle_unit(api_store operator operator_local reconcile_balancing)
+
+# These sources run rarely or mostly wait for the network, so they are not optimised.
+dohle_unit(administration broker_unoptimised broker_admin_handlers broker_client_metrics broker_dynamic_config)
+dohle_unit(startup broker_unoptimised broker "broker_(client_security|command_line|config|container|format|migrate|startup)")
+dohle_unit(reconcile_topics operator_unoptimised
+  "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
+  operator "operator_(command_line|console|metering)")
+dohle_unit(reconcile_nodes operator_unoptimised "reconcile_.*")
+dohle_unit(rest_client operator_unoptimised k8s_rest "operator_(commands|local_api|local_mode)")
+dohle_unit(cluster_commands operator_unoptimised "cli_(kubernetes|local|plugin|ui)" operator_strimzi)
+dohle_unit(kafka_commands operator_unoptimised "cli_.*")
+
+dohle_unit(simulated_world common env_sim object_store_sim broker_raft_sim)
+dohle_unit(simulated_clients broker_compact "sim_.*")
+dohle_unit(operator_fixtures operator "operator_.*_fixture")
+
+dohle_test_unit(storage common_test "broker_(archive_chunk|raft|raft_simulation|storage)_test")
+dohle_test_unit(coordinators common_test
+  "broker_(assignors|coordinator|share_coordinator|share_delivery|share_persister|transaction_coordinator)_test")
+dohle_test_unit(metadata broker_test "broker_(authorizer|controller.*|metadata.*)_test")
+dohle_test_unit(replication broker_test "broker_(archive.*|replica.*)_test")
+dohle_test_unit(server broker_test "broker_.*_test")
+dohle_test_unit(simulations broker_test sim_test "sim_.*_test")
+dohle_test_unit(operator_simulations operator_test
+  topics_test kubectl_dohle_test
+  "operator_(autoscaling|certificates|cluster|controllers|feature_levels|heal|live_config|roll|runtime_faults|scale|stop)_test")
+dohle_test_unit(reconcile operator_test "reconcile_.*_test")
+dohle_test_unit(operator operator_test "(k8s|k8s_rest|operator_.*)_test")
+dohle_test_unit(tool operator_test "cli_.*_test")
+dohle_test_unit(libraries common_test
+  "(backup_messages|base|env.*|http|kafka|kafka_(client|health|lag|loss|settings|topic_readers))_test"
+  "(kerberos|oauth|object_store.*|recovery|sasl|tls)_test")
