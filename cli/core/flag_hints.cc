@@ -21,7 +21,7 @@ constexpr ForeignFlags kForeignFlags[] = {
     {"topic consume", "--timeout-ms", "use --idle-timeout, such as --idle-timeout 5s"},
     {"topic consume", "--isolation-level", "use --read-committed"},
     {"topic consume", "--property --formatter-property -K -f", "use --format, such as --format '%k: %s\\n'"},
-    {"topic consume", "-o", "use --offset or --time to choose the first record"},
+    {"topic consume", "-o", "use --offset, --time, --until-offset or --until-time to choose the records"},
     {"topic consume", "-J", "use -o json"},
     {"topic produce", "--property --reader-property -K", "use --key-separator"},
     {"topic produce", "--compression-codec", "use --compression"},

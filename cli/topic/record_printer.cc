@@ -7,7 +7,9 @@
 
 namespace dohle::cli {
 
-Status RecordPrinter::Print(const kafka::FetchResponse::PartitionData& data, UnreadRange& range) {
+Status RecordPrinter::Print(std::string_view topic, const kafka::FetchResponse::PartitionData& data,
+                            UnreadRange& range) {
+  topic_ = topic;
   const Status status = PrintBatches(data, range);
   DOHLE_RETURN_IF_ERROR(Flush());
   if (status.ok()) return status;
@@ -37,6 +39,7 @@ Status RecordPrinter::PrintBatches(const kafka::FetchResponse::PartitionData& da
       aborted.erase(first, last);  // A producer has one transaction at a time, so any marker ends it.
     } else if (!batch->is_transactional() || first == last) {
       DOHLE_RETURN_IF_ERROR(PrintBatch(data.partition_index, *batch, range));
+      if (remaining_ == 0) break;  // The rest of the batch has not been printed.
     }
     // Compaction may have removed the last records of the batch, or all of them.
     range.next = std::max(range.next, batch->next_offset().value());

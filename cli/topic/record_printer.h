@@ -22,16 +22,12 @@ struct UnreadRange {
 class RecordPrinter {
  public:
   // The printer passes the text of at most `max_records` records to `write`, in pieces of about 64 KiB.
-  RecordPrinter(std::string topic, RecordFormat format, int64_t max_records,
-                std::function<Status(std::string_view)> write)
-      : topic_(std::move(topic)),
-        format_(std::move(format)),
-        write_(std::move(write)),
-        remaining_(max_records) {}
+  RecordPrinter(RecordFormat format, int64_t max_records, std::function<Status(std::string_view)> write)
+      : format_(std::move(format)), write_(std::move(write)), remaining_(max_records) {}
 
   // Prints the records of `data` that lie in `range`, and advances `range.next`. An incomplete last batch is
   // ignored. Returns the error of `write`, or kDataLoss after printing the records before a damaged batch.
-  Status Print(const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
+  Status Print(std::string_view topic, const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
 
   // Returns how many more records may be printed.
   int64_t remaining() const { return remaining_; }
@@ -41,7 +37,7 @@ class RecordPrinter {
   Status PrintBatch(int32_t partition, const kafka::RecordBatchView& batch, UnreadRange& range);
   Status Flush();
 
-  std::string topic_;
+  std::string topic_;  // The topic of the latest call of Print().
   RecordFormat format_;
   std::function<Status(std::string_view)> write_;
   int64_t remaining_;

@@ -24,14 +24,13 @@ std::string Marker(int64_t offset, int64_t producer, bool commit) {
 
 class RecordPrinterTest : public testing::Test {
  protected:
-  Status Print(std::string batches) {
+  Status Print(std::string batches, int64_t max_records = INT64_MAX) {
     data_.records.emplace(std::move(batches));
-    RecordPrinter printer("orders", *RecordFormat::Parse("%o ", false), INT64_MAX,
-                          [&](std::string_view text) {
-                            output_ += text;
-                            return OkStatus();
-                          });
-    return printer.Print(data_, range_);
+    RecordPrinter printer(*RecordFormat::Parse("%o ", false), max_records, [&](std::string_view text) {
+      output_ += text;
+      return OkStatus();
+    });
+    return printer.Print("orders", data_, range_);
   }
 
   kafka::FetchResponse::PartitionData data_;
@@ -43,6 +42,11 @@ TEST_F(RecordPrinterTest, PrintsOnlyTheRange) {
   range_ = {1, 3};
   ASSERT_TRUE(Print(Batch(0, 3, {0, 1, 2, 3})).ok());
   EXPECT_EQ(output_, "1 2 ");
+}
+
+TEST_F(RecordPrinterTest, DoesNotAdvancePastTheLastPrintedRecord) {
+  ASSERT_TRUE(Print(Batch(0, 3, {0, 1, 2, 3}), /*max_records=*/2).ok());
+  EXPECT_EQ(range_.next, 2);
 }
 
 TEST_F(RecordPrinterTest, AdvancesPastCompactedOffsetsButNotPastAnIncompleteBatch) {

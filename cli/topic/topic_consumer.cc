@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/configs/topic_client.h"
+#include "cli/core/flag_hints.h"
 #include "cli/topic/record_printer.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/running_tasks.h"
@@ -78,6 +79,9 @@ struct ConsumeOptions {
   std::optional<int64_t> offset;
   std::optional<int64_t> before_end;
   std::optional<int64_t> time_ms;
+  // The first record that reaches one of these limits is not printed, and ends its partition.
+  int64_t until_offset = INT64_MAX;
+  std::optional<int64_t> until_time_ms;
   bool follow = false;
   bool all_partitions = false;
   bool read_committed = false;
@@ -86,19 +90,18 @@ struct ConsumeOptions {
 
 class TopicConsumer {
  public:
-  TopicConsumer(Session& session, ClusterClient& client, TopicClient& topic, RecordPrinter& printer,
+  TopicConsumer(Session& session, ClusterClient& client, RecordPrinter& printer,
                 const ConsumeOptions& options)
-      : session_(session), topic_(topic), printer_(printer), options_(options), fetches_(session, client) {}
+      : session_(session), printer_(printer), options_(options), fetches_(session, client) {}
 
-  Status Run(const std::vector<int32_t>& partitions) {
-    DOHLE_RETURN_IF_ERROR(Seek(partitions));
-    refreshed_at_ = printed_at_ = Now();
-    while (!cursors_.empty() && printer_.remaining() > 0 && !IsIdle()) {
-      DOHLE_RETURN_IF_ERROR(StartFetches());
-      const std::optional<BackgroundFetches::Result> result = fetches_.Next(kRetryDelay);
-      if (result) DOHLE_RETURN_IF_ERROR(Process(*result));
-      DOHLE_RETURN_IF_ERROR(RefreshIfDue(result && result->response.ok() ? result->broker : kNoNode));
+  // Reads the topics that are the arguments of `invocation`.
+  Status Run(const Invocation& invocation) {
+    DOHLE_RETURN_IF_ERROR(OpenTopics(invocation));
+    for (auto& [name, source] : topics_) {
+      DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> partitions, source.client.Select(invocation));
+      DOHLE_RETURN_IF_ERROR(Seek(source.client, partitions));
     }
+    while (!cursors_.empty() && WantsMore()) DOHLE_RETURN_IF_ERROR(Step());
     return OkStatus();
   }
 
@@ -107,6 +110,11 @@ class TopicConsumer {
   static constexpr absl::Duration kLongPoll = absl::Milliseconds(500);
   static constexpr absl::Duration kRetryDelay = absl::Milliseconds(100);
   static constexpr absl::Duration kRefreshInterval = absl::Seconds(2);
+
+  struct Source {
+    TopicClient client;
+    int32_t known_partitions = 0;  // The later partitions have been added while the command runs.
+  };
 
   struct Cursor {
     UnreadRange range;
@@ -119,52 +127,82 @@ class TopicConsumer {
 
   env::MonotonicTime Now() const { return session_.env().clock.Now(); }
 
-  Status Seek(const std::vector<int32_t>& partitions) {
-    OffsetByPartition starts, ends;
-    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kStart, starts));
-    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends));
-    OffsetByPartition high_watermarks = ends;
-    if (options_.read_committed)
-      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends, /*read_committed=*/true));
-    if (options_.time_ms) {
-      starts = ends;
-      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, *options_.time_ms, starts));
+  TopicClient& ClientOf(const TopicPartition& partition) {
+    const auto found = topics_.find(partition.topic);
+    DOHLE_CHECK(found != topics_.end());
+    return found->second.client;
+  }
+
+  Status OpenTopics(const Invocation& invocation) {
+    for (const std::string& name : invocation.arguments) {
+      Source& source = topics_.emplace(name, Source{TopicClient(session_, name)}).first->second;
+      DOHLE_RETURN_IF_ERROR(source.client.Open());
+      source.known_partitions = source.client.partition_count();
     }
-    for (const int32_t partition : partitions) {
-      const int64_t end = ends[partition], log_end = std::max(end, high_watermarks[partition]);
-      if (options_.offset > log_end)
-        return OffsetBeyondEnd(topic_.name(), partition, *options_.offset, log_end);
-      if (end < log_end && !options_.follow) {
-        session_.Note(
-            fmt::format("Omitting the offsets {} to {} of partition {}, because a transaction is open.", end,
-                        log_end - 1, partition));
-      }
-      int64_t next = options_.offset.value_or(starts[partition]);
-      if (options_.before_end) next = std::max(next, end - *options_.before_end);
-      if (options_.follow || next < end)
-        cursors_[partition].range = {next, options_.follow ? INT64_MAX : end};
-    }
+    refreshed_at_ = Now();
     return OkStatus();
   }
 
-  // A partition that cannot be read may have more records, so it does not count as idle.
-  bool IsIdle() const {
-    return Now() - printed_at_ >= options_.idle_timeout &&
-           std::all_of(cursors_.begin(), cursors_.end(),
-                       [](const auto& entry) { return entry.second.caught_up; });
+  Status Seek(TopicClient& topic, const std::vector<int32_t>& partitions) {
+    OffsetByPartition starts, ends;
+    DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, TopicClient::kStart, starts));
+    DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, TopicClient::kEnd, ends));
+    OffsetByPartition high_watermarks = ends;
+    if (options_.read_committed)
+      DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, TopicClient::kEnd, ends, /*read_committed=*/true));
+    if (options_.time_ms) {
+      starts = ends;
+      DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, *options_.time_ms, starts));
+    }
+    OffsetByPartition stops = high_watermarks;
+    if (options_.until_time_ms)
+      DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, *options_.until_time_ms, stops));
+    for (const int32_t partition : partitions) {
+      const int64_t end = ends[partition], log_end = std::max(end, high_watermarks[partition]);
+      if (options_.offset > log_end)
+        return OffsetBeyondEnd(topic.name(), partition, *options_.offset, log_end);
+      int64_t stop =
+          options_.follow ? options_.until_offset : std::min(options_.until_offset, stops[partition]);
+      if (!options_.follow && end < std::min(stop, log_end)) {
+        session_.Note(fmt::format("Omitting the offsets {} to {} of {}-{}, because a transaction is open.",
+                                  end, stop - 1, topic.name(), partition));
+      }
+      if (!options_.follow) stop = std::min(stop, end);
+      int64_t next = options_.offset.value_or(starts[partition]);
+      if (options_.before_end) next = std::max(next, end - *options_.before_end);
+      if (next < stop) cursors_[{topic.name(), PartitionIndex(partition)}].range = {next, stop};
+    }
+    printed_at_ = Now();
+    return OkStatus();
+  }
+
+  bool WantsMore() const {
+    // A partition that cannot be read may have more records, so it does not count as idle.
+    const bool idle = Now() - printed_at_ >= options_.idle_timeout &&
+                      std::all_of(cursors_.begin(), cursors_.end(),
+                                  [](const auto& entry) { return entry.second.caught_up; });
+    return printer_.remaining() > 0 && !idle;
+  }
+
+  // Prints at most one response.
+  Status Step() {
+    DOHLE_RETURN_IF_ERROR(StartFetches());
+    const std::optional<BackgroundFetches::Result> result = fetches_.Next(kRetryDelay);
+    if (result) DOHLE_RETURN_IF_ERROR(Process(*result));
+    return RefreshIfDue(result && result->response.ok() ? result->broker : kNoNode);
   }
 
   Status StartFetches() {
     // A broker fills its response in the order of the request, so the partition that has waited longest is first.
-    std::map<NodeId, std::multimap<env::MonotonicTime, int32_t>> by_leader;
+    std::map<NodeId, std::multimap<env::MonotonicTime, const TopicPartition*>> by_leader;
     const env::MonotonicTime now = Now();
     for (const auto& [partition, cursor] : cursors_) {
-      const NodeId leader = topic_.leader(partition).id;
+      const NodeId leader = ClientOf(partition).leader(partition.partition.value()).id;
       if (now < cursor.retry_at || fetches_.InProgress(leader)) continue;
       if (leader == kNoNode) {
         DOHLE_RETURN_IF_ERROR(RetryLater(partition, absl::UnavailableError("the partition has no leader")));
       } else {
-        by_leader[leader].emplace(cursor.advanced_at, partition);
+        by_leader[leader].emplace(cursor.advanced_at, &partition);
       }
     }
     const absl::Duration wait = std::min({kLongPoll, session_.options().timeout / 2, options_.idle_timeout});
@@ -173,13 +211,17 @@ class TopicConsumer {
                                   .min_bytes = 1,
                                   .max_bytes = kResponseBytes,
                                   .isolation_level = options_.read_committed};
-      request.topics.push_back({topic_.name(), topic_.id()});
       for (const auto& [advanced_at, partition] : partitions) {
-        cursors_[partition].fetching_from = leader;
-        request.topics[0].partitions.push_back({.partition = partition,
-                                                .current_leader_epoch = topic_.leader(partition).epoch,
-                                                .fetch_offset = cursors_[partition].range.next,
-                                                .partition_max_bytes = kPartitionBytes});
+        const TopicClient& topic = ClientOf(*partition);
+        const int32_t index = partition->partition.value();
+        Cursor& cursor = cursors_[*partition];
+        cursor.fetching_from = leader;
+        if (request.topics.empty() || request.topics.back().topic.view() != topic.name())
+          request.topics.push_back({topic.name(), topic.id()});
+        request.topics.back().partitions.push_back({.partition = index,
+                                                    .current_leader_epoch = topic.leader(index).epoch,
+                                                    .fetch_offset = cursor.range.next,
+                                                    .partition_max_bytes = kPartitionBytes});
       }
       fetches_.Start(leader, std::move(request));
     }
@@ -195,13 +237,20 @@ class TopicConsumer {
       }
       return OkStatus();
     }
+    bool limited = result.response->message.throttle_time_ms > 0;
     for (const auto& topic : result.response->message.responses) {
-      bool limited = result.response->message.throttle_time_ms > 0;
       for (const auto& data : topic.partitions) limited |= data.records && !data.records->empty();
+    }
+    for (const auto& topic : result.response->message.responses) {
+      // From version 13 on, the response has only the ids of the topics.
+      std::string topic_name(topic.topic);
+      for (const auto& [name, source] : topics_) {
+        if (topic_name.empty() && source.client.id() == topic.topic_id) topic_name = name;
+      }
       for (const auto& data : topic.partitions) {
-        const auto found = cursors_.find(data.partition_index);
+        const auto found = cursors_.find({topic_name, PartitionIndex(data.partition_index)});
         if (found == cursors_.end() || found->second.fetching_from != result.broker) continue;
-        DOHLE_RETURN_IF_ERROR(ProcessPartition(data, limited, found->second));
+        DOHLE_RETURN_IF_ERROR(ProcessPartition(found->first, data, limited, found->second));
         if (printer_.remaining() == 0) return OkStatus();
         if (found->second.range.next >= found->second.range.end) cursors_.erase(found);
       }
@@ -210,13 +259,13 @@ class TopicConsumer {
   }
 
   // `limited` is true if a quota or the size of the response can explain why the partition got no records.
-  Status ProcessPartition(const kafka::FetchResponse::PartitionData& data, bool limited, Cursor& cursor) {
-    const int32_t partition = data.partition_index;
+  Status ProcessPartition(const TopicPartition& partition, const kafka::FetchResponse::PartitionData& data,
+                          bool limited, Cursor& cursor) {
     if (data.error_code == ToCode(kafka::ErrorCode::kOffsetOutOfRange))
       return SkipDeleted(partition, cursor.range);
     if (data.error_code != 0) return RetryLater(partition, StatusFromKafka(data.error_code));
     const int64_t position = cursor.range.next, remaining = printer_.remaining();
-    DOHLE_RETURN_IF_ERROR(printer_.Print(data, cursor.range));
+    DOHLE_RETURN_IF_ERROR(printer_.Print(partition.topic, data, cursor.range));
     if (cursor.range.next > position) cursor.advanced_at = Now();
     if (printer_.remaining() < remaining) printed_at_ = Now();
     const int64_t end = options_.read_committed ? data.last_stable_offset : data.high_watermark;
@@ -227,25 +276,27 @@ class TopicConsumer {
     return OkStatus();
   }
 
-  Status SkipDeleted(int32_t partition, UnreadRange& range) {
+  Status SkipDeleted(const TopicPartition& partition, UnreadRange& range) {
+    const int32_t index = partition.partition.value();
     OffsetByPartition starts;
-    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets({partition}, TopicClient::kStart, starts));
-    if (starts[partition] <= range.next)
+    DOHLE_RETURN_IF_ERROR(ClientOf(partition).FindOffsets({index}, TopicClient::kStart, starts));
+    if (starts[index] <= range.next)
       return RetryLater(
           partition, absl::DataLossError("the log was truncated, for example by an unclean leader election"));
-    session_.Note(fmt::format("Skipping the offsets {} to {} of partition {}, which have been deleted.",
-                              range.next, starts[partition] - 1, partition));
-    range.next = starts[partition];
+    session_.Note(fmt::format("Skipping the offsets {} to {} of {}, which have been deleted.", range.next,
+                              starts[index] - 1, ToString(partition)));
+    range.next = starts[index];
     return OkStatus();
   }
 
   // Schedules another fetch, or returns an error if `error` is permanent or has lasted too long.
-  Status RetryLater(int32_t partition, const Status& error) {
+  Status RetryLater(const TopicPartition& partition, const Status& error) {
     Cursor& cursor = cursors_[partition];
     if (!IsTransientTopicError(error) || Now() >= cursor.give_up_at) {
-      return TopicFailure(session_,
-                          fmt::format("read offset {} in partition {} of", cursor.range.next, partition),
-                          topic_.name(), error);
+      return TopicFailure(
+          session_,
+          fmt::format("read offset {} in partition {} of", cursor.range.next, partition.partition.value()),
+          partition.topic, error);
     }
     cursor.caught_up = false;
     cursor.retry_at = Now() + kRetryDelay;
@@ -257,26 +308,27 @@ class TopicConsumer {
   // Prefers the broker that has just responded, because it is alive and no long poll occupies its connection.
   Status RefreshIfDue(NodeId responder) {
     if (!leaders_are_stale_ && responder == kNoNode) return OkStatus();
-    if (Now() - refreshed_at_ >= (leaders_are_stale_ ? kRetryDelay : kRefreshInterval)) {
-      const Status status = topic_.Refresh(responder == kNoNode ? Route::Any() : Route::Broker(responder));
-      if (!IsTransientTopicError(status))
-        DOHLE_RETURN_IF_ERROR(TopicFailure(session_, "read", topic_.name(), status));
-      refreshed_at_ = Now();
-      leaders_are_stale_ = false;
+    const bool due = Now() - refreshed_at_ >= (leaders_are_stale_ ? kRetryDelay : kRefreshInterval);
+    if (!due) return OkStatus();
+    for (auto& [name, source] : topics_) {
+      const Status status =
+          source.client.Refresh(responder == kNoNode ? Route::Any() : Route::Broker(responder));
+      if (!IsTransientTopicError(status)) DOHLE_RETURN_IF_ERROR(TopicFailure(session_, "read", name, status));
+      if (!options_.follow || !options_.all_partitions) continue;
+      for (; source.known_partitions < source.client.partition_count(); ++source.known_partitions)
+        cursors_[{name, PartitionIndex(source.known_partitions)}].range.end = options_.until_offset;
     }
-    if (options_.follow && options_.all_partitions) {
-      for (auto added = static_cast<int32_t>(cursors_.size()); added < topic_.partition_count(); ++added)
-        cursors_[added] = {};
-    }
+    refreshed_at_ = Now();
+    leaders_are_stale_ = false;
     return OkStatus();
   }
 
   Session& session_;
-  TopicClient& topic_;
   RecordPrinter& printer_;
   const ConsumeOptions options_;
-  BackgroundFetches fetches_;
-  std::map<int32_t, Cursor> cursors_;  // A partition is removed when its range has been printed.
+  std::map<std::string, Source> topics_;
+  BackgroundFetches fetches_;                 // Its requests borrow the names of the topics.
+  std::map<TopicPartition, Cursor> cursors_;  // A partition is removed when its range has been printed.
   env::MonotonicTime printed_at_;
   env::MonotonicTime refreshed_at_;
   bool leaders_are_stale_ = false;
@@ -288,6 +340,18 @@ StatusOr<ConsumeOptions> ParseConsumeOptions(const Invocation& invocation, int64
                          .read_committed = invocation.Has("--read-committed")};
   DOHLE_ASSIGN_OR_RETURN(options.idle_timeout,
                          invocation.Duration("--idle-timeout", absl::InfiniteDuration()));
+  for (const std::string& topic : invocation.arguments) {
+    if (invocation.Has("--follow") && topic.find('%') != std::string::npos)
+      return InvalidArgumentError("'{}' is not a topic, and -f means --follow{}.", topic,
+                                  FlagHint("topic consume", "-f"));
+  }
+  DOHLE_ASSIGN_OR_RETURN(options.until_offset, invocation.Integer("--until-offset", INT64_MAX, 0, INT64_MAX));
+  if (invocation.Has("--until-time")) {
+    if (options.follow)
+      return absl::InvalidArgumentError(
+          "--until-time cannot be combined with a flag that waits for new records.");
+    DOHLE_ASSIGN_OR_RETURN(options.until_time_ms, invocation.TimeMs("--until-time", now_ms));
+  }
   if (invocation.Has("--time")) {
     if (invocation.Has("--offset"))
       return absl::InvalidArgumentError("Pass only one of --offset and --time.");
@@ -319,25 +383,24 @@ Status RunTopicConsume(const Invocation& invocation, Session& session) {
     return absl::InvalidArgumentError("Pass only one of --format and -o json.");
   }
   DOHLE_ASSIGN_OR_RETURN(auto* client, session.Connect());
-  TopicClient topic(session, invocation.arguments[0]);
-  DOHLE_RETURN_IF_ERROR(topic.Open());
-  DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> partitions, topic.Select(invocation));
-  RecordPrinter printer(topic.name(), std::move(format), count,
+  RecordPrinter printer(std::move(format), count,
                         [&](std::string_view text) { return terminal.Write(text); });
-  return TopicConsumer(session, *client, topic, printer, options).Run(partitions);
+  return TopicConsumer(session, *client, printer, options).Run(invocation);
 }
 
 }  // namespace
 
 CommandSpec TopicConsumeCommand() {
   return {"consume",
-          "TOPIC",
-          "Prints the records of a topic.",
+          "TOPIC...",
+          "Prints the records of topics.",
           RunTopicConsume,
           {{"-p,--partition", "IDS", "Reads only these partitions, such as 0,2. The default is all."},
            {"--offset", "start|end|N|-N",
             "Starts each partition here. -N is N offsets before its end. The default is start."},
            {"--time", "TIME", "Starts at this time, such as 2026-01-31T12:00:00Z or -15m."},
+           {"--until-offset", "N", "Stops each partition before the offset N."},
+           {"--until-time", "TIME", "Stops each partition before its first record at or after this time."},
            {"--count", "N", "Stops after N records."},
            {"-f,--follow", "", "Waits for new records instead of stopping at the current end."},
            {"--idle-timeout", "DURATION", "Follows the topic until no record has arrived for this long."},
