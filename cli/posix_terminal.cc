@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "lib/env/posix/environment_variable.h"
+#include "lib/env/posix/interrupts.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/standard_streams.h"
 
@@ -38,6 +39,10 @@ std::optional<Terminal::Size> PosixTerminal::OutputSize() {
   if (!size) return std::nullopt;
   return Size{static_cast<int>(size->columns), static_cast<int>(size->rows)};
 }
+
+void PosixTerminal::CatchInterrupts() { env::CatchInterrupts(/*grace_seconds=*/10); }
+
+bool PosixTerminal::Interrupted() { return env::WasInterrupted(); }
 
 std::string PosixTerminal::Variable(const char* name) { return env::EnvironmentVariable(name); }
 

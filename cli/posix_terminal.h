@@ -16,6 +16,8 @@ class PosixTerminal : public Terminal {
   bool InputIsTerminal() override;
   bool OutputIsTerminal() override;
   std::optional<Size> OutputSize() override;
+  void CatchInterrupts() override;
+  bool Interrupted() override;
   std::string Variable(const char* name) override;
 
   // Returns whether a write has failed because the reader, such as `head`, had closed the pipe.

@@ -39,6 +39,10 @@ class Terminal {
   virtual bool OutputIsTerminal() = 0;
   // Returns nothing unless standard output is a terminal that can move its cursor.
   virtual std::optional<Size> OutputSize() = 0;
+  // From now on, Ctrl-C and similar signals only make Interrupted() return true. The command then has ten
+  // seconds to end. Unlike the other methods, Interrupted() may be called on any thread.
+  virtual void CatchInterrupts() {}
+  virtual bool Interrupted() { return false; }
   // Returns an environment variable, or an empty string if it is not set.
   virtual std::string Variable(const char* name) = 0;
 };

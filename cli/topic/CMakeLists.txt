@@ -5,8 +5,8 @@ dohle_library(cli_topic_records PROFILE common
 
 dohle_library(cli_topic PROFILE compact
   SRCS topic_changes.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc
-       recall_progress.cc topic_recall.cc
+       classic_assignors.cc group_membership.cc recall_progress.cc topic_recall.cc
   DEPS cli_cluster cli_configs cli_core cli_topic_records kafka_topic_readers)
 
 set(DOHLE_PROFILE common)
-dohle_test(cli_topic_test SRCS recall_progress_test.cc records_test.cc DEPS cli_topic)
+dohle_test(cli_topic_test SRCS classic_assignors_test.cc recall_progress_test.cc records_test.cc DEPS cli_topic)

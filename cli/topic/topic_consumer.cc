@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "cli/configs/topic_client.h"
 #include "cli/core/flag_hints.h"
+#include "cli/topic/group_membership.h"
 #include "cli/topic/record_printer.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/running_tasks.h"
@@ -97,6 +98,16 @@ class TopicConsumer {
   // Reads the topics that are the arguments of `invocation`.
   Status Run(const Invocation& invocation) {
     DOHLE_RETURN_IF_ERROR(OpenTopics(invocation));
+    if (invocation.Has("--group")) {
+      group_.emplace(session_, invocation.Value("--group"),
+                     std::set<std::string>(invocation.arguments.begin(), invocation.arguments.end()));
+      session_.terminal().CatchInterrupts();
+      const Status status = ReadAsMember();
+      const Status left = group_->Leave();
+      if (status.ok() || (absl::IsCancelled(status) && session_.terminal().Interrupted())) return left;
+      if (!left.ok()) session_.Note(Message(left));
+      return status;
+    }
     for (auto& [name, source] : topics_) {
       DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> partitions, source.client.Select(invocation));
       DOHLE_RETURN_IF_ERROR(Seek(source.client, partitions));
@@ -171,6 +182,46 @@ class TopicConsumer {
       int64_t next = options_.offset.value_or(starts[partition]);
       if (options_.before_end) next = std::max(next, end - *options_.before_end);
       if (next < stop) cursors_[{topic.name(), PartitionIndex(partition)}].range = {next, stop};
+    }
+    printed_at_ = Now();
+    return OkStatus();
+  }
+
+  Status ReadAsMember() {
+    while (printer_.remaining() > 0 && !session_.terminal().Interrupted()) {
+      if (group_->must_join()) {
+        DOHLE_ASSIGN_OR_RETURN(const GroupMembership::Offsets assigned, group_->Join());
+        DOHLE_RETURN_IF_ERROR(SeekAssigned(assigned));
+      }
+      DOHLE_RETURN_IF_ERROR(Step());
+      if (!WantsMore()) break;
+      DOHLE_RETURN_IF_ERROR(group_->KeepAlive());
+    }
+    return OkStatus();
+  }
+
+  Status SeekAssigned(const GroupMembership::Offsets& assigned) {
+    cursors_.clear();
+    std::map<std::string, std::vector<int32_t>> without_offset;
+    for (const auto& [partition, committed] : assigned) {
+      // The leader of the group may have seen an added partition first.
+      TopicClient& topic = ClientOf(partition);
+      const int32_t index = partition.partition.value();
+      PollUntil(session_, session_.options().timeout, [&] {
+        return index < topic.partition_count() || (topic.Refresh().ok() && index < topic.partition_count());
+      });
+      DOHLE_RETURN_IF_ERROR(topic.CheckPartition(index));
+      if (committed < 0) {
+        without_offset[partition.topic].push_back(index);
+      } else {
+        cursors_[partition].range.next = committed;
+      }
+    }
+    for (const auto& [name, partitions] : without_offset)
+      DOHLE_RETURN_IF_ERROR(Seek(ClientOf({name, PartitionIndex(0)}), partitions));
+    // Without a commit, the next owner of a partition would skip the records that arrive until it starts at the end.
+    for (const auto& [partition, committed] : assigned) {
+      if (committed < 0) group_->Advance(partition, cursors_[partition].range.next);
     }
     printed_at_ = Now();
     return OkStatus();
@@ -266,7 +317,11 @@ class TopicConsumer {
     if (data.error_code != 0) return RetryLater(partition, StatusFromKafka(data.error_code));
     const int64_t position = cursor.range.next, remaining = printer_.remaining();
     DOHLE_RETURN_IF_ERROR(printer_.Print(partition.topic, data, cursor.range));
-    if (cursor.range.next > position) cursor.advanced_at = Now();
+    if (cursor.range.next > position) {
+      cursor.advanced_at = Now();
+      // After a failed write, the range is ahead of the output, so no other place may report it to the group.
+      if (group_) group_->Advance(partition, cursor.range.next);
+    }
     if (printer_.remaining() < remaining) printed_at_ = Now();
     const int64_t end = options_.read_committed ? data.last_stable_offset : data.high_watermark;
     cursor.caught_up = options_.follow && cursor.range.next >= end;
@@ -329,14 +384,26 @@ class TopicConsumer {
   std::map<std::string, Source> topics_;
   BackgroundFetches fetches_;                 // Its requests borrow the names of the topics.
   std::map<TopicPartition, Cursor> cursors_;  // A partition is removed when its range has been printed.
+  std::optional<GroupMembership> group_;
   env::MonotonicTime printed_at_;
   env::MonotonicTime refreshed_at_;
   bool leaders_are_stale_ = false;
 };
 
 StatusOr<ConsumeOptions> ParseConsumeOptions(const Invocation& invocation, int64_t now_ms) {
-  ConsumeOptions options{.follow = invocation.Has("--follow") || invocation.Has("--idle-timeout"),
-                         .all_partitions = !invocation.Has("--partition"),
+  const bool in_group = invocation.Has("--group");
+  const std::string offset = invocation.Value("--offset", "start");
+  if (in_group && invocation.Value("--group").empty())
+    return absl::InvalidArgumentError("--group must not be empty.");
+  if (in_group &&
+      (invocation.Has("--partition") || invocation.Has("--time") || invocation.Has("--until-offset") ||
+       invocation.Has("--until-time") || (offset != "start" && offset != "end"))) {
+    return absl::InvalidArgumentError(
+        "With --group, the group chooses the partitions and the offsets, so only --offset start and --offset "
+        "end are possible. `group reset` moves a group.");
+  }
+  ConsumeOptions options{.follow = invocation.Has("--follow") || invocation.Has("--idle-timeout") || in_group,
+                         .all_partitions = !invocation.Has("--partition") && !in_group,
                          .read_committed = invocation.Has("--read-committed")};
   DOHLE_ASSIGN_OR_RETURN(options.idle_timeout,
                          invocation.Duration("--idle-timeout", absl::InfiniteDuration()));
@@ -357,7 +424,6 @@ StatusOr<ConsumeOptions> ParseConsumeOptions(const Invocation& invocation, int64
       return absl::InvalidArgumentError("Pass only one of --offset and --time.");
     DOHLE_ASSIGN_OR_RETURN(options.time_ms, invocation.TimeMs("--time", now_ms));
   }
-  const std::string offset = invocation.Value("--offset", "start");
   if (offset == "start") return options;
   int64_t number = 0;
   if (offset != "end" && (!absl::SimpleAtoi(offset, &number) || number == INT64_MIN))
@@ -396,6 +462,8 @@ CommandSpec TopicConsumeCommand() {
           "Prints the records of topics.",
           RunTopicConsume,
           {{"-p,--partition", "IDS", "Reads only these partitions, such as 0,2. The default is all."},
+           {"-g,--group", "GROUP",
+            "Joins this group, follows its share of the partitions, and commits what it prints."},
            {"--offset", "start|end|N|-N",
             "Starts each partition here. -N is N offsets before its end. The default is start."},
            {"--time", "TIME", "Starts at this time, such as 2026-01-31T12:00:00Z or -15m."},
@@ -406,16 +474,14 @@ CommandSpec TopicConsumeCommand() {
            {"--idle-timeout", "DURATION", "Follows the topic until no record has arrived for this long."},
            {"--format", "FORMAT", "Prints each record in this format. The default is '%s\\n'."},
            {"--read-committed", "", "Omits aborted transactions, and does not read past an open one."}},
-          "The command joins no group and commits no offset. It keeps the order within each partition, and "
-          "fails if "
-          "a partition is unavailable for longer than --timeout.\n\n"
+          "Without --group, the command commits no offset. With it, --offset applies only to the partitions "
+          "without a committed offset, and the group's other members never receive the printed records. The "
+          "command keeps the order within each partition, and fails if a partition is unavailable for longer "
+          "than --timeout.\n\n"
           "A format may contain %s (value), %k (key), %S and %K (their sizes, or -1 for null), %h (headers), "
-          "%t (topic), "
-          "%p (partition), %o (offset), %T (Unix time in milliseconds), %% and escape sequences such as \\n "
-          "and \\t. "
-          "On a terminal, control characters and binary data appear as \\xNN. With -o json, each record is "
-          "one line, "
-          "and binary data is in the fields key_base64 and value_base64.\n\n"
+          "%t (topic), %p (partition), %o (offset), %T (Unix time in milliseconds), %% and escape sequences "
+          "such as \\n and \\t. On a terminal, control characters and binary data appear as \\xNN. With -o "
+          "json, each record is one line, and binary data is in the fields key_base64 and value_base64.\n\n"
           "  dohle topic consume orders --partition 2 --offset 1500 --count 1 -o json\n"
           "  dohle topic consume orders --offset end --follow --format '%k: %s\\n'"};
 }

@@ -114,6 +114,15 @@ def test_records_and_groups(script, cluster, new_topic, unique):
     assert group not in script("kafka-consumer-groups --list").splitlines()
 
 
+def test_console_consumer_in_a_group(script, cluster, new_topic, unique):
+    topic, group = new_topic(1), unique("readers")
+    script(f"kafka-console-producer --topic {topic}", stdin="a\nb\nc\n")
+    consume = f"kafka-console-consumer --topic {topic} --max-messages 1"
+    assert script(f"{consume} --group {group} --from-beginning") == "a\n"
+    assert script(f"{consume} --consumer-property group.id={group}") == "b\n"
+    assert cluster.state.committed_offset(group, topic, 0) == 2
+
+
 def test_share_groups(script, cluster, new_topic, unique):
     topic, queue, other = new_topic(1), unique("queue"), unique("group")
     script(f"kafka-console-producer --topic {topic}", stdin="a\nb\nc\n")
@@ -143,7 +152,7 @@ def test_unsupported_flags_name_the_command(offline):
     for line, command in {
         "kafka-topics --create --topic a --replica-assignment 1:2": "topic create",
         "kafka-topics --list --delete": "topic list",
-        "kafka-console-consumer --topic a --group b": "topic consume",
+        "kafka-console-consumer --include a": "topic consume",
         "kafka-acls --add --allow-principal User:a --deny-principal User:b": "acl create",
         "kafka-configs --alter --entity-type users --add-config a=b": "user set-password",
         "kafka-consumer-groups --reset-offsets": "group reset",
