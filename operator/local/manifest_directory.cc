@@ -306,6 +306,8 @@ void ManifestDirectory::ReportErrors() {
     });
     errors_.insert(errors_.end(), of_file.begin(), of_file.end());
   }
+  // Any mistake may hide or rename a document, and advice to delete its resource would then destroy data.
+  if (!errors_.empty()) kept_.clear();
   errors_.insert(errors_.end(), kept_.begin(), kept_.end());
 }
 

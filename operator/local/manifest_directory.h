@@ -2,8 +2,8 @@
 // "local-manifests". All calls must come from one executor.
 //
 // The content of the files never deletes anything, because a missing document cannot be distinguished from a
-// typo, a half-written file or a move between files. A resource that no manifest describes is kept and
-// reported. Only a deletion request (deletion_request.h) deletes a resource.
+// typo, a half-written file or a move between files. A resource that no manifest describes is kept, and it is
+// reported once the files have no mistake. Only a deletion request (deletion_request.h) deletes a resource.
 #pragma once
 
 #include <cstdint>

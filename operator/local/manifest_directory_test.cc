@@ -277,7 +277,22 @@ TEST_F(ManifestDirectoryTest, KeepsResourceThatMovedToInvalidFile) {
   Write("b.yaml", moved.replace(moved.find("Topic"), 5, "Topics"));
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 ");
-  EXPECT_THAT(Errors(), testing::HasSubstr("Topic b is kept"));
+  EXPECT_THAT(Errors(), testing::StartsWith("b.yaml:2: kind: "));
+}
+
+TEST_F(ManifestDirectoryTest, SuggestsNoDeletionWhileAFileHasAMistake) {
+  const std::string correct = Topic("a", 1) + "---\n" + Topic("b", 1);
+  for (const std::string& mistaken :
+       {correct + "\tx: 1\n", Topic("a", 1) + "---\n" + Topic("B", 1), Topic("a", 1) + Topic("b", 1),
+        Topic("a", 1) + "---\n" + Topic("a", 1)}) {
+    for (const std::string& text : {correct, mistaken, correct}) {
+      Write("a.yaml", text);
+      for (int i = 0; i < 3; ++i) {
+        Synchronise();
+        EXPECT_THAT(Errors(), testing::Not(testing::HasSubstr("delete"))) << text;
+      }
+    }
+  }
 }
 
 TEST_F(ManifestDirectoryTest, ExceedingFileLimitDeletesNothing) {

@@ -80,25 +80,20 @@ def _topic_config(world, name):
     return {entry["name"]: entry["value"] for entry in result["configs"]}
 
 
-# The kept resource alternates, because the operator does not repeat a notice that still applies.
 @pytest.mark.parametrize(
-    "right, wrong, kept",
+    "right, wrong, report",
     [
-        ("name: main", "name: Main", "Cluster main"),
-        ("name: orders", "name: Orders", "Topic orders"),
-        ("---\n", "#---\n", "Cluster main"),
-        ("name: orders", "name: order", "Topic orders"),
+        ("name: main", "name: Main", r"all.yaml:\d+: metadata.name"),
+        ("name: orders", "name: Orders", r"all.yaml:\d+: metadata.name"),
+        ("---\n", "#---\n", r"all.yaml:\d+: kind"),
+        ("name: orders", "name: order", "Topic orders is kept.* delete topic orders"),
     ],
     ids=["invalid_cluster_name", "invalid_topic_name", "lost_separator", "valid_topic_name"],
 )
-def test_mistake_deletes_nothing(world, right, wrong, kept):
+def test_mistake_deletes_nothing(world, right, wrong, report):
     before, since = _identities(world), len(world.operator.lines)
     world.write("all.yaml", _manifest(world).replace(right, wrong))
-    contains(
-        world.wait_for_log(f"{kept} is kept", since=since),
-        f"dohle-operator delete {kept.lower()} --local",
-        "the notice",
-    )
+    world.wait_for_log(report, since=since)
     equal(before, _identities(world), "the resources and the broker")
     equal(10, len(world.consume("orders")), "the number of records")
 
