@@ -123,10 +123,11 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
   for (const std::string& error : input.errors) add(error, "");
   for (const auto& [name, status] : input.clusters) {
     const std::string message = AttentionMessage(status.conditions);
+    const std::string bootstrap = Bootstrap(status);
+    const std::string offer =
+        bootstrap.empty() ? ", but has no address for clients" : " and accepts clients at " + bootstrap;
     add("Cluster " + LoggedName(name.ns, name.name),
-        api::PhaseName(status.phase) +
-            (status.phase == api::ClusterPhase::kReady ? " and accepts clients at " + Bootstrap(status)
-                                                       : "") +
+        api::PhaseName(status.phase) + (status.phase == api::ClusterPhase::kReady ? offer : "") +
             (message.empty() ? "" : ": " + message));
   }
   for (const TopicRow& topic : input.topics) {

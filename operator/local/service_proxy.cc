@@ -63,6 +63,7 @@ struct ServiceProxy::Relay {
 ServiceProxy::ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client)
     : env_(env),
       executor_(executor),
+      client_(client),
       services_(client, env.random, k8s::kServices, [this](const auto&, const auto&) { OnService(); }),
       pods_(client, env.random, k8s::kPods, [](const auto&, const auto&) {}) {}
 
@@ -125,18 +126,47 @@ void ServiceProxy::Listen() {
   errors_ = contended_;
   for (const auto& [port, wanted] : wanted_) {
     if (listeners_.contains(port)) continue;
-    env::Executor* const executors[] = {&executor_};
-    const env::Endpoint endpoint{"127.0.0.1", port};
-    auto listener = env_.transport.Listen(endpoint, executors,
-                                          [this, at = port](std::unique_ptr<env::Connection> connection) {
-                                            Accept(at, std::move(connection));
-                                          });
-    if (listener.ok()) {
-      listeners_[port] = std::move(*listener);
+    if (StatusOr<Listeners> opened = ListenOn(port); opened.ok()) {
+      listeners_[port] = *std::move(opened);
     } else {
       errors_.push_back(fmt::format("Cannot expose Service {} on port {}: {}", k8s::ToString(wanted.service),
-                                    port, Message(listener.status())));
+                                    port, Message(opened.status())));
     }
+  }
+  env::Spawn(executor_, PublishPorts());
+}
+
+StatusOr<ServiceProxy::Listeners> ServiceProxy::ListenOn(uint16_t port) {
+  env::Executor* const executors[] = {&executor_};
+  const env::AcceptHandler accept = [this, port](std::unique_ptr<env::Connection> connection) {
+    Accept(port, std::move(connection));
+  };
+  Listeners listeners;
+  DOHLE_ASSIGN_OR_RETURN(listeners.ipv4, env_.transport.Listen({"127.0.0.1", port}, executors, accept));
+  // Many clients try ::1 first for the name localhost, so no other program may have the port there either.
+  auto ipv6 = env_.transport.Listen({"::1", port}, executors, accept);
+  if (absl::IsFailedPrecondition(ipv6.status())) return ipv6.status();
+  if (ipv6.ok()) listeners.ipv6 = *std::move(ipv6);
+  return listeners;
+}
+
+// The next call repeats a failed write.
+env::Task<void> ServiceProxy::PublishPorts() {
+  const ObjectFollower::Objects services = services_.objects();
+  for (const auto& [name, service] : services) {
+    if (stop_.stopped()) co_return;
+    Json ingress = Json::array();
+    for (const auto& [port, wanted] : wanted_) {
+      if (wanted.service != name || !listeners_.contains(port)) continue;
+      ingress[0]["hostname"] = "localhost";
+      ingress[0]["ports"].push_back({{"port", port}, {"protocol", "TCP"}});
+    }
+    if (ingress == k8s::FindList(*service, "status.loadBalancer.ingress")) continue;
+    Json patch;
+    patch["status"]["loadBalancer"]["ingress"] = std::move(ingress);
+    const StatusOr<Json> patched =
+        co_await client_.MergePatch(k8s::kServices, name, std::move(patch), k8s::Subresource::kStatus);
+    patched.IgnoreError();
   }
 }
 

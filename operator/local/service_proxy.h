@@ -3,7 +3,8 @@
 // Pod that the Service selects.
 //
 // If a port is in use, the proxy reports that in errors() and keeps retrying. Until it succeeds, clients
-// reach the other program on that port. The class is not thread-safe and must be used on one executor.
+// reach the other program on that port. The ports that do lead to a Service are therefore published in its
+// status.loadBalancer.ingress, and the operator offers only those to clients. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +32,7 @@ inline constexpr absl::Duration kListenRetryDelay = absl::Seconds(1);
 
 class ServiceProxy {
  public:
-  // `env`, `executor` and `client` must outlive this object. It listens only on 127.0.0.1.
+  // `env`, `executor` and `client` must outlive this object. It listens only on the addresses of localhost.
   ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client);
   ~ServiceProxy();
 
@@ -51,11 +52,17 @@ class ServiceProxy {
     size_t port_index;
   };
   struct Relay;
+  struct Listeners {
+    std::unique_ptr<env::Listener> ipv4;
+    std::unique_ptr<env::Listener> ipv6;  // It is null on a machine without IPv6.
+  };
 
   void OnService();
   // Opens the listeners that are still missing.
   void Listen();
+  StatusOr<Listeners> ListenOn(uint16_t port);
   env::Task<void> ListenAgain();
+  env::Task<void> PublishPorts();
   std::map<uint16_t, Wanted> WantedPorts();
   // Chooses a ready Pod in round-robin order, or returns nothing if there is none.
   std::optional<env::Endpoint> Choose(const Wanted& wanted);
@@ -65,10 +72,11 @@ class ServiceProxy {
 
   env::Env& env_;
   env::Executor& executor_;
+  k8s::Client& client_;
   ObjectFollower services_;
   ObjectFollower pods_;
   std::map<uint16_t, Wanted> wanted_;
-  std::map<uint16_t, std::unique_ptr<env::Listener>> listeners_;
+  std::map<uint16_t, Listeners> listeners_;
   std::vector<std::weak_ptr<Relay>> relays_;
   uint64_t turn_ = 0;
   std::vector<std::string> contended_;  // The errors about ports that another Service has claimed.

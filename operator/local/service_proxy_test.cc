@@ -133,9 +133,20 @@ TEST_F(ServiceProxyTest, TakesAPortOnceItIsFree) {
   ASSERT_EQ(proxy_->errors().size(), 1U);
   EXPECT_TRUE(proxy_->errors()[0].starts_with("Cannot expose Service default/s on port 9092: "))
       << proxy_->errors()[0];
+  const auto published = [&] {
+    const Json service = Do(store().Get(k8s::kServices, {"default", "s"})).value();
+    std::string ports;
+    for (const Json& ingress : k8s::FindList(service, "status.loadBalancer.ingress")) {
+      for (const Json& port : k8s::FindList(ingress, "ports"))
+        ports += std::to_string(k8s::FindInt(port, "port", 0)) + " ";
+    }
+    return ports;
+  };
+  EXPECT_EQ(published(), "30092 ");
   other->reset();
   world().RunFor(kListenRetryDelay);
   EXPECT_EQ(RoundTrip(9092), "p0hello");
+  EXPECT_EQ(published(), "9092 30092 ");
   EXPECT_TRUE(proxy_->errors().empty());
 }
 

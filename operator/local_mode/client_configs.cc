@@ -65,9 +65,9 @@ class ConfigPlanner {
  private:
   void PlanListener(const Json& listener, const Json& status) {
     const std::string protocol = FindString(status, "protocol", "PLAINTEXT");
-    if (protocol == "PLAINTEXT") return;
-    const std::string name = FindString(listener, "name");
     const std::string bootstrap = FindString(status, "bootstrap");
+    if (protocol == "PLAINTEXT" || bootstrap.empty()) return;
+    const std::string name = FindString(listener, "name");
     ClientSettings settings;
     settings.ForBoth("bootstrap.servers", bootstrap);
     settings.ForBoth("security.protocol", protocol);

@@ -232,7 +232,10 @@ TEST(ServicesTest, ReturnsBootstrapAddresses) {
   const Built balancer(Cases()[3]);
   EXPECT_THAT(bootstraps(balancer, {{"demo-public-bootstrap", {.load_balancer = "::1"}}}, ""),
               ElementsAre("demo-bootstrap.kafka.svc:9092", "[::1]:9094", ""));
-  EXPECT_THAT(bootstraps(Built(Cases()[1]), {}, ""), ElementsAre("localhost:9092", "localhost:9095"));
+  const ServiceAddresses proxied = ReadServiceAddresses(
+      k8s::ReadJson(R"({"status":{"loadBalancer":{"ingress":[{"ports":[{"port":9095}]}]}}})"));
+  EXPECT_THAT(bootstraps(Built(Cases()[1]), {{"demo-bootstrap", proxied}}, ""),
+              ElementsAre("", "localhost:9095"));
 }
 
 TEST(BrokerConfigTest, EscapesForJavaProperties) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -179,6 +180,8 @@ ServiceAddresses ReadServiceAddresses(const Json& service) {
   if (const Json& ingress = k8s::FindList(service, "status.loadBalancer.ingress"); !ingress.empty()) {
     facts.load_balancer = k8s::FindString(ingress.front(), "hostname");
     if (facts.load_balancer.empty()) facts.load_balancer = k8s::FindString(ingress.front(), "ip");
+    for (const Json& port : k8s::FindList(ingress.front(), "ports"))
+      facts.load_balancer_ports.push_back(k8s::FindInt(port, "port", 0));
   }
   return facts;
 }
@@ -260,7 +263,9 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject
       port = gateway->tcp_routes.bootstrap_port;
     }
     if (Local(subject)) {
-      host = "localhost";
+      // Another program or another Cluster may have the port.
+      const ServiceAddresses proxied = FactsOf(services, BootstrapServiceName(subject.name()));
+      host = std::ranges::count(proxied.load_balancer_ports, listener.port) > 0 ? "localhost" : "";
       port = listener.port;
     }
     const bool known = !host.empty() && port != 0;

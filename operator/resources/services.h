@@ -30,6 +30,9 @@ namespace dohle::resources {
 struct ServiceAddresses {
   int32_t node_port = 0;      // The node port of the first port, or 0 if it is not assigned yet.
   std::string load_balancer;  // A host name or an IP address. Empty if it is not assigned yet.
+  // The ports that the load balancer reports. In local mode, they are the ports of localhost that lead to the
+  // Service.
+  std::vector<int64_t> load_balancer_ports = {};
 };
 using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 
