@@ -14,6 +14,7 @@ set(parts
   kubernetes
   log
   plugin
+  profile
   security
   topic
   transaction

@@ -12,6 +12,7 @@
 #include "cli/kafka_scripts/translation.h"
 #include "cli/kubernetes/kubernetes_target.h"
 #include "cli/posix_terminal.h"
+#include "cli/profile/profiles.h"
 #include "cli/subjects.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
@@ -27,7 +28,8 @@ std::unique_ptr<Target> MakeTarget(const CommandLine& line, env::Env& env, Termi
   return MakeDirectTarget(line.invocation, env, terminal, env::EnvironmentVariables());
 }
 
-Status RunCommand(const CommandLine& line, Terminal& terminal) {
+Status RunCommand(CommandLine line, Terminal& terminal) {
+  DOHLE_RETURN_IF_ERROR(ApplyProfile(line, terminal));
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();

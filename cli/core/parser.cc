@@ -20,6 +20,9 @@ constexpr Flag kCommonFlags[] = {
      "Reads bootstrap.servers, security.protocol, ssl.* and sasl.* from the properties of a Java client. The "
      "default is $DOHLE_COMMAND_CONFIG."},
     {"-X", "KEY=VALUE", "Sets one of those properties. Repeat it for more."},
+    {"--profile", "PROFILE",
+     "Uses this saved connection. Unless another flag or variable selects a cluster, the default is "
+     "$DOHLE_PROFILE or the choice of `profile use`."},
     {"-o,--output", "FORMAT", "Selects table, which is the default, or json."},
     {"-y,--yes", "", "Makes a destructive change without asking."},
     {"--timeout", "DURATION",

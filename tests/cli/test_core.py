@@ -1,6 +1,7 @@
 """Tests the parser, the choice of the cluster, and the handling of the standard streams."""
 
 import os
+import pathlib
 import pty
 import subprocess
 import termios
@@ -68,6 +69,36 @@ def test_precedence_of_the_addresses(offline):
     assert "127.0.0.4:1" in failure("-X", "bootstrap.servers=127.0.0.4:1")
     assert "127.0.0.5:1" in failure("-b", "PLAINTEXT://127.0.0.5:1", "-n", "ignored")
     assert "kubeconfig" in offline.run("topic", "list", "-n", "kafka", code=None).err
+
+
+@pytest.mark.quick
+def test_profiles(offline):
+    def failure(*flags):
+        return offline.run("topic", "list", *flags, code=3).err
+
+    offline.environment.update(XDG_CONFIG_HOME=str(offline.directory), DOHLE_PROFILE="")
+    offline.shell(
+        "umask 0; dohle profile create two -b 127.0.0.2:1; dohle profile create three -b 127.0.0.3:1"
+    )
+    offline("profile", "use", "two")
+    assert all(path.stat().st_mode & 0o077 == 0 for path in (offline.directory / "dohle").rglob("*"))
+    assert "127.0.0.1:1" in failure()
+    assert "127.0.0.3:1" in failure("--profile", "three")
+    offline.environment["DOHLE_BOOTSTRAP_SERVER"] = ""
+    assert "127.0.0.2:1" in failure() and "`dohle --profile two doctor`" in failure()
+    assert "--profile" not in failure("-b", "127.0.0.4:1")
+    offline.environment["DOHLE_PROFILE"] = "three"
+    assert "127.0.0.3:1" in failure()
+    offline("profile", "delete", "three", "--yes")
+    offline("topic", "list", code=5)
+    offline("profile", "create", "two", stdin="no\n", code=1)
+    offline("profile", "create", "../outside", code=2)
+    offline(
+        "profile", "create", "two", "-y", "-X", "ssl.truststore.location=ca", "-X", "ssl.key.password= a\\b"
+    )
+    [row] = offline.json("profile", "list")
+    text = pathlib.Path(row["file"]).read_text()
+    assert row["selected"] and f"location={offline.directory}/ca\n" in text and r"password=\ a\\b" in text
 
 
 @pytest.mark.quick

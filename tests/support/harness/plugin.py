@@ -48,6 +48,8 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     # The worker processes inherit the environment, so all of them use the same seed.
     os.environ.setdefault(SEED_VARIABLE, str(random.randrange(1 << 30)))
+    # The profile that the developer has selected for `dohle` may lead to a real cluster.
+    os.environ["DOHLE_PROFILE"] = "none"
     config.stash[_FAILED_STEPS] = {}
 
 
