@@ -16,6 +16,7 @@
 #include "cli/subjects.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
+#include "lib/env/posix/interrupts.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/private_files.h"
 
@@ -48,13 +49,18 @@ bool IsKafkaScript(std::string_view name) { return name.starts_with("kafka-"); }
 
 Status RunProgram(std::string_view name, const std::vector<std::string>& words, PosixTerminal& terminal) {
   const std::vector<Subject> subjects = AllSubjects();
+  const auto look_up = [&](const CommandLine& lister) {
+    // A name lookup or a credential plugin ignores the session's timeout.
+    env::RunSilentlyFor(/*seconds=*/2);
+    return RunCommand(lister, terminal);
+  };
   if (name == "kubectl_complete-dohle") {
     // The last line tells kubectl whether to offer file names (0) or not (4).
-    const std::string lines = Completions(subjects, words);
+    const std::string lines = Completions(kPluginProgram, subjects, words, look_up);
     return terminal.Write(lines + (lines.empty() ? ":0\n" : ":4\n"));
   }
   if (!words.empty() && words[0] == "__complete")
-    return terminal.Write(Completions(subjects, {words.begin() + 1, words.end()}));
+    return terminal.Write(Completions("dohle", subjects, {words.begin() + 1, words.end()}, look_up));
   if (!words.empty() && words[0] == "--list-kafka-scripts") return terminal.Write(KafkaScriptNames());
   const std::string_view program = name == "kubectl-dohle" ? kPluginProgram : "dohle";
   DOHLE_ASSIGN_OR_RETURN(const CommandLine line, IsKafkaScript(name)

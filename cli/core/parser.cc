@@ -214,7 +214,7 @@ SortedWords SortWords(const std::vector<Subject>& subjects, const std::vector<st
 }
 
 StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vector<Subject>& subjects,
-                                       std::vector<std::string> words) {
+                                       std::vector<std::string> words, bool count_arguments) {
   if (!words.empty() && (words[0] == "help" || words[0] == "version")) words[0].insert(0, "--");
   const SortedWords sorted = SortWords(subjects, words);
   const std::string name = JoinWords(program, sorted.path);
@@ -226,7 +226,7 @@ StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vect
   DOHLE_ASSIGN_OR_RETURN(const Arguments parsed, ParseFlags(name, sorted, line.invocation));
   line.version = parsed.version;
   if (parsed.help || parsed.version || sorted.command == nullptr) return line;
-  if (!AllowsArgumentCount(sorted.command->arguments, sorted.arguments.size()))
+  if (count_arguments && !AllowsArgumentCount(sorted.command->arguments, sorted.arguments.size()))
     return UsageError(name, "usage: " + JoinWords(name, sorted.command->arguments));
   line.command = sorted.command;
   line.invocation.arguments = sorted.arguments;

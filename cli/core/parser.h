@@ -56,8 +56,9 @@ struct CommandLine {
   std::optional<std::string> secret;  // A password, which only the command lines of Kafka's scripts contain.
 };
 
-// `program` is "dohle" or kPluginProgram, and `words` excludes it. All errors are kInvalidArgument.
+// `program` is "dohle" or kPluginProgram, and `words` excludes it. All errors are kInvalidArgument. Without
+// `count_arguments`, it accepts any number of arguments, so the caller must not run the command with them.
 StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vector<Subject>& subjects,
-                                       std::vector<std::string> words);
+                                       std::vector<std::string> words, bool count_arguments = true);
 
 }  // namespace dohle::cli

@@ -3,12 +3,14 @@
 import os
 import pathlib
 import pty
+import socket
 import subprocess
 import termios
 
 import pytest
 
 from harness.process import die_with_parent
+from harness.scenario import eventually
 from harness.tool import DOHLE
 
 only_dohle = pytest.mark.parametrize("kind", ["dohle"])
@@ -53,6 +55,26 @@ def test_help_and_completion_at_each_level(offline):
     assert offline("-n", "topic", "group", "res", program="kubectl_complete-dohle") == "reset\n:4\n"
     script = ". <(dohle completion bash); COMP_LINE='dohle -b a:1 topic de' COMP_POINT=99 _dohle"
     assert offline.shell(script + "; echo ${COMPREPLY[@]}").out == "describe delete\n"
+
+
+def test_completion_of_names(dohle, new_topic, unique):
+    def offered(*words):
+        result = dohle.run("__complete", *words, code=None)
+        assert not result.err
+        return result.out.splitlines()
+
+    topic, group = new_topic(1), unique("complete")
+    for name in (group, f"{group}$(hostile)"):
+        dohle("group", "reset", name, "--topic", topic, "--to", "end", "--yes")
+    eventually(lambda: topic in offered("topic", "consume", "first", "top"), "a topic as an argument")
+    eventually(lambda: topic in offered("group", "reset", group, "-t", ""), "a topic as a flag's value")
+    eventually(lambda: offered("group", "describe", group) == [group], "only the harmless group")
+    assert offered("topic", "create", "") == offered("topic", "produce", topic, "") == []
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        assert offered("-b", f"127.0.0.1:{silent.getsockname()[1]}", "topic", "describe", "") == []
+    dohle.environment["XDG_CONFIG_HOME"] = str(dohle.directory)
+    dohle("profile", "create", "staging")
+    assert offered("topic", "list", "--profile", "") == offered("profile", "use", "s") == ["staging"]
 
 
 @pytest.mark.quick
