@@ -2,14 +2,13 @@
 
 import contextlib
 import pathlib
-import re
 
 import pytest
 
 from e2e import deadlines
 from e2e.world import PLUGIN, ROOT, VERSION, cluster, topic
 from harness import packages
-from harness.guide_commands import console_commands, shell_commands, tool_commands
+from harness.guide_commands import shell_commands, tool_commands
 from harness.guide_yaml import guide_yaml
 from harness.process import run
 from harness.scenario import contains, equal, eventually
@@ -50,13 +49,15 @@ def editor(world, all_nodes):
     world.leave(PLACE)
 
 
-def test_cli_skips_a_record_as_the_readme_shows(editor):
-    """The README abbreviates the start of an output with three dots."""
-    block = re.search(r"```console\n(\$ kubectl dohle .*?)```", (ROOT / "README.md").read_text(), re.S)[1]
-    for command, shown in console_commands(block):
-        contains(editor.shell(command).out, shown.removeprefix("...\n"), f"the output of `{command}`")
-    (reset,) = tool_commands("README.md", "group reset")
-    editor.shell(reset, stdin="yes\n")
+def test_cli_skips_a_record_as_the_guide_shows(editor):
+    def follow(matching, shown="", actual=""):
+        command = tool_commands("docs/how-to/manage-groups.md", matching)[0].replace(shown, actual)
+        return editor.shell(f"kubectl {command}", stdin="yes\n").out
+
+    contains(follow("group list"), "billing  classic  Empty  0        2", "the groups")
+    contains(" ".join(follow("group describe").split()), "orders 2 0 1 3 2", "the offsets of the group")
+    equal("not an order\n", follow("topic consume.*--offset", "0 --offset 2", "2 --offset 1"), "the record")
+    follow("group reset.*--partition", "0 --to 3", "2 --to 2")
     contains(plugin(editor, "group export billing").out, "orders,2,2", "the offsets after the reset")
 
 

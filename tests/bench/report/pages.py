@@ -20,22 +20,14 @@ HERE = pathlib.Path(__file__).resolve().parent
 RESULTS = "docs/performance.json"
 PAGES = ("docs/performance.md", "README.md")
 PART = re.compile(r"(<!-- bench: (?!end )(.+?) -->\n).*?(<!-- bench: end -->)", re.DOTALL)
-_END_TO_END = f"Producer to consumer (p99), three brokers at {LIGHT_RECORDS_PER_S} records/s"
-# The rows of the README, as (benchmark, key, title). A latency belongs here only if its load saturates
-# neither broker. Rows without a result are omitted.
+# The rows of the README, as (benchmark, key, title). There are at most five, and all measure three brokers.
+# A latency belongs here only if its load saturates neither broker. Rows without a result are omitted.
 SUMMARY = [
-    ("produce-100", "mb_per_s", "Peak produce throughput of one broker, 100 B records"),
-    ("produce-1k", "mb_per_s", "Peak produce throughput of one broker, 1 KiB records"),
-    ("three-cpu", "mb_per_s", "Peak produce throughput of three brokers with `acks=all`"),
-    ("light-java", "p99_ms", f"{_END_TO_END}, Java clients"),
-    ("light-librdkafka", "p99_ms", f"{_END_TO_END}, librdkafka"),
-    ("cold-read", "alone_p99_ms", "Produce latency (p99), one broker at 2,000 requests/s"),
-    ("fetch", "open_p99_ms", "Fetch latency (p99), one broker at 1,000 requests/s of 1 MiB"),
-    ("everyday-java", "cores", "CPU use of three brokers at 5,000 records/s, Java clients"),
-    ("everyday-java", "mib", "Memory of the three brokers at that load"),
-    ("killed-leader", "java_ms", "Pause of a Java producer after `kill -9` of the leader"),
-    ("frozen-leader", "led_s", "Time until a frozen leader is replaced"),
-    ("start", "ms", "Time from a broker's start to its first response"),
+    ("three-cpu", "mb_per_s", "Peak throughput with `acks=all`"),
+    ("light-java", "p99_ms", f"Producer to consumer (p99) at {LIGHT_RECORDS_PER_S} records/s"),
+    ("everyday-java", "cores", "CPU at 5,000 records/s"),
+    ("everyday-java", "mib", "Memory at that load"),
+    ("frozen-leader", "led_s", "Time to replace a frozen leader"),
 ]
 
 
@@ -64,7 +56,7 @@ def _summary(results, benchmarks):
         (benchmark.name, row.key): (benchmark, row, values)
         for benchmark, row, values in tables.measured_rows(results, benchmarks)
     }
-    lines = [["Measured on the same two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
+    lines = [["Three brokers on two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
     for name, key, title in SUMMARY:
         if (name, key) in measured:
             benchmark, row, values = measured[name, key]
