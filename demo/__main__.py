@@ -72,7 +72,7 @@ def introduce(demo):
     say(f"""
 Dashboards  {demo.grafana_url or NO_GRAFANA}
 Graphs      {demo.prometheus_url}/graph?{graphs}
-Alerts      {demo.prometheus_url}/alerts
+Alerts      {demo.alerts_url}
 Kafka       {demo.bootstrap}
 Resources   build/bin/dohle-operator get topics --local {demo.cluster.directory}
 

@@ -83,6 +83,11 @@ class Prometheus:
     def wait_until_ready(self):
         self.process.wait_until(lambda: http_get(f"{self.url}/-/ready"), "Prometheus")
 
+    def alerts_url(self):
+        """Returns the address of the page of alerts. Debian 12's package has only the classic pages."""
+        page = f"{self.url}/alerts"
+        return page if http_get(page) else f"{self.url}/classic/alerts"
+
     def discover(self, pods):
         """Replaces the brokers that Prometheus scrapes."""
         targets = broker_targets(pods)

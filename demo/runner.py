@@ -22,8 +22,9 @@ class Demo:
     `report` receives a sentence for each step of the story and each event of the operator. All methods can
     raise DemoError.
 
-    Entering the context sets `bootstrap`, `prometheus_url`, `grafana_url` (None without Grafana) and
-    `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and keeps the files.
+    Entering the context sets `bootstrap`, `prometheus_url`, `alerts_url`, `grafana_url` (None without
+    Grafana) and `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and keeps
+    the files.
     """
 
     def __init__(
@@ -42,6 +43,7 @@ class Demo:
         self._servers, self._seen_events = [], set()
         self._started = None
         self.bootstrap = self.prometheus_url = self.prometheus_data = self.grafana_url = None
+        self.alerts_url = None
 
     def __enter__(self):
         with contextlib.ExitStack() as cleanup:
@@ -110,6 +112,7 @@ class Demo:
         self.cluster.wait_until_ready(len(resources))
         self._prometheus.discover(self.cluster.objects("Pod"))
         self._prometheus.wait_until_ready()
+        self.alerts_url = self._prometheus.alerts_url()
         self._seen_events = {event["metadata"]["name"] for event in self.cluster.objects("Event")}
         self._story = story.Story(self.cluster, kafka_port, bucket, logs)
         cleanup.callback(self._story.stop)

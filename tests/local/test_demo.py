@@ -22,6 +22,7 @@ import pytest
 from conformance.dashboards import boards
 from dashboards import screenshots
 from demo.processes import http_get
+from harness.links import open_links
 from harness.process import PATIENCE, Child, run
 from harness.scenario import check, contains, equal, eventually
 from local.world import LONG, ROOT, executable
@@ -138,6 +139,11 @@ def test_a_directory_that_cannot_be_created_is_explained(tmp_path):
     code, _, err = run(command("--no-grafana", "--directory", tmp_path / "file/demo"), cwd=ROOT, check=False)
     equal(1, code, "the exit code")
     contains(err, "make demo ARGS=--directory=DIR", "the error")
+
+
+@live
+def test_every_link_of_the_demo_opens(demo):
+    open_links("\n".join(demo.lines))
 
 
 @live
