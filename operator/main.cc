@@ -114,7 +114,8 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
     posix.Stop();
     return Fail(started);
   }
-  log::Info("operator", "Started dohle-operator {} for {} on {}. It serves metrics and health on http://{}",
+  log::Info("operator",
+            "Started dohle-operator {} for {} on {}. It serves metrics and health on http://{}/metrics",
             kOperatorVersion, command.watch_namespace.empty() ? "all namespaces" : command.watch_namespace,
             access->server, ToString(dohle.http()));
   posix.WaitForTermination();
@@ -248,7 +249,8 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
     return Fail(started);
   }
   log::Info("operator",
-            "Started dohle-operator {} for the manifests in {}. It serves metrics and health on http://{}",
+            "Started dohle-operator {} for the manifests in {}. "
+            "It serves metrics and health on http://{}/metrics",
             kOperatorVersion, options.directory, ToString(dohle->http()));
   env::StopSignal stop;
   env::Spawn(*env.executors[0], table ? ShowTable(&env.blocking_pool, &local, &*dohle, &stop)
