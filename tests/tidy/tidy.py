@@ -22,19 +22,20 @@ class Finding:
         return f"{self.path}:{self.line}: [{self.rule}] {self.message}"
 
 
+def tracked_names(root):
+    """Returns the paths of all files that git tracks or does not ignore."""
+    names = subprocess.run(
+        ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+        check=True,
+        capture_output=True,
+    ).stdout.decode()
+    return [name for name in names.split("\0") if name and pathlib.Path(root, name).exists()]
+
+
 def tracked_files(root):
-    """Returns {path: text} for all text files that git tracks or does not ignore."""
-    names = (
-        subprocess.run(
-            ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-            check=True,
-            capture_output=True,
-        )
-        .stdout.decode()
-        .split("\0")
-    )
+    """Returns {path: text} for the text files among tracked_names()."""
     texts = {}
-    for name in filter(None, names):
+    for name in tracked_names(root):
         path = pathlib.Path(root, name)
         if not path.is_file() or path.is_symlink():
             continue
