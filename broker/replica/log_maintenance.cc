@@ -160,16 +160,6 @@ env::Task<void> LogMaintenance::ExpireProducers() {
   }
 }
 
-size_t FairShare(std::vector<size_t> counts, size_t total) {
-  std::ranges::sort(counts);
-  for (size_t i = 0; i < counts.size(); ++i) {
-    const size_t share = total / (counts.size() - i);
-    if (counts[i] > share) return share;
-    total -= counts[i];
-  }
-  return SIZE_MAX;
-}
-
 env::Task<void> LogMaintenance::LimitProducers(size_t limit) {
   const Partitions all = partitions_.Filter(
       [](const Partition& partition) { return partition.local_log().producer_count() > 0; });

@@ -18,10 +18,6 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
 // The number of producers that all logs of a broker with very many partitions remember together.
 inline constexpr size_t kMaxProducersPerBroker = 1'000'000;
 
-// Returns the greatest limit for each of `counts` with which their sum is at most `total`. Returns SIZE_MAX if
-// no limit is needed.
-size_t FairShare(std::vector<size_t> counts, size_t total);
-
 class LogMaintenance {
  public:
   // The references must outlive this object. `flush_times` records the syncs of whole file systems.

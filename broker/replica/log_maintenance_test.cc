@@ -29,11 +29,6 @@ TEST_F(LogMaintenanceTest, FailedRollDoesNotPreventRetention) {
   EXPECT_FALSE(deleted->empty());
 }
 
-TEST(FairShareTest, ReducesOnlyTheLargestCounts) {
-  EXPECT_EQ(FairShare({500, 10, 900, 30}, 240), 100U);
-  EXPECT_EQ(FairShare({10, 30}, 40), SIZE_MAX);
-}
-
 TEST(ProducerSharesTest, NewIdsInOtherLogsDoNotDisplaceEstablishedProducers) {
   const ProducerCounts logs[] = {{5000, 0}, {5000, 0}, {5000, 300}, {10, 10}};
   EXPECT_EQ(ProducerShares(logs, 1000), (std::vector<size_t>{130, 130, 730, 10}));

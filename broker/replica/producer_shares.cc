@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/replica/log_maintenance.h"
+#include "lib/base/check.h"
+#include "lib/base/client_budget.h"
 
 namespace dohle::replica {
 

@@ -15,58 +15,7 @@ size_t WithHeadroom(size_t bytes) { return bytes + bytes / 8 + 6 * 1024; }
 // A group keeps part of its unused reservation, because members that have left often come back.
 size_t LargestReservationFor(size_t bytes) { return bytes + bytes / 4 + 64 * 1024; }
 
-size_t UsablePart(size_t limit_bytes, BudgetPriority priority) {
-  switch (priority) {
-    case BudgetPriority::kLargeRequest:
-      return limit_bytes / 8 * 6;
-    case BudgetPriority::kNewGroup:
-      return limit_bytes / 8 * 7;
-    case BudgetPriority::kExistingGroup:
-      break;
-  }
-  return limit_bytes;
-}
-
 }  // namespace
-
-bool GroupBudget::TryCharge(std::string_view address, size_t bytes, BudgetPriority priority) {
-  const std::lock_guard lock(mutex_);
-  if (used_bytes_ + bytes > UsablePart(max_bytes_, priority)) return false;
-  if (!address.empty()) {
-    const auto found = bytes_by_address_.find(address);
-    const size_t charged_bytes = found == bytes_by_address_.end() ? 0 : found->second;
-    if (charged_bytes + bytes > UsablePart(max_bytes_per_address_, priority)) return false;
-  }
-  ChargeLocked(address, bytes);
-  return true;
-}
-
-void GroupBudget::Charge(std::string_view address, size_t bytes) {
-  const std::lock_guard lock(mutex_);
-  ChargeLocked(address, bytes);
-}
-
-void GroupBudget::ChargeLocked(std::string_view address, size_t bytes) {
-  used_bytes_ += bytes;
-  if (!address.empty() && bytes > 0) bytes_by_address_[std::string(address)] += bytes;
-}
-
-void GroupBudget::Release(std::string_view address, size_t bytes) {
-  const std::lock_guard lock(mutex_);
-  DOHLE_CHECK(bytes > 0 && bytes <= used_bytes_);
-  used_bytes_ -= bytes;
-  if (address.empty()) return;
-  const auto found = bytes_by_address_.find(address);
-  DOHLE_CHECK(found != bytes_by_address_.end() && bytes <= found->second);
-  found->second -= bytes;
-  if (found->second == 0) bytes_by_address_.erase(found);
-  DOHLE_CHECK(used_bytes_ > 0 || bytes_by_address_.empty());
-}
-
-size_t GroupBudget::used_bytes() const {
-  const std::lock_guard lock(mutex_);
-  return used_bytes_;
-}
 
 bool GroupReservation::TryGrow(GroupBudget& budget, size_t needed_bytes, std::string_view address,
                                BudgetPriority priority) {

@@ -5,54 +5,43 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "lib/base/string_map.h"
+#include "lib/base/client_budget.h"
 
 namespace dohle::coordinator {
 
 // Decides how much of a limit a request may fill. When memory runs short, large requests are refused first
 // and new groups next, so that the rest is left for the ordinary requests of existing groups.
+// The values are eighths of a limit.
 enum class BudgetPriority : uint8_t {
-  kLargeRequest,   // May fill 6/8 of a limit.
-  kNewGroup,       // May fill 7/8 of a limit.
-  kExistingGroup,  // May fill all of a limit.
+  kLargeRequest = 6,
+  kNewGroup = 7,
+  kExistingGroup = 8,
 };
 
-// The budget that all shards of a broker share. All methods are thread-safe. An empty address means that the
-// client is unknown, and such bytes count only towards the total.
-class GroupBudget {
+// The budget in bytes that all shards of a broker share. Its clients are addresses. All methods are thread-safe.
+class GroupBudget : public ClientBudget {
  public:
   GroupBudget(size_t max_bytes, size_t max_bytes_per_address)
-      : max_bytes_(max_bytes), max_bytes_per_address_(max_bytes_per_address) {}
+      : ClientBudget(max_bytes, max_bytes_per_address) {}
 
   // Charges `bytes` to `address` and returns true, unless that would exceed one of the limits.
-  bool TryCharge(std::string_view address, size_t bytes, BudgetPriority priority);
-  // Charges `bytes` to `address` regardless of the limits.
-  void Charge(std::string_view address, size_t bytes);
-  // Gives back bytes that were charged to `address`. `bytes` must be positive.
-  void Release(std::string_view address, size_t bytes);
+  bool TryCharge(std::string_view address, size_t bytes, BudgetPriority priority) {
+    return ClientBudget::TryCharge(address, bytes, static_cast<size_t>(priority));
+  }
 
-  size_t used_bytes() const;
-  size_t max_bytes() const { return max_bytes_; }
+  size_t used_bytes() const { return used(); }
+  size_t max_bytes() const { return limit(); }
 
   // Counts a request that was refused because of a memory limit.
   void CountRefusal() { refusals_.fetch_add(1, std::memory_order_relaxed); }
   uint64_t refusals() const { return refusals_.load(std::memory_order_relaxed); }
 
  private:
-  void ChargeLocked(std::string_view address, size_t bytes);
-
-  const size_t max_bytes_;
-  const size_t max_bytes_per_address_;
   std::atomic<uint64_t> refusals_ = 0;
-
-  mutable std::mutex mutex_;  // Guards the following members.
-  size_t used_bytes_ = 0;
-  StringMap<size_t> bytes_by_address_;
 };
 
 // The part of a GroupBudget that one group holds. It is larger than the memory that the group uses. With this
