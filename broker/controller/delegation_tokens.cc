@@ -46,10 +46,12 @@ bool HasRoomForToken(const MetadataImage& image, const TokenRecord& token) {
   size_t bytes = token.owner.size();
   for (const kafka::Text& renewer : token.renewers) bytes += renewer.size();
   if (bytes > kMaxTokenPrincipalsBytes || image.others.size() >= kMaxSecurityRecords) return false;
-  if (image.others.size() < kMaxDelegationTokens) return true;
-  size_t tokens = 0;
-  for (const auto& [identity, raw] : image.others) tokens += raw.type == TokenRecord::kMetadataRecordType;
-  return tokens < kMaxDelegationTokens;
+  if (image.others.size() < kMaxTokensPerRequester) return true;
+  const std::vector<TokenRecord> tokens = metadata::StoredRecords<TokenRecord>(image);
+  // The requester counts instead of the owner, because a client can name any owner if there is no authorizer.
+  size_t requested = 0;
+  for (const TokenRecord& other : tokens) requested += other.requester == token.requester;
+  return tokens.size() < kMaxDelegationTokens && requested < kMaxTokensPerRequester;
 }
 
 }  // namespace

@@ -16,8 +16,9 @@
 namespace dohle::controller {
 
 // Any user may create tokens, and they count towards kMaxSecurityRecords. These limits keep one user from
-// filling the memory of all nodes, and all users together from crowding out quotas and SCRAM credentials.
+// taking all tokens or the memory of all nodes, and all users together from crowding out quotas and SCRAM credentials.
 inline constexpr size_t kMaxDelegationTokens = 10'000;
+inline constexpr size_t kMaxTokensPerRequester = kMaxDelegationTokens / 2;
 inline constexpr size_t kMaxTokenRenewers = 64;
 inline constexpr size_t kMaxTokenPrincipalsBytes = 4'096;  // The size of the owner and the renewers together.
 

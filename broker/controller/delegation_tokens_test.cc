@@ -16,11 +16,10 @@ class DelegationTokensTest : public ::testing::Test {
     cluster_.wall_ms = 1000;
   }
 
-  // Returns the response to a request of alice.
-  kafka::CreateDelegationTokenResponse Create(std::string renewer = "bob") {
+  kafka::CreateDelegationTokenResponse Create(std::string renewer = "bob", std::string requester = "alice") {
     kafka::CreateDelegationTokenRequest request;
     request.renewers.push_back({"User", std::move(renewer)});
-    auto decision = CreateDelegationToken(cluster_.Context(), request, {"User", "alice"});
+    auto decision = CreateDelegationToken(cluster_.Context(), request, {"User", std::move(requester)});
     cluster_.Replay(decision.records);
     return std::move(decision.response);
   }
@@ -69,6 +68,12 @@ TEST_F(DelegationTokensTest, RefusesLargeTokensAndNeedsASecretKey) {
   cluster_.config.delegation_token_secret_key = "";
   EXPECT_EQ(Create().error_code, kafka::ToCode(ErrorCode::kDelegationTokenAuthDisabled));
   EXPECT_TRUE(cluster_.image().others.empty());
+}
+
+TEST_F(DelegationTokensTest, OneUserGetsOnlyHalfOfTheTokens) {
+  for (size_t i = 0; i < kMaxTokensPerRequester; ++i) ASSERT_EQ(Create().error_code, 0);
+  EXPECT_EQ(Create().error_code, kafka::ToCode(ErrorCode::kPolicyViolation));
+  EXPECT_EQ(Create("alice", "bob").error_code, 0);
 }
 
 }  // namespace
