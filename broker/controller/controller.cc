@@ -53,7 +53,8 @@ env::Task<StatusOr<Response>> ServeNode(DecisionRunner& runner, const Request& r
 // unclean.leader.election.enable.
 template <typename Request, typename Response>
 env::Task<StatusOr<Response>> ServeConfigChange(DecisionRunner& runner, const Request& request,
-                                                RequestDecision<Request, Response> decide) {
+                                                RequestDecision<Request, Response> decide,
+                                                std::string client) {
   const std::vector<VoterState> voters = runner.Voters();
   bool elect = false;
   ResponseDecision<Response> with_voters = [&](DecisionContext context) {
@@ -62,7 +63,8 @@ env::Task<StatusOr<Response>> ServeConfigChange(DecisionRunner& runner, const Re
     elect = SetsUncleanElection(decision.records);
     return decision;
   };
-  StatusOr<Response> response = co_await runner.Run<Response>(std::move(with_voters), CountElements(request));
+  StatusOr<Response> response =
+      co_await runner.Run<Response>(std::move(with_voters), CountElements(request), std::move(client));
   if (response.ok() && elect) co_await ElectNow(runner);
   co_return response;
 }
@@ -119,13 +121,13 @@ env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
 // ---- Configurations and features
 
 env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> Controller::IncrementalAlterConfigs(
-    const kafka::IncrementalAlterConfigsRequest& request) {
-  return ServeConfigChange(*runner_, request, controller::IncrementalAlterConfigs);
+    const kafka::IncrementalAlterConfigsRequest& request, std::string client) {
+  return ServeConfigChange(*runner_, request, controller::IncrementalAlterConfigs, std::move(client));
 }
 
 env::Task<StatusOr<kafka::AlterConfigsResponse>> Controller::AlterConfigs(
-    const kafka::AlterConfigsRequest& request) {
-  return ServeConfigChange(*runner_, request, controller::AlterConfigs);
+    const kafka::AlterConfigsRequest& request, std::string client) {
+  return ServeConfigChange(*runner_, request, controller::AlterConfigs, std::move(client));
 }
 
 env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(

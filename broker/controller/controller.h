@@ -84,9 +84,12 @@ class Controller {
       const kafka::AlterPartitionRequest& request, int16_t version);
 
   // ---- Configurations and features
+  //
+  // `client` names the sender, as in DecisionRunner::Run().
   env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> IncrementalAlterConfigs(
-      const kafka::IncrementalAlterConfigsRequest& request);
-  env::Task<StatusOr<kafka::AlterConfigsResponse>> AlterConfigs(const kafka::AlterConfigsRequest& request);
+      const kafka::IncrementalAlterConfigsRequest& request, std::string client = {});
+  env::Task<StatusOr<kafka::AlterConfigsResponse>> AlterConfigs(const kafka::AlterConfigsRequest& request,
+                                                                std::string client = {});
   // `version` is the API version of the request. Version 0 uses a different field to allow a downgrade.
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);

@@ -2,7 +2,6 @@
 
 #include "broker/controller/features.h"
 #include "broker/controller/losses.h"
-#include "broker/controller/metadata_limits.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/metadata/delta.h"
@@ -172,7 +171,7 @@ Status DecisionRunner::CheckDiskSpace(const MetadataImage& before, const Metadat
       kSmallChangeBytes);
 }
 
-env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
+env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string* client) {
   for (bool more = true; more;) {
     Encode encode = [&](const metadata::WriteContext& write) -> StatusOr<metadata::EncodedRecords> {
       if (write.epoch.value() != active_epoch_) {
@@ -186,9 +185,9 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords records, EncodeRecords(changes.records));
       if (records.empty()) return records;
       DOHLE_ASSIGN_OR_RETURN(const MetadataImage after, CheckReplayable(write.image, records));
-      if (for_client) {
-        DOHLE_RETURN_IF_ERROR(CheckMetadataLimits(write.image, after, changes.records));
+      if (client != nullptr) {
         DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
+        DOHLE_RETURN_IF_ERROR(limits_.Admit(write.image, after, changes.records, *client));
       }
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
       RecordList losses;
@@ -203,7 +202,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
   co_return OkStatus();
 }
 
-env::Task<Status> DecisionRunner::WriteForClient(size_t elements, Decide decide) {
+env::Task<Status> DecisionRunner::WriteForClient(size_t elements, const std::string& client, Decide decide) {
   if (elements > kMaxRequestElements) {
     co_return InvalidArgumentError(
         "The request is too large. It can have {} elements, and long values count as several. Split it.",
@@ -220,7 +219,7 @@ env::Task<Status> DecisionRunner::WriteForClient(size_t elements, Decide decide)
     if (changes.records.size() <= kMaxPipelinedRecords) ticket.Release();
     return changes;
   };
-  co_return co_await WriteBatches(std::move(in_turn), /*for_client=*/true);
+  co_return co_await WriteBatches(std::move(in_turn), &client);
 }
 
 }  // namespace dohle::controller

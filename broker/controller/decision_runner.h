@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/controller/client_request_queue.h"
 #include "broker/controller/decision.h"
+#include "broker/controller/metadata_limits.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/metadata_log.h"
@@ -54,22 +55,25 @@ class DecisionRunner {
 
   // Runs `decide`, writes its records, and returns once they are committed. If the decision sets `more`, it
   // is run again after the write. Other decisions can run in between.
-  env::Task<Status> Write(Decide decide) { return WriteBatches(std::move(decide), /*for_client=*/false); }
+  env::Task<Status> Write(Decide decide) { return WriteBatches(std::move(decide), /*client=*/nullptr); }
 
   // Does the same as Write(), and returns the last response. For the request of a client, `client_elements`
   // must be the result of CountElements() in request_limits.h, and the decision must not set `more`. Such
   // requests are limited in size, and enter the lane one at a time so that they cannot crowd out heartbeats.
+  // `client` names the sender for MetadataLimits, and is empty if the sender is unknown.
   template <typename Response>
   env::Task<StatusOr<Response>> Run(ResponseDecision<Response> decide,
-                                    std::optional<size_t> client_elements = std::nullopt) {
+                                    std::optional<size_t> client_elements = std::nullopt,
+                                    std::string client = {}) {
     Response response;
     Decide keep_response = [&decide, &response](const DecisionContext& context) {
       Decision<Response> decision = decide(context);
       response = std::move(decision.response);
       return Changes{std::move(decision.records), decision.more};
     };
-    env::Task<Status> write = client_elements ? WriteForClient(*client_elements, std::move(keep_response))
-                                              : Write(std::move(keep_response));
+    env::Task<Status> write = client_elements
+                                  ? WriteForClient(*client_elements, client, std::move(keep_response))
+                                  : Write(std::move(keep_response));
     const Status written = co_await std::move(write);
     if (!written.ok()) co_return written;
     co_return std::move(response);
@@ -77,11 +81,11 @@ class DecisionRunner {
 
   // Calls Run() for the request of a client, with its limits. `request` must outlive the task.
   template <typename Request, typename Response>
-  env::Task<StatusOr<Response>> ServeClient(RequestDecision<Request, Response> decide,
-                                            const Request& request) {
+  env::Task<StatusOr<Response>> ServeClient(RequestDecision<Request, Response> decide, const Request& request,
+                                            std::string client = {}) {
     return Run<Response>(
         [&request, decide](const DecisionContext& context) { return decide(context, request); },
-        CountElements(request));
+        CountElements(request), std::move(client));
   }
 
   // Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.
@@ -95,12 +99,12 @@ class DecisionRunner {
 
   // Writes the records that `encode` returns in the lane, or returns its error and writes nothing.
   env::Task<Status> WriteBatch(Encode encode);
-  // Implements Write(). The total limits of metadata_limits.h apply only to the changes of clients.
-  env::Task<Status> WriteBatches(Decide decide, bool for_client);
+  // Implements Write(). The total limits of metadata_limits.h apply only if `client` is not null.
+  env::Task<Status> WriteBatches(Decide decide, const std::string* client);
   // Returns kInvalidArgument if a client's `records` add much metadata although the disk is almost full.
   Status CheckDiskSpace(const MetadataImage& before, const MetadataImage& after,
                         const metadata::EncodedRecords& records) const;
-  env::Task<Status> WriteForClient(size_t elements, Decide decide);
+  env::Task<Status> WriteForClient(size_t elements, const std::string& client, Decide decide);
   DecisionContext ContextOf(const metadata::WriteContext& write) const;
 
   const ControllerConfig& config_;
@@ -108,6 +112,7 @@ class DecisionRunner {
   const ConfigValidator& validator_;
   env::Env& env_;
   LogReports log_reports_;
+  MetadataLimits limits_;  // The metadata lane guards it.
   std::atomic<int32_t> active_epoch_ = kNotActive;
   const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();
 };

@@ -17,7 +17,10 @@ constexpr int64_t kMaxReplicasPerBroker = 150'000;
 constexpr int64_t kMaxClusterReplicas = 3'000'000;
 constexpr size_t kMaxNumberBytes = 20;
 
-// How far a record may exceed a limit.
+// The counts of a kind start again at this number of clients, which bounds their memory.
+constexpr size_t kMaxCountedClients = 100'000;
+
+// Specifies by how much a record may exceed a limit.
 enum class Excess {
   kNone,
   kQuarter,  // The record is important, but a client could create any number of such records.
@@ -96,13 +99,17 @@ std::vector<MetadataAmount> MeasureMetadata(const MetadataImage& image) {
   };
 }
 
-Status CheckMetadataLimits(const MetadataImage& before, const MetadataImage& after,
-                           const RecordList& records) {
+Status MetadataLimits::Admit(const MetadataImage& before, const MetadataImage& after,
+                             const RecordList& records, std::string_view client) {
   const std::vector<MetadataAmount> old_amounts = MeasureMetadata(before);
   const std::vector<MetadataAmount> amounts = MeasureMetadata(after);
   for (size_t i = 0; i < amounts.size(); ++i) {
     const MetadataAmount& amount = amounts[i];
     if (amount.used <= std::max(amount.limit, old_amounts[i].used)) continue;
+    const int64_t added =
+        static_cast<int64_t>(added_[amount.kind].used_by(client)) + amount.used - old_amounts[i].used;
+    // The reserve extends beyond the quarter that a client can fill with important records.
+    if (!client.empty() && added <= (amount.limit + amount.limit / 8 * 3 - amount.used) / 32) continue;
     const Excess needed = amount.used <= amount.limit + amount.limit / 4 ? Excess::kQuarter : Excess::kAny;
     const auto may_exceed = [&](const VersionedRecord& record) {
       return ExcessOf(before, after, record.record) >= needed;
@@ -112,6 +119,17 @@ Status CheckMetadataLimits(const MetadataImage& before, const MetadataImage& aft
         "The request would raise the cluster's total of {} to {}, but the limit is {}. Delete "
         "the entries that are no longer needed.",
         amount.kind, amount.used, amount.limit);
+  }
+  for (size_t i = 0; i < amounts.size() && !client.empty(); ++i) {
+    const std::string_view kind = amounts[i].kind;
+    if (added_[kind].clients() >= kMaxCountedClients) added_.erase(kind);
+    ClientBudget& added = added_[kind];
+    const int64_t growth = amounts[i].used - old_amounts[i].used;
+    if (growth >= 0) {
+      added.Charge(client, static_cast<size_t>(growth));
+    } else if (const size_t held = added.used_by(client); held > 0) {
+      added.Release(client, std::min(held, static_cast<size_t>(-growth)));
+    }
   }
   return OkStatus();
 }

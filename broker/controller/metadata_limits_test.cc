@@ -51,7 +51,8 @@ class MetadataLimitsTest : public ::testing::Test {
     MetadataImage full = cluster_.image();
     const int64_t mib = times << 20;
     full.usage = {300'000 * times, 64 * mib, 16 * mib, 16 * mib, 4 * mib, 32 * mib, 32 * mib, 128 * mib};
-    return CheckMetadataLimits(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records)
+    return MetadataLimits()
+        .Admit(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records, "")
         .ok();
   }
 
@@ -105,6 +106,32 @@ TEST_F(MetadataLimitsTest, UsageReturnsToZero) {
   cluster_.Replay(
       RecordList{{acl, 0}, {topic, 0}, ConfigChange({Type::kUserRegistry, "users"}, "alice", std::nullopt)});
   EXPECT_EQ(cluster_.image().usage, metadata::MetadataUsage());
+}
+
+TEST_F(MetadataLimitsTest, AClientThatHasFilledALimitDoesNotBlockTheOthers) {
+  constexpr int64_t kLimit = 16 << 20;
+  MetadataLimits limits;
+  MetadataImage image = cluster_.image();
+  const RecordList records = {ConfigChange({Type::kGroup, "g"}, "key", "value")};
+  const auto add = [&](std::string_view client, int64_t bytes) {
+    MetadataImage after = image;
+    after.usage.group_settings_bytes += bytes;
+    const bool admitted = limits.Admit(image, after, records, client).ok();
+    if (admitted) image.usage = after.usage;
+    return admitted;
+  };
+  EXPECT_TRUE(add("greedy", kLimit));
+  EXPECT_FALSE(add("greedy", 1));
+  EXPECT_FALSE(add("other", kLimit / 64));
+  EXPECT_TRUE(add("other", 1000));
+  // A client can replace its entries any number of times.
+  for (int i = 0; i < 5; ++i) EXPECT_TRUE(add("other", 100'000) && add("other", -100'000));
+  // A new controller does not know the greedy client, which gets only a part of the reserve each time.
+  for (int controller = 0; controller < 20; ++controller) {
+    limits = MetadataLimits();
+    while (add("greedy", 1000)) ASSERT_LT(image.usage.group_settings_bytes, kLimit + kLimit / 8 * 3);
+  }
+  EXPECT_TRUE(add("other", 1000));
 }
 
 }  // namespace

@@ -14,6 +14,11 @@ struct Principal {
 
   // Returns the form that ACLs and super.users use, for example "User:alice".
   std::string ToString() const { return type + ":" + name; }
+  // Returns the name under which a client at `address` gets its share of a limit. It is that of the user, or the
+  // address if the client has not authenticated.
+  std::string ShareName(const std::string& address) const {
+    return *this == Principal() ? address : ToString();
+  }
   bool operator==(const Principal&) const = default;
 };
 

@@ -320,13 +320,15 @@ void AddControllerResults(const Request& forward, StatusOr<Response> done,
 }
 
 env::Task<StatusOr<AlterConfigsResponse>> AlterOnController(controller::Controller& controller,
-                                                            const AlterConfigsRequest& request) {
-  return controller.AlterConfigs(request);
+                                                            const AlterConfigsRequest& request,
+                                                            const RequestContext& context) {
+  return controller.AlterConfigs(request, context.connection.share_name());
 }
 
 env::Task<StatusOr<IncrementalAlterConfigsResponse>> AlterOnController(
-    controller::Controller& controller, const IncrementalAlterConfigsRequest& request) {
-  return controller.IncrementalAlterConfigs(request);
+    controller::Controller& controller, const IncrementalAlterConfigsRequest& request,
+    const RequestContext& context) {
+  return controller.IncrementalAlterConfigs(request, context.connection.share_name());
 }
 
 // Passes the resources that the client may change to the local controller, and refuses the others.
@@ -343,7 +345,7 @@ env::Task<StatusOr<Response>> AlterPermittedResources(const RequestContext& cont
     refused.push_back(MakeAlterResult<Result>(KeyOf(resource), Code(refusal), RefusalMessage(refusal)));
     return true;
   });
-  StatusOr<Response> response = co_await AlterOnController(controller, request);
+  StatusOr<Response> response = co_await AlterOnController(controller, request, context);
   if (response.ok()) response->responses.insert(response->responses.end(), refused.begin(), refused.end());
   co_return response;
 }
@@ -357,7 +359,8 @@ env::Task<StatusOr<Response>> ForwardRemainingResources(RequestContext& context,
     // kAborted means that this node has become the active controller in the meantime.
     if (!absl::IsAborted(forwarded.status())) co_return forwarded;
   }
-  if (context.authorizer == nullptr) co_return co_await AlterOnController(components.controller, request);
+  if (context.authorizer == nullptr)
+    co_return co_await AlterOnController(components.controller, request, context);
   co_return co_await AlterPermittedResources<Response>(context, components.controller, request);
 }
 

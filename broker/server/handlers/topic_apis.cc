@@ -120,7 +120,8 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
                     permitted ? *permitted : permitted.emplace(request), refused);
   }
   const CreateTopicsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.runner().ServeClient(controller::CreateTopics, served);
+  auto outcome = co_await controller.runner().ServeClient(controller::CreateTopics, served,
+                                                          context.connection.share_name());
   mutations.Settle(outcome.ok() ? &outcome->topics : nullptr);
   if (outcome.ok()) {
     if (context.api_version >= kFirstVersionWithConfigs) {
@@ -151,7 +152,8 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
   if (mutations.limited())
     mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const kafka::CreatePartitionsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.runner().ServeClient(controller::CreatePartitions, served);
+  auto outcome = co_await controller.runner().ServeClient(controller::CreatePartitions, served,
+                                                          context.connection.share_name());
   mutations.Settle(outcome.ok() ? &outcome->results : nullptr);
   if (outcome.ok()) {
     outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());
@@ -256,7 +258,8 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
   if (mutations.limited())
     mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const DeleteTopicsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.runner().ServeClient(controller::DeleteTopics, served);
+  auto outcome = co_await controller.runner().ServeClient(controller::DeleteTopics, served,
+                                                          context.connection.share_name());
   mutations.Settle(outcome.ok() ? &outcome->responses : nullptr);
   if (outcome.ok()) {
     outcome->responses.insert(outcome->responses.end(), refused.begin(), refused.end());

@@ -35,6 +35,8 @@ class ShareConnection;
 
 // The state that all requests of a connection share. It must be used on the executor of the handler.
 struct ConnectionInfo {
+  std::string share_name() const { return principal.ShareName(client_host); }
+
   std::string client_host;  // The peer's IP address, without the port.
   // The same address in Java's format ("/127.0.0.1"), which descriptions of group members use.
   std::string client_address;
