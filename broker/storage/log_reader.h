@@ -63,6 +63,8 @@ struct RemoteReadPlan {
   ReadOptions options;
   Offset local_start;
   std::vector<EpochStart> epochs;  // The leader epochs of the replica, with which the records must agree.
+  std::string client =
+      {};  // The address to which downloads are charged. It is empty for the broker's own reads.
 };
 
 // Locates the batches that `options` selects. The requested offset must be in [local start offset, log end

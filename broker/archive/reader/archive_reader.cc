@@ -117,7 +117,7 @@ class ArchiveReader::Core {
     const env::RunningTasks::Hold hold = running_.Take();
     if (stopped_) co_return StoppedError();
     const Position position{partition, chunk.end_offset - 1};
-    DownloadCache::Part part = cache_.Footer(partition, chunk, /*download=*/true);
+    DownloadCache::Part part = cache_.Footer(partition, chunk, /*download=*/true, "");
     const Status loaded = co_await cache_.Wait(part, kLoadTimeout);
     if (!loaded.ok()) co_return Report(position, loaded);
     ChunkFooter footer = std::exchange(part, nullptr)->footer;
@@ -164,6 +164,7 @@ class ArchiveReader::Core {
     bool loading = false;
     WaitingReaders waiting;
     Status failure;
+    ClientCharge charge;
   };
   struct Topic {
     int open_logs = 0;
@@ -212,15 +213,15 @@ class ArchiveReader::Core {
                    const std::shared_ptr<env::OneShot<bool>>& ready) {
     {
       const std::lock_guard lock(mutex_);
-      Cursor* cursor = CursorAt({partition, plan.options.offset}, kMaxCursors);
+      Cursor* cursor = CursorAt({partition, plan.options.offset}, plan.client, /*eighths=*/8);
       if (cursor == nullptr) return UnavailableError("Too many consumers are waiting for remote records.");
       if (!cursor->failure.ok() && clock_.Now() - cursor->changed_at < kRetryPause) return cursor->failure;
       cursor->waiting.Add(ready);
       if (std::exchange(cursor->loading, true)) return OkStatus();
     }
     // The task must not own the source, which in turn owns this object.
-    env::Spawn(executor_,
-               Load(partition, {nullptr, plan.options, plan.local_start, plan.epochs}, running_.Take()));
+    env::Spawn(executor_, Load(partition, {nullptr, plan.options, plan.local_start, plan.epochs, plan.client},
+                               running_.Take()));
     return OkStatus();
   }
 
@@ -255,7 +256,7 @@ class ArchiveReader::Core {
       }
       if (located.end_offset >= access.end()) return records;
       // The other half of the cursors is reserved for readers that wait.
-      if (Cursor* next = CursorAt({access.partition, located.end_offset}, kMaxCursors / 2))
+      if (Cursor* next = CursorAt({access.partition, located.end_offset}, access.plan.client, /*eighths=*/4))
         next->consumed_bytes = std::max(next->consumed_bytes, earlier_bytes + located.bytes);
     }
     cache_.ReadAhead(access.partition, access.log, located.end_offset, access.end(),
@@ -263,8 +264,9 @@ class ArchiveReader::Core {
     return records;
   }
 
-  // Returns the cursor at `position`, or null if creating it would exceed `limit`. The caller holds the mutex.
-  Cursor* CursorAt(const Position& position, size_t limit) {
+  // Returns the cursor at `position`, or null if creating it would fill more than `eighths` of the limit or of the
+  // client's share. The caller holds the mutex.
+  Cursor* CursorAt(const Position& position, std::string_view client, size_t eighths) {
     const env::MonotonicTime now = clock_.Now();
     if (now - pruned_at_ >= kIdleTime) {
       pruned_at_ = now;
@@ -273,8 +275,11 @@ class ArchiveReader::Core {
       idle_cursors_ = 0;
       for (const auto& [at, cursor] : cursors_) idle_cursors_ += cursor.IdleFor(now) >= kIdleTime;
     }
-    if (cursors_.size() >= limit && !cursors_.contains(position)) return nullptr;
-    return &cursors_.try_emplace(position, Cursor{.changed_at = now}).first->second;
+    const auto [cursor, created] = cursors_.try_emplace(position);
+    if (created) cursor->second.changed_at = now;
+    if (!created || cursor->second.charge.TrySet(cursor_budget_, client, 1, eighths)) return &cursor->second;
+    cursors_.erase(cursor);
+    return nullptr;
   }
 
   // Returns how many unread bytes each reader may have, so that the active readers together fill half of the cache.
@@ -341,6 +346,7 @@ class ArchiveReader::Core {
   env::RunningTasks running_;
 
   mutable std::mutex mutex_;
+  ClientBudget cursor_budget_{kMaxCursors, kMaxCursors / 8 * 7};
   std::map<Position, Cursor> cursors_;
   env::MonotonicTime pruned_at_;
   size_t idle_cursors_ = 0;  // They were counted at that time.

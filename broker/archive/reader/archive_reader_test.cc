@@ -344,6 +344,30 @@ TEST_F(ArchiveReaderTest, FollowsAChangingQuota) {
   EXPECT_TRUE(throttled->has_value());
 }
 
+TEST_F(ArchiveReaderTest, OneAddressCannotKeepOthersFromDownloading) {
+  constexpr int kPartitions = 10'050;
+  local_start_ = 2;
+  for (int i = 0; i <= kPartitions; ++i) archive_.Add(Numbered(i), SegmentOf(0, 2));
+  rate_ = 2000;
+  const auto ready = std::make_shared<env::OneShot<bool>>();
+  const auto flood = [&]() -> env::Task<int> {
+    int refused = 0;
+    for (int i = 0; i < 2 * kPartitions; ++i) {
+      storage::RemoteReadPlan plan = Plan(1 + i / 2, {Offset(i % 2), kMiB, Offset(2)});
+      plan.client = "10.0.0.1";
+      refused += !plan.source->TryRead(plan, ready).ok();
+    }
+    co_return refused;
+  };
+  EXPECT_GT(Run(flood()), 0);
+  world_.RunFor(absl::Milliseconds(100));
+  storage::RemoteReadPlan plan = Plan(0, {Offset(0), kMiB, Offset(2)});
+  plan.client = "10.0.0.2";
+  const env::MonotonicTime began = node_.env().clock.Now();
+  EXPECT_EQ(EndOf(Run(Fetch(plan))), 2);
+  EXPECT_LT(node_.env().clock.Now() - began, absl::Seconds(5));
+}
+
 TEST_F(ArchiveReaderTest, ALogOutlivesItsReader) {
   archive_.Add(Numbered(0), SegmentOf(0, 20));
   const auto waiting = env::Begin(executor_, Fetch(0, 0));

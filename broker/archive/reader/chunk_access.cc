@@ -104,7 +104,8 @@ struct ChunkSearch {
   }
 
   env::Task<Status> SearchChunk(const Chunk& chunk, Offset end) {
-    DownloadCache::Part part = access.cache.Footer(access.partition, chunk, /*download=*/true);
+    DownloadCache::Part part =
+        access.cache.Footer(access.partition, chunk, /*download=*/true, access.plan.client);
     DOHLE_CO_RETURN_IF_ERROR(co_await access.cache.Wait(part, deadline - clock.Now()));
     const ChunkFooter footer{.partition = access.partition, .blocks = part->footer.blocks};
     std::vector<Candidate> blocks;
@@ -117,7 +118,7 @@ struct ChunkSearch {
       if (!MayImprove(block.max_timestamp_ms, block.base_offset)) break;
       // The download of another reader can end before this block if it meets damage.
       do {
-        part = access.cache.Blocks(chunk, footer, block.index, /*download_bytes=*/1);
+        part = access.cache.Blocks(chunk, footer, block.index, /*download_bytes=*/1, access.plan.client);
         DOHLE_CO_RETURN_IF_ERROR(co_await access.cache.Wait(part, deadline - clock.Now()));
       } while (part->Block(block.index).empty());
       Status searched;
@@ -148,14 +149,16 @@ StatusOr<LocatedBatches> LocateBatches(const ChunkAccess& access, uint64_t max_b
   DOHLE_ASSIGN_OR_RETURN(Offset trusted_end, TrustedEnd(access));
   const Chunk& chunk = *access.log.Find(offset);
   trusted_end = std::min(trusted_end, chunk.end_offset);
-  const DownloadCache::Part index = access.cache.Footer(access.partition, chunk, download_bytes > 0);
+  const DownloadCache::Part index =
+      access.cache.Footer(access.partition, chunk, download_bytes > 0, access.plan.client);
   if (index == nullptr || !index->ready) return LocatedBatches{.missing = index};
   const ChunkFooter& footer = index->footer;
   LocatedBatches located{.found = true, .end_offset = std::min(access.end(), trusted_end)};
   bool more = true;
   for (size_t block = footer.BlockOf(offset); more && block < footer.blocks.size(); ++block) {
     const bool first = located.parts.empty();
-    DownloadCache::Part part = access.cache.Blocks(chunk, footer, block, first ? download_bytes : 0);
+    DownloadCache::Part part =
+        access.cache.Blocks(chunk, footer, block, first ? download_bytes : 0, access.plan.client);
     if (part == nullptr || !part->ready || part->Block(block).empty()) {
       if (first) return LocatedBatches{.missing = std::move(part)};
       break;

@@ -72,6 +72,7 @@ struct DownloadCache::Entry : ChunkPart {
   uint64_t position = 0;
   uint64_t length = 0;
   Stage stage = kRemoved;
+  ClientCharge queue_place;
   std::list<Entry*>::iterator place;
   env::MonotonicTime since;
   Status failure;
@@ -87,17 +88,25 @@ DownloadCache::DownloadCache(env::Env& env, object_store::ObjectStore& store, Ca
       catalog_(catalog),
       capacity_bytes_(options.cache_bytes),
       verify_(options.rules.verify_downloads),
-      throttle_(env.clock, options.max_bytes_per_second) {}
+      throttle_(env.clock, options.max_bytes_per_second),
+      queue_places_(kMaxQueuedDownloads, kMaxQueuedDownloads / 8 * 7) {}
 
-DownloadCache::Part DownloadCache::Footer(const PartitionId& partition, const Chunk& chunk, bool download) {
+DownloadCache::~DownloadCache() {
+  // A caller may hold a part for longer than the budget exists.
+  for (Entry* entry : stages_[kQueued]) entry->queue_place.ShrinkTo(0);
+}
+
+DownloadCache::Part DownloadCache::Footer(const PartitionId& partition, const Chunk& chunk, bool download,
+                                          std::string_view client) {
   const std::lock_guard lock(mutex_);
-  return FindFooter(partition, chunk, download ? Need::kNow : Need::kIfCached);
+  return FindFooter(partition, chunk, download ? Need::kNow : Need::kIfCached, client);
 }
 
 DownloadCache::Part DownloadCache::Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index,
-                                          uint64_t download_bytes) {
+                                          uint64_t download_bytes, std::string_view client) {
   const std::lock_guard lock(mutex_);
-  return FindBlocks(chunk, footer, index, download_bytes, download_bytes > 0 ? Need::kNow : Need::kIfCached);
+  return FindBlocks(chunk, footer, index, download_bytes, download_bytes > 0 ? Need::kNow : Need::kIfCached,
+                    client);
 }
 
 env::Task<Status> DownloadCache::Wait(Part part, absl::Duration timeout) {
@@ -131,7 +140,7 @@ void DownloadCache::ReadAhead(const PartitionId& partition, const ArchivedLog& l
   uint64_t covered_bytes = 0;
   for (int parts = 0; parts < kMaxPartsAhead && covered_bytes < window_bytes && offset < end; ++parts) {
     const Chunk* chunk = log.Find(offset);
-    const auto index = chunk == nullptr ? nullptr : FindFooter(partition, *chunk, Need::kSoon);
+    const auto index = chunk == nullptr ? nullptr : FindFooter(partition, *chunk, Need::kSoon, "");
     if (index == nullptr) return;
     // A later call requests the blocks of a chunk whose footer has not arrived.
     if (!index->ready) covered_bytes += chunk->record_bytes;
@@ -140,7 +149,8 @@ void DownloadCache::ReadAhead(const PartitionId& partition, const ArchivedLog& l
       continue;
     }
     const size_t block = index->footer.BlockOf(offset);
-    const auto entry = FindBlocks(*chunk, index->footer, block, window_bytes / kMinPartsAhead, Need::kSoon);
+    const auto entry =
+        FindBlocks(*chunk, index->footer, block, window_bytes / kMinPartsAhead, Need::kSoon, "");
     if (entry == nullptr) return;
     covered_bytes += entry->blocks.back().end_position - index->footer.Before(block).end_position;
     offset = std::min(entry->blocks.back().end_offset, chunk->end_offset);
@@ -173,9 +183,11 @@ env::Task<void> DownloadCache::Dispatch(env::RunningTasks::Hold) {
       dispatching_ = !entries_.empty();
       if (!dispatching_) co_return;
       has_queue = !stages_[kQueued].empty();
-      if (has_queue && stages_[kLoading].size() < kMaxConcurrentDownloads &&
-          MakeRoom(*stages_[kQueued].front())) {
-        next = entries_.at(stages_[kQueued].front()->key);
+      Entry* first =
+          has_queue && stages_[kLoading].size() < kMaxConcurrentDownloads ? &NextInQueue() : nullptr;
+      if (first != nullptr && MakeRoom(*first)) {
+        next = entries_.at(first->key);
+        last_client_ = first->queue_place.client();
         Move(*next, kLoading);
       }
     }
@@ -213,19 +225,20 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
 }
 
 std::shared_ptr<DownloadCache::Entry> DownloadCache::FindFooter(const PartitionId& partition,
-                                                                const Chunk& chunk, Need need) {
+                                                                const Chunk& chunk, Need need,
+                                                                std::string_view client) {
   const Key key = Entry::KeyOf(partition, chunk, -1);
   if (const auto found = entries_.find(key); found != entries_.end()) return Renew(found->second);
   if (need == Need::kIfCached) return nullptr;
   auto entry = std::make_shared<Entry>(key, chunk);
   entry->position = chunk.record_bytes;
   entry->length = chunk.footer_bytes;
-  return Enqueue(std::move(entry), need);
+  return Enqueue(std::move(entry), need, client);
 }
 
 std::shared_ptr<DownloadCache::Entry> DownloadCache::FindBlocks(const Chunk& chunk, const ChunkFooter& footer,
                                                                 size_t index, uint64_t download_bytes,
-                                                                Need need) {
+                                                                Need need, std::string_view client) {
   const Key key = Entry::KeyOf(footer.partition, chunk, static_cast<int64_t>(index));
   const auto after = entries_.upper_bound(key);
   if (after != entries_.begin()) {
@@ -244,7 +257,7 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::FindBlocks(const Chunk& chu
   for (size_t i = index + 1; i < end && footer.blocks[i].end_position <= limit; ++i)
     entry->blocks.push_back(footer.blocks[i]);
   entry->length = entry->blocks.back().end_position - entry->position;
-  return Enqueue(std::move(entry), need);
+  return Enqueue(std::move(entry), need, client);
 }
 
 std::shared_ptr<DownloadCache::Entry> DownloadCache::Renew(std::shared_ptr<Entry> entry) {
@@ -253,14 +266,15 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Renew(std::shared_ptr<Entry
   return entry;
 }
 
-std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Entry> entry, Need need) {
+std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Entry> entry, Need need,
+                                                             std::string_view client) {
   std::list<Entry*>& queue = stages_[kQueued];
   // A quarter of the cache is reserved for readers that are waiting, and read-ahead never builds a long queue.
   const uint64_t needed_bytes = used_bytes() - stage_bytes_[kSpare] + stage_bytes_[kQueued] + entry->charge();
   if (need == Need::kSoon &&
       (needed_bytes > capacity_bytes_ / 4 * 3 || queue.size() >= kMaxConcurrentDownloads))
     return nullptr;
-  if (throttle_.stopped() || queue.size() >= kMaxQueuedDownloads)
+  if (throttle_.stopped() || !entry->queue_place.TrySet(queue_places_, client, 1))
     return entry;  // Wait() reports the refusal.
   entries_.emplace(entry->key, entry);
   Move(*entry, kQueued);
@@ -273,6 +287,13 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Ent
   return entry;
 }
 
+DownloadCache::Entry& DownloadCache::NextInQueue() const {
+  for (Entry* entry : stages_[kQueued]) {
+    if (entry->queue_place.client() != last_client_) return *entry;
+  }
+  return *stages_[kQueued].front();
+}
+
 void DownloadCache::Move(Entry& entry, Stage stage) {
   uint64_t& used = entry.is_footer() ? footer_bytes_ : record_bytes_;
   if (entry.stage != kRemoved) {
@@ -280,6 +301,7 @@ void DownloadCache::Move(Entry& entry, Stage stage) {
     stage_bytes_[entry.stage] -= entry.charge();
     if (entry.stage != kQueued) used -= entry.charge();
   }
+  if (stage != kQueued) entry.queue_place.ShrinkTo(0);
   entry.stage = stage;
   entry.since = clock_.Now();
   if (stage > kLoading) entry.waiting.NotifyAll();

@@ -3,6 +3,8 @@
 // A download starts only when its bytes fit into the cache. A part that a reader is expected to need cannot be
 // evicted for a short time, so that too many readers queue instead of evicting each other's parts. That protection
 // expires, and responses hold copies, so a stalled client keeps no part. Unused parts are freed within a minute.
+//
+// One client address may fill 7/8 of the queue, and gets only every second download while others wait.
 #pragma once
 
 #include <array>
@@ -17,6 +19,7 @@
 #include "broker/archive/chunk/chunk_footer.h"
 #include "broker/archive/reader/reader_options.h"
 #include "broker/archive/reader/transfer_quota.h"
+#include "lib/base/client_budget.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/env.h"
 #include "lib/env/running_tasks.h"
@@ -54,13 +57,15 @@ class DownloadCache {
   // The references must stay valid until Stop() has finished. Unusable chunks are reported to `catalog`.
   DownloadCache(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
                 const ReaderOptions& options);
+  ~DownloadCache();
 
   // Returns the part with the footer of `chunk`, which may not be ready. If the cache lacks it, the method queues a
-  // download if `download` is true, and otherwise returns null.
-  Part Footer(const PartitionId& partition, const Chunk& chunk, bool download);
+  // download if `download` is true, and otherwise returns null. `client` is as in storage::RemoteReadPlan.
+  Part Footer(const PartitionId& partition, const Chunk& chunk, bool download, std::string_view client);
   // Does the same for the part with the block `index`. A download includes the following blocks up to a total of
   // `download_bytes`, and zero means no download.
-  Part Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index, uint64_t download_bytes);
+  Part Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index, uint64_t download_bytes,
+              std::string_view client);
   // Waits until `part` is ready. Returns the error of the store, kDataLoss for damage, and kDeadlineExceeded after
   // `timeout`, which does not cancel the download. Returns kResourceExhausted if the download has not even started.
   env::Task<Status> Wait(Part part, absl::Duration timeout);
@@ -95,11 +100,14 @@ class DownloadCache {
   env::Task<void> Load(std::shared_ptr<Entry> entry, env::RunningTasks::Hold);
 
   // The remaining methods require the mutex.
-  std::shared_ptr<Entry> FindFooter(const PartitionId& partition, const Chunk& chunk, Need need);
+  std::shared_ptr<Entry> FindFooter(const PartitionId& partition, const Chunk& chunk, Need need,
+                                    std::string_view client);
   std::shared_ptr<Entry> FindBlocks(const Chunk& chunk, const ChunkFooter& footer, size_t index,
-                                    uint64_t download_bytes, Need need);
+                                    uint64_t download_bytes, Need need, std::string_view client);
   std::shared_ptr<Entry> Renew(std::shared_ptr<Entry> entry);
-  std::shared_ptr<Entry> Enqueue(std::shared_ptr<Entry> entry, Need need);
+  std::shared_ptr<Entry> Enqueue(std::shared_ptr<Entry> entry, Need need, std::string_view client);
+  // Returns the entry whose download is next. The queue must not be empty.
+  Entry& NextInQueue() const;
   // Moving an entry to kRemoved can destroy it.
   void Move(Entry& entry, Stage stage);
   void Expire();
@@ -118,6 +126,8 @@ class DownloadCache {
   env::RunningTasks running_;
 
   mutable std::mutex mutex_;
+  ClientBudget queue_places_;
+  std::string last_client_;  // The client of the download that has started last.
   std::map<Key, std::shared_ptr<Entry>> entries_;
   std::array<std::list<Entry*>, kRemoved> stages_;  // The oldest entry of a stage comes first.
   std::array<uint64_t, kRemoved> stage_bytes_{};

@@ -147,8 +147,9 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
 }
 
 bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
-                const std::shared_ptr<env::OneShot<bool>>& ready) {
+                const std::shared_ptr<env::OneShot<bool>>& ready, std::string_view client) {
   storage::RemoteReadPlan plan = *fetched.remote_read;
+  plan.client = client;
   plan.options.max_bytes = std::min(plan.options.max_bytes, max_bytes);
   StatusOr<std::optional<storage::ReadResult>> result =
       plan.source != nullptr ? plan.source->TryRead(plan, ready) : storage::NoRemoteLogError();

@@ -79,9 +79,9 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
 
 // Tries to execute `fetched.remote_read` with a further limit of `max_bytes`, and stores the records or the error.
 // Returns false if the records must be downloaded first. See storage::RemoteLog::TryRead() for `ready`. The function
-// never waits, and must be called outside the lane.
+// never waits, and must be called outside the lane. A download is charged to the address `client`.
 bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
-                const std::shared_ptr<env::OneShot<bool>>& ready);
+                const std::shared_ptr<env::OneShot<bool>>& ready, std::string_view client = {});
 
 // Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
 // 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string_view>
 
 #include "broker/replica/isr/fetch_waiter.h"
 #include "broker/replica/partition/log_reader.h"
@@ -18,15 +19,16 @@ class RemoteReads {
   // This keeps a request with thousands of partitions from filling the queue of downloads.
   static constexpr int kMaxWaitingPartitions = 32;
 
-  // `waiter` is the long poll of the request, or null if it has none.
-  explicit RemoteReads(std::shared_ptr<replica::FetchWaiter> waiter) : waiter_(std::move(waiter)) {}
+  // `waiter` is the long poll of the request, or null if it has none. The client's `address` must outlive this object.
+  RemoteReads(std::shared_ptr<replica::FetchWaiter> waiter, std::string_view address)
+      : waiter_(std::move(waiter)), address_(address) {}
 
   // Executes `fetched.remote_read`, which stays set if the partition has to wait for a download.
   void Read(replica::FetchedPartition& fetched) {
     if (waiter_ == nullptr) waiter_ = std::make_shared<replica::FetchWaiter>(1);
     const uint64_t max_bytes = kMaxResponseBytes - std::min(bytes_, kMaxResponseBytes);
     if (!replica::ReadRemote(fetched, max_bytes,
-                             waiting_ < kMaxWaitingPartitions ? waiter_->signal() : nullptr))
+                             waiting_ < kMaxWaitingPartitions ? waiter_->signal() : nullptr, address_))
       ++waiting_;
     bytes_ += fetched.records.length;
     failed_ = failed_ || !fetched.status.ok();
@@ -42,6 +44,7 @@ class RemoteReads {
 
  private:
   std::shared_ptr<replica::FetchWaiter> waiter_;
+  const std::string_view address_;
   uint64_t bytes_ = 0;
   int waiting_ = 0;
   bool failed_ = false;

@@ -320,7 +320,7 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
                            FetchSession* session, std::vector<FetchItem>& items) {
   const int64_t max_bytes = MaxResponseBytes(context, components, request);
   const int64_t min_bytes = MinResponseBytes(context, components, request);
-  RemoteReads remote(poll.waiter);
+  RemoteReads remote(poll.waiter, context.connection.client_host);
   // The row of the API has authorized a follower for all topics.
   if (context.authorizer != nullptr && !reader.follows())
     co_await RefuseUnauthorizedItems(context, components.partitions, request, reader, items);

@@ -143,11 +143,11 @@ env::Task<void> RunSearchStep(RequestContext& context, RecordWorkers& workers,
 }
 
 // Replaces `result`, which is that of the local records, if a remote record matches too.
-env::Task<Status> SearchRemote(RequestContext& context, RecordWorkers& workers,
-                               const storage::RemoteReadPlan& plan, int64_t timestamp, absl::Duration timeout,
-                               OffsetResult* result) {
+env::Task<Status> SearchRemote(RequestContext& context, RecordWorkers& workers, storage::RemoteReadPlan plan,
+                               int64_t timestamp, absl::Duration timeout, OffsetResult* result) {
   if (plan.source == nullptr) co_return storage::NoRemoteLogError();
   if (timeout <= absl::ZeroDuration()) co_return absl::DeadlineExceededError("The request has timed out");
+  plan.client = context.connection.client_host;
   const bool newest = timestamp == kMaxTimestamp;
   // The newest record is usually local, and the catalog then rules out all chunks without a download.
   storage::RemoteSearch search{newest ? std::max<int64_t>(0, result->timestamp) : timestamp, newest, timeout};

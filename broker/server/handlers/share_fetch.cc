@@ -308,7 +308,7 @@ env::Task<void> ShareExchange::Fetch(const ShareFetchRequest& request) {
     if (checked_generation != acl_generation) CheckPermissionsAgain();
     const absl::Duration remaining = deadline - components_.clock.Now();
     const bool is_last = remaining <= absl::ZeroDuration();
-    RemoteReads remote(nullptr);
+    RemoteReads remote(nullptr, context_.connection.client_host);
     const bool ready = co_await ReadPartitions(request, is_last, remote);
     if (ready || is_last) break;
     co_await WaitForRecords(remote, /*may_decline=*/request.min_bytes > 1, remaining);
