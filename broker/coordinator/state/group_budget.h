@@ -71,6 +71,13 @@ class GroupReservation {
   void Swap(GroupReservation& other);
 
   size_t bytes() const { return bytes_; }
+  // Returns the first known address that holds a part of the reservation, or an empty string.
+  std::string_view first_address() const {
+    for (const Share& share : shares_) {
+      if (!share.address.empty()) return share.address;
+    }
+    return {};
+  }
 
  private:
   struct Share {

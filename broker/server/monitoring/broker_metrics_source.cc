@@ -69,6 +69,8 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   group.id = view.group.id();
   group.type = kafka::lag::GroupTypeFromName(ToString(view.group.type()));
   group.members = static_cast<int32_t>(view.group.member_count());
+  if (const std::string_view address = view.group.reservation.first_address(); !address.empty())
+    group.address_hash = kafka::OffsetLookups::HashClientId(address);
   for (const coordinator::GroupView::Offset& offset : view.offsets) {
     if (offset.committed->offset < 0) continue;  // A negative offset means that none is committed.
     auto topic = group.topics.find(offset.topic);

@@ -400,5 +400,24 @@ TEST_F(LagMeterTest, LeavesOutTheMostExpensiveGroupsBeyondTheLimitOnMeasurements
   EXPECT_EQ(Samples(LagSeries::kLeftOut), std::vector<double>{kPartitions});
 }
 
+TEST_F(LagMeterTest, TheGroupsOfOneClientDoNotDisplaceTheSeriesOfOthers) {
+  constexpr size_t kPartitions = 1000;
+  // The flood exceeds the limits on series and on measurements, and its ids come first.
+  std::vector<ConsumerGroup> groups;
+  for (size_t i = 0; i < 16; ++i) groups.push_back({fmt::format("{:0>16000}", i), 1, {{"t", {}}}});
+  for (size_t i = 0; i < 120; ++i) groups.push_back({fmt::format("a{}", i), 1, {{"t", {}}}});
+  groups.push_back({"empty", 0, {{"t", {}}}});
+  groups.push_back({"other", 1, {{"t", {}}}});
+  groups.back().address_hash = 7;
+  LagTracker tracker;
+  tracker.Begin({{"t", id_, std::vector<NodeId>(kPartitions, kNoNode)}}, std::move(groups));
+  std::map<std::string, size_t> samples;
+  VisitSamples(*tracker.Finish(0), LagSeries::kLag, {},
+               [&](const SampleLabels& labels, double) { ++samples[std::string(labels[0].second)]; });
+  EXPECT_EQ(samples.size(), kMaxPartitionSeries / kPartitions);
+  EXPECT_EQ(samples["empty"], kPartitions);
+  EXPECT_EQ(samples["other"], kPartitions);
+}
+
 }  // namespace
 }  // namespace dohle::kafka::lag

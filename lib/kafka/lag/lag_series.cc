@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 
+#include "lib/base/client_budget.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::kafka::lag {
@@ -39,25 +40,27 @@ constexpr LagFamily kLagFamilies[] = {
 // Clients choose group ids, so the ids must not be able to make the metrics page arbitrarily large. Longer
 // ids get no series, and the labels of one family's series are limited in total.
 constexpr size_t kMaxGroupLabelBytes = 512;
-constexpr size_t kMaxLabelBytesPerFamily = size_t{16} << 20;
 // This estimates the bytes of a sample besides the values of its labels.
 constexpr size_t kSampleOverheadBytes = 64;
+// The sample of a partition counts as at least this size, so that one limit bounds both their number and their bytes.
+constexpr size_t kMinPartitionSampleBytes = 168;
+constexpr size_t kMaxLabelBytesPerFamily = kMaxPartitionSeries * kMinPartitionSampleBytes;
 
-// Decides which samples of one family fit on the page.
-class LabelBudget {
- public:
-  // Returns whether `samples` more samples with these labels fit, and counts them if they do.
-  bool Take(std::string_view group, std::string_view topic, size_t samples) {
-    const size_t bytes = samples * (kSampleOverheadBytes + group.size() + topic.size());
-    // The page would need five bytes for each byte that is not valid UTF-8.
-    if (group.size() > kMaxGroupLabelBytes || bytes > room_bytes_ || !IsUtf8(group)) return false;
-    room_bytes_ -= bytes;
-    return true;
+// The page would need five bytes for each byte that is not valid UTF-8.
+bool IsPrintableGroup(std::string_view group) { return group.size() <= kMaxGroupLabelBytes && IsUtf8(group); }
+
+size_t SampleBytes(std::string_view group, std::string_view topic) {
+  return IsPrintableGroup(group) ? kSampleOverheadBytes + group.size() + topic.size() : 0;
+}
+
+// Returns which of `demands` fit into one family. Those without bytes have no samples.
+std::vector<bool> FitOnPage(const std::vector<ClientDemand>& demands) {
+  std::vector<bool> fits = GrantFairly(demands, kMaxLabelBytesPerFamily);
+  for (size_t i = 0; i < demands.size(); ++i) {
+    if (demands[i].amount == 0) fits[i] = false;
   }
-
- private:
-  size_t room_bytes_ = kMaxLabelBytesPerFamily;
-};
+  return fits;
+}
 
 template <typename Number>
 double ValueOrNan(const std::optional<Number>& value) {
@@ -99,10 +102,14 @@ std::span<const LagFamily> LagFamilies() { return kLagFamilies; }
 void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels labels,
                   const SampleVisitor& visit) {
   const size_t common = labels.size();
-  LabelBudget group_labels;
+  std::vector<ClientDemand> demands;
   if (series == LagSeries::kMembers || series == LagSeries::kIdleMembers || series == LagSeries::kGroupInfo) {
-    for (const GroupSize& group : snapshot.groups) {
-      if (!group_labels.Take(group.group, "", 1)) continue;
+    for (const GroupSize& group : snapshot.groups)
+      demands.push_back({group.owner, SampleBytes(group.group, "")});
+    const std::vector<bool> fits = FitOnPage(demands);
+    for (size_t i = 0; i < fits.size(); ++i) {
+      if (!fits[i]) continue;
+      const GroupSize& group = snapshot.groups[i];
       labels.resize(common);
       labels.emplace_back("consumergroup", group.group);
       if (series == LagSeries::kGroupInfo) {
@@ -114,11 +121,17 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
     }
     return;
   }
-  size_t room = kMaxPartitionSeries;
+  for (const TopicLag& lag : snapshot.lags) demands.push_back({lag.owner, SampleBytes(lag.group, lag.topic)});
+  const std::vector<bool> has_sums = FitOnPage(demands);
+  for (size_t i = 0; i < demands.size(); ++i) {
+    const size_t samples = has_sums[i] ? snapshot.lags[i].partitions.size() : 0;
+    demands[i].amount = samples * std::max(demands[i].amount, kMinPartitionSampleBytes);
+  }
+  const std::vector<bool> has_partitions = FitOnPage(demands);
   size_t left_out = snapshot.unmeasured_partitions;
-  LabelBudget partition_labels;
-  for (const TopicLag& lag : snapshot.lags) {
-    if (!group_labels.Take(lag.group, lag.topic, 1)) {
+  for (size_t i = 0; i < snapshot.lags.size(); ++i) {
+    const TopicLag& lag = snapshot.lags[i];
+    if (!has_sums[i]) {
       left_out += lag.partitions.size();
       continue;
     }
@@ -126,11 +139,10 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
     labels.emplace_back("consumergroup", lag.group);
     labels.emplace_back("topic", lag.topic);
     if (const std::optional<double> value = TopicValue(lag, series)) visit(labels, *value);
-    if (lag.partitions.size() > room || !partition_labels.Take(lag.group, lag.topic, lag.partitions.size())) {
+    if (!has_partitions[i]) {
       left_out += lag.partitions.size();
       continue;
     }
-    room -= lag.partitions.size();
     labels.emplace_back("partition", "");
     for (const PartitionLag& partition : lag.partitions) {
       const std::optional<double> value = PartitionValue(partition, series);

@@ -50,7 +50,7 @@ using SampleVisitor = std::function<void(const SampleLabels& labels, double valu
 // by "consumergroup", "topic" and "partition" as far as the series has them. An unknown lag is NaN, so that a
 // sum which includes it is NaN as well and is not silently too small. A group has no samples at all if its id
 // is longer than 512 bytes or is not valid UTF-8. Samples are also omitted once the labels of the family
-// reach about 16 MiB.
+// reach about 16 MiB. Each owner of groups gets a fair share of the limits.
 void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels common_labels,
                   const SampleVisitor& visit);
 

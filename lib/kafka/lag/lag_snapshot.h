@@ -77,6 +77,7 @@ struct TopicLag {
   std::string group;
   std::string topic;
   std::vector<PartitionLag> partitions;  // In ascending order.
+  uint64_t owner = 0;                    // See ConsumerGroup::owner().
 
   // Returns the lag of all partitions together, or nothing if the lag of any partition is unknown.
   std::optional<int64_t> Records() const {
@@ -101,6 +102,7 @@ struct GroupSize {
   int32_t members = 0;
   int32_t idle_members = 0;  // See ConsumerGroup::idle_members.
   GroupType type = GroupType::kClassic;
+  uint64_t owner = 0;  // See ConsumerGroup::owner().
 };
 
 // The last known bounds of each partition of a topic. An entry is empty if no leader has ever responded.

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "lib/base/client_budget.h"
+
 namespace dohle::kafka::lag {
 namespace {
 
@@ -135,11 +137,13 @@ void LagTracker::DropExcessTopics() {
   if (total_cost <= kMaxMeasuredPartitions) return;
   std::stable_sort(consumed.begin(), consumed.end(),
                    [](const Consumed& a, const Consumed& b) { return a.cost < b.cost; });
-  for (; total_cost > kMaxMeasuredPartitions; consumed.pop_back()) {
-    const Consumed& largest = consumed.back();
-    total_cost -= largest.cost;
-    unmeasured_partitions_ += largest.partitions;
-    largest.group->topics.erase(*largest.topic);
+  std::vector<ClientDemand> demands;
+  for (const Consumed& each : consumed) demands.push_back({each.group->owner(), each.cost});
+  const std::vector<bool> granted = GrantFairly(demands, kMaxMeasuredPartitions);
+  for (size_t i = 0; i < consumed.size(); ++i) {
+    if (granted[i]) continue;
+    unmeasured_partitions_ += consumed[i].partitions;
+    consumed[i].group->topics.erase(*consumed[i].topic);
   }
 }
 
@@ -362,13 +366,13 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   snapshot->unmeasured_partitions = unmeasured_partitions_;
   std::map<const Topic*, size_t> visited_groups;
   for (const ConsumerGroup& group : groups_) {
-    snapshot->groups.push_back({group.id, group.members, group.idle_members, group.type});
+    snapshot->groups.push_back({group.id, group.members, group.idle_members, group.type, group.owner()});
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;
       const TopicLag* previous = topic->second.measured ? PreviousLag(group.id, name) : nullptr;
       const size_t group_index = visited_groups[&topic->second]++;
-      TopicLag& lags = snapshot->lags.emplace_back(TopicLag{group.id, name, {}});
+      TopicLag& lags = snapshot->lags.emplace_back(TopicLag{group.id, name, {}, group.owner()});
       lags.partitions.resize(topic->second.partitions.size());
       for (size_t i = 0; i < lags.partitions.size(); ++i) {
         PartitionLag& lag = lags.partitions[i];

@@ -60,6 +60,11 @@ struct ConsumerGroup {
   GroupType type = GroupType::kClassic;
   // The progress of a share group by topic and partition. `topics` holds its start offsets.
   std::map<std::string, std::map<int32_t, ShareProgress>, std::less<>> share_progress = {};
+
+  uint32_t address_hash = 0;  // Identifies the client that has created the group. It is 0 if that is unknown.
+  // Returns the key under which the group gets its share of the limits on measurements and series. Groups with members
+  // have a share of their own, because a client can leave any number of empty groups behind.
+  uint64_t owner() const { return uint64_t{address_hash} * 2 + (members > 0 ? 1U : 0U); }
 };
 
 // The search for the oldest record that a group has not read.
@@ -82,9 +87,9 @@ class LagTracker {
  public:
   // A measurement covers about this many pairs of group and partition. A subscription of a few bytes gives a
   // group a lag in every partition of a topic, so clients could otherwise exhaust the memory. Above the
-  // limit, the tracker omits whole topics from a group's lag, never single partitions. It starts with the
-  // topics that cost the most memory, which depends on the number of partitions and on the length of the
-  // group id.
+  // limit, the tracker omits whole topics from a group's lag, never single partitions. The owners with
+  // the most pairs lose the topics that cost the most memory, which depends on the number of partitions and on
+  // the length of the group id.
   static constexpr size_t kMaxMeasuredPartitions = 2'000'000;
   // PendingSearches() returns at most this many searches for one partition. Each of them needs its own Fetch
   // request.
