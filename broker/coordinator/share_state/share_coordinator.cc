@@ -77,7 +77,9 @@ struct ShareCoordinator::Runtime final : ShareShardHost {
   static env::Task<void> Hold(env::Task<void> task, env::RunningTasks::Hold) { co_await std::move(task); }
 
   const Parts parts;
-  const std::shared_ptr<GroupBudget> budget = std::make_shared<GroupBudget>(parts.max_bytes, parts.max_bytes);
+  // The budget of groups lets the states of one address fill almost half of this one, even without batches.
+  const std::shared_ptr<GroupBudget> budget =
+      std::make_shared<GroupBudget>(parts.max_bytes, parts.max_bytes / 4);
   env::RunningTasks running;
 
   mutable std::mutex mutex;  // It guards the next two members.

@@ -29,7 +29,7 @@ struct ShareStateRecord {
   friend bool operator==(const ShareStateRecord&, const ShareStateRecord&) = default;
 };
 
-// What the records of one share partition amount to.
+// The state that results from the records of one share partition.
 struct StoredShareState {
   ShareStateRecord snapshot;  // The last snapshot, into which the later updates have been merged.
   int32_t updates = 0;        // The number of those updates.
@@ -81,6 +81,7 @@ void CopyStateTo(const share::ShareState& state, Message* message) {
   if constexpr (requires { message->state_batches; })
     ToGeneratedBatches(state.batches, &message->state_batches);
   if constexpr (requires { message->log_epoch; }) message->log_epoch = state.log_epoch.value();
+  if constexpr (requires { message->address_hash; }) message->address_hash = state.address_hash;
 }
 // The reverse of CopyStateTo(). The fields that `message` lacks keep their defaults.
 template <typename Message>
@@ -94,6 +95,7 @@ share::ShareState StateIn(const Message& message) {
   if constexpr (requires { message.state_batches; })
     state.batches = FromGeneratedBatches(message.state_batches);
   if constexpr (requires { message.log_epoch; }) state.log_epoch = LeaderEpoch(message.log_epoch);
+  if constexpr (requires { message.address_hash; }) state.address_hash = message.address_hash;
   return state;
 }
 

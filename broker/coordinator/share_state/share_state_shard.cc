@@ -36,10 +36,13 @@ size_t CountBatches(const StoredShareState* stored) {
   return stored == nullptr ? 0 : stored->snapshot.state.batches.size();
 }
 
+size_t BatchBytes(const StoredShareState* stored) {
+  return stored == nullptr ? 0 : stored->snapshot.state.batches.capacity() * sizeof(share::StateBatch);
+}
+
 // The constant covers a node of the map, or the bookkeeping of a write.
 size_t VersionBytes(const share::SharePartitionKey& key, const StoredShareState* stored) {
-  const size_t batches = stored == nullptr ? 0 : stored->snapshot.state.batches.capacity();
-  return 384 + key.group_id.size() + batches * sizeof(share::StateBatch);
+  return 384 + key.group_id.size() + BatchBytes(stored);
 }
 
 // Returns true if the state has not changed since a snapshot repeated it.
@@ -87,7 +90,8 @@ void ShareStateShard::Settle(Entries::iterator entry) {
   if (value.uncommitted_writes == 0 && value.stored.Latest() == nullptr && !value.unreadable) {
     entries_.erase(entry);
   } else {
-    value.bytes = VersionBytes(entry->first, value.stored.Latest());
+    value.batch_charge.ShrinkTo(BatchBytes(value.stored.Latest()));
+    value.bytes = VersionBytes(entry->first, value.stored.Latest()) - value.batch_charge.amount();
     used_bytes_ += value.bytes;
   }
   reservation_.Settle(*budget_, used_bytes_);
@@ -131,7 +135,7 @@ ShareStateShard::Effects ShareStateShard::Handle(RequestId request, const ShareS
   if (known && call.kind == ShareStateCall::Kind::kDelete && transition.result.error == ErrorCode::kNone)
     transition.record.emplace();
   if (transition.record) {
-    share::PersisterResult refusal = Store(call.key, entry, *transition.record, now);
+    share::PersisterResult refusal = Store(call.key, entry, *transition.record, now, call.state.address_hash);
     if (refusal.error != ErrorCode::kNone) {
       writes_.Respond(request, std::move(refusal));
       return writes_.TakeEffects();
@@ -143,13 +147,17 @@ ShareStateShard::Effects ShareStateShard::Handle(RequestId request, const ShareS
 }
 
 share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& key, Entries::iterator entry,
-                                              const ShareStateRecord& record, Instant now) {
+                                              const ShareStateRecord& record, Instant now,
+                                              int32_t address_hash) {
   const bool known = entry != entries_.end();
   const int uncommitted = known ? entry->second.uncommitted_writes : 0;
   if (uncommitted >= kMaxUncommittedShareWrites) return ShareStateError(ErrorCode::kCoordinatorNotAvailable);
   const StoredShareState* before = known ? entry->second.stored.Latest() : nullptr;
   std::optional<StoredShareState> next =
       ApplyShareRecord(before == nullptr ? std::nullopt : std::optional(*before), record);
+  // The merge keeps the capacity for batches that it has dropped, which would still count against the budget.
+  if (next && next->snapshot.state.batches.capacity() > 2 * next->snapshot.state.batches.size())
+    next->snapshot.state.batches = std::vector<share::StateBatch>(next->snapshot.state.batches);
   const StoredShareState* after = next ? &*next : nullptr;
   const bool grows = !known || CountBatches(after) > CountBatches(before);
   if (grows && CountBatches(after) > kMaxBatches)
@@ -163,9 +171,18 @@ share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& ke
     return {ErrorCode::kCoordinatorNotAvailable,
             "The memory of the share coordinator is exhausted. Delete share groups that are no longer used."};
   }
+  // The superseded version stays in memory until the write is committed.
+  const size_t superseded_bytes = known ? VersionBytes(key, before) : 0;
+  if (known && grows && address_hash != 0 &&
+      !entry->second.batch_charge.TrySet(*budget_, std::to_string(address_hash), BatchBytes(after))) {
+    budget_->CountRefusal();
+    return {ErrorCode::kCoordinatorNotAvailable,
+            "The acknowledgements of this client's address take too much of the share coordinator's memory. "
+            "Acknowledge the oldest records, or delete share groups that are no longer used."};
+  }
 
   if (!known) entry = entries_.try_emplace(key).first;
-  const Change change{entry, writes_.next_position(), record.type, entry->second.bytes};
+  const Change change{entry, writes_.next_position(), record.type, superseded_bytes};
   entry->second.stored.Set(std::move(next), change.position);
   ++entry->second.uncommitted_writes;
   used_bytes_ += change.bytes;

@@ -8,8 +8,8 @@
 //
 // A state that was initialised accepts no write until a leader has read it. The state epoch starts again when a group
 // is deleted and created again, so it cannot fence the leaders of the deleted state. A new state therefore has no
-// leader epoch until its first read. That tells the next coordinator, and a leader that compares its state with the
-// stored one, that the state is not the one which that leader has read.
+// leader epoch until its first read. The next coordinator, and a leader that compares its state with the stored one,
+// can therefore detect that the state is not the one which that leader has read.
 //
 // The shard prunes its log below the oldest record that any share partition needs. Only committed snapshots and
 // tombstones make earlier records unnecessary. Replication does not imply that they are on a disk, so the shard
@@ -75,7 +75,8 @@ class ShareStateShard final : public ReplayTarget {
   Effects OnLoaded(Instant now);
   Effects OnUnloaded() { return {}; }
 
-  // Decides a call. If the memory budget is exhausted, a call that needs more gets COORDINATOR_NOT_AVAILABLE.
+  // Decides a call. If the memory budget or the client's share of it is exhausted, a call that needs more gets
+  // COORDINATOR_NOT_AVAILABLE.
   Effects Handle(RequestId request, const ShareStateCall& call, Instant now);
   // Starts a scan that deletes the states of the topics for which ShareShardHost::WasDeleted() is true.
   Effects OnTopicsDeleted(Instant now);
@@ -102,7 +103,9 @@ class ShareStateShard final : public ReplayTarget {
     Offset needed_from = kNoOffset;
     bool unreadable = false;     // True if a record from `needed_from` on was skipped.
     bool awaits_reader = false;  // True from an initialisation until the next read.
-    size_t bytes = 0;            // The memory of the key and the newest version.
+    size_t bytes = 0;            // The memory of the key and the newest version, except for `batch_charge`.
+    // The memory of the batches, if the client that has added the last of them is known.
+    ClientCharge batch_charge;
   };
   // The map is ordered, so that a scan can continue from a key after a pause.
   using Entries = std::map<share::SharePartitionKey, Entry>;
@@ -114,8 +117,9 @@ class ShareStateShard final : public ReplayTarget {
   };
 
   // Starts to write `record`, or returns the reason why a limit refuses it. `entry` is end() for a new key.
+  // Additional batches are charged to `address_hash`, unless that is 0.
   share::PersisterResult Store(const share::SharePartitionKey& key, Entries::iterator entry,
-                               const ShareStateRecord& record, Instant now);
+                               const ShareStateRecord& record, Instant now, int32_t address_hash = 0);
   void NoteCommitted(Entry& entry, ShareStateRecord::Type type, Offset offset);
   // Updates the budget after a change, and removes the entry if it is no longer needed.
   void Settle(Entries::iterator entry);

@@ -53,7 +53,7 @@ class ShareStateShardTest : public testing::Test, public ShareShardHost {
     return stored == nullptr ? std::nullopt : std::optional(stored->snapshot.state);
   }
 
-  std::shared_ptr<GroupBudget> budget_ = std::make_shared<GroupBudget>(1 << 20, 1 << 20);
+  std::shared_ptr<GroupBudget> budget_ = std::make_shared<GroupBudget>(1 << 20, 1 << 18);
   bool deleted_ = false;
   bool writes_fail_ = false;
   std::vector<Record> log_;
@@ -129,6 +129,26 @@ TEST_F(ShareStateShardTest, AcknowledgementsAreStoredWhenTheMemoryIsExhausted) {
   EXPECT_EQ(result_.error, ErrorCode::kCoordinatorNotAvailable);
   Send(kRead);
   EXPECT_EQ(Send(kWrite, {0, LeaderEpoch(0), Offset(9)}), ErrorCode::kNone);
+}
+
+TEST_F(ShareStateShardTest, TheBatchesOfOneAddressLeaveRoomForOthers) {
+  share::ShareState gaps{0, LeaderEpoch(0), Offset(0)};
+  for (int64_t offset = 1; offset < 2000; offset += 2)
+    gaps.batches.push_back({Offset(offset), Offset(offset), share::DeliveryState::kAcknowledged, 1});
+  int32_t partitions = 0;
+  const auto write_as = [&](int32_t address_hash) {
+    EXPECT_EQ(Send(kInitialize, {}, partitions), ErrorCode::kNone);
+    Send(kRead, {}, partitions);
+    gaps.address_hash = address_hash;
+    return Send(kWrite, gaps, partitions++);
+  };
+  while (write_as(1) == ErrorCode::kNone) ASSERT_LT(partitions, 100);
+  EXPECT_EQ(result_.error, ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(write_as(2), ErrorCode::kNone);
+  EXPECT_EQ(Send(kWrite, {0, LeaderEpoch(0), Offset(2000)}, 0), ErrorCode::kNone);
+  EXPECT_EQ(write_as(1), ErrorCode::kNone) << "finished records no longer count";
+  shard_.reset();
+  EXPECT_EQ(budget_->used_bytes(), 0U);
 }
 
 TEST_F(ShareStateShardTest, AnUnreadableRecordIsNotPruned) {

@@ -111,6 +111,7 @@ env::Task<void> ShareLeader::Run() {
     Confirmations confirmations;
     if (update) {
       update->log_epoch = leader_epoch_;
+      if (!update->batches.empty()) update->address_hash = client_->address_hash;
       confirmations.swap(confirmations_);
     }
     wake_at_ms_ = 0;

@@ -44,6 +44,7 @@ struct ShareLeaderContext {
 
 // The memory that the clients at one address hold, in bytes.
 struct ShareClient {
+  int32_t address_hash = 0;  // See share::ShareState. It does not change once the object is shared.
   std::atomic<int64_t> session_bytes = 0;
   std::atomic<int64_t> delivery_bytes = 0;  // The memory of the leaders that these clients have started.
 };

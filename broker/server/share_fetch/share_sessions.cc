@@ -5,6 +5,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/server/metrics/catalogue.h"
+#include "lib/kafka/partition_history.h"
 
 namespace dohle::server {
 namespace {
@@ -88,7 +89,9 @@ std::shared_ptr<ShareClient> ShareSessions::ClientAt(const std::string& address)
   }
   std::weak_ptr<ShareClient>& entry = clients_[address];
   std::shared_ptr<ShareClient> client = entry.lock();
-  if (client == nullptr) entry = client = std::make_shared<ShareClient>();
+  if (client != nullptr) return client;
+  entry = client = std::make_shared<ShareClient>();
+  client->address_hash = static_cast<int32_t>(kafka::OffsetLookups::HashClientId(address) | 1U);
   return client;
 }
 

@@ -63,6 +63,8 @@ struct ShareState {
   // later epochs. Each initialisation and each write sets it. It is kNoLeaderEpoch after a change by Apache Kafka, which
   // neither sends nor stores this field.
   LeaderEpoch log_epoch = kNoLeaderEpoch;
+  // Identifies the client address to which a write charges the memory of the batches, or is 0. It is not stored.
+  int32_t address_hash = 0;
 
   friend bool operator==(const ShareState&, const ShareState&) = default;
 };

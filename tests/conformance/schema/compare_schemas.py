@@ -29,6 +29,7 @@ EXTENSIONS = {
     ("InitializeShareGroupStateRequest", "log_epoch"),
     ("ReadShareGroupStateResponse", "log_epoch"),
     ("WriteShareGroupStateRequest", "log_epoch"),
+    ("WriteShareGroupStateRequest", "address_hash"),
     ("ShareSnapshotValue", "log_epoch"),
     ("ShareUpdateValue", "log_epoch"),
 }
