@@ -183,7 +183,7 @@ StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms,
   history_.arrivals.Add(log_end_offset().value(), now_ms, now_ms);
   snapshots_.AddBytes(batches.bytes.size());
   segments_.recent().Add(log_end_offset(), active.base_offset(), active.size());
-  const bool aborts = ApplyBatches(batches);
+  const bool must_flush = ApplyBatches(batches);
   DOHLE_CHECK(active.base_offset() < log_end_offset() && producers_.end_offset() == log_end_offset());
 
   AppendResult result;
@@ -191,21 +191,21 @@ StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms,
   result.last_offset = log_end_offset() - 1;
   result.log_start_offset = log_start_offset();
   result.bytes = batches.bytes.size();
-  // If a power failure took an abort marker from all replicas, the producer's next commit would also commit the
-  // aborted records.
-  result.flush_due = aborts || reached_flush_messages() || snapshots_.holds_too_many_files();
+  result.flush_due = must_flush || reached_flush_messages() || snapshots_.holds_too_many_files();
   return result;
 }
 
 // Updates the leader epochs and the producer state. The records are already written, so a failure here must
 // not fail the append.
 bool Log::ApplyBatches(const ParsedBatches& batches) {
-  bool aborts = false;
+  bool must_flush = false;
   std::string_view rest = batches.bytes;
   for (const BatchHeader& header : batches.headers) {
     epochs_.OnBatch(header);
+    must_flush = must_flush || header.must_be_durable(partition().topic);
     if (const auto aborted = producers_.Apply(header, MarkerOf(header, rest))) {
-      aborts = true;
+      // If all replicas lost an abort marker, the producer's next commit would also commit the aborted records.
+      must_flush = true;
       directory_->MarkChanged();
       if (const Status written = segments_.active().AddAbortedTransaction(*aborted); !written.ok())
         log::LimitedWarning("storage",
@@ -215,7 +215,7 @@ bool Log::ApplyBatches(const ParsedBatches& batches) {
     rest.remove_prefix(static_cast<size_t>(header.size()));
   }
   DOHLE_CHECK(rest.empty());
-  return aborts;
+  return must_flush;
 }
 
 Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {

@@ -305,7 +305,7 @@ class Log {
   Status ForgetRestoredProducers();
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
   StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys);
-  // Returns true if one of the batches aborts a transaction that has records in this log.
+  // Returns true if one of the batches must be durable, or aborts a transaction that has records in this log.
   bool ApplyBatches(const ParsedBatches& batches);
   Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.

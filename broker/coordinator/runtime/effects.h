@@ -28,6 +28,9 @@ struct Record {
   // True if a field was too long to be encoded. The key and the value are then meaningless, and the driver
   // refuses the write that contains the record.
   bool encoding_failed = false;
+  // If true, the write counts as committed only when it would survive a power failure of all replicas. That also
+  // covers all earlier writes of the shard. It has no effect in a transaction.
+  bool durable = false;
 
   size_t size() const { return key.size() + (value ? value->size() : 0); }
 };

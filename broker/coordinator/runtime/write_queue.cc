@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::coordinator {
@@ -27,8 +28,9 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
                         const TransactionalWrite* transaction) {
   kafka::BatchOptions options;
   options.codec = codec;
-  options.base_sequence = transaction == nullptr ? 0 : -1;
+  options.base_sequence = std::ranges::any_of(records, &Record::durable) ? kafka::kDurableBatchSequence : 0;
   if (transaction != nullptr) {
+    options.base_sequence = -1;
     options.producer_id = transaction->producer_id;
     options.producer_epoch = transaction->producer_epoch;
     options.transactional = true;

@@ -14,7 +14,8 @@ namespace dohle::coordinator {
 
 // Encodes `records` as one batch like Kafka's coordinator does: with the timestamp type CreateTime, the base
 // sequence 0 and no producer ID. If the codec fails, the batch is not compressed. With `transaction`, the
-// batch is transactional, and has that producer and no sequence number.
+// batch is transactional, and has that producer and no sequence number. A durable record makes the base
+// sequence kafka::kDurableBatchSequence.
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms,
                         kafka::Codec codec = kafka::Codec::kNone,
                         const TransactionalWrite* transaction = nullptr);

@@ -113,7 +113,10 @@ Record ShareGroup::EncodeStateTopics() const {
       value.initialized_topics.push_back({topic_id, topic.name, topic.initialized});
     if (topic.deleting) value.deleting_topics.push_back({topic_id, topic.name});
   }
-  return KeyedRecord({kShareTopicsRecordType, id()}, value);
+  Record record = KeyedRecord({kShareTopicsRecordType, id()}, value);
+  // Without this record, the group would initialise its states again, which discards their start offsets.
+  record.durable = true;
+  return record;
 }
 
 StatusOr<ShareMemberMetadata> DecodeShareMemberRecord(std::string_view value) {

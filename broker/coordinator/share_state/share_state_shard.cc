@@ -180,6 +180,10 @@ share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& ke
             "The acknowledgements of this client's address take too much of the share coordinator's memory. "
             "Acknowledge the oldest records, or delete share groups that are no longer used."};
   }
+  // If a start offset were lost, share.auto.offset.reset would apply again, and could skip the records since then.
+  const bool sets_start = after != nullptr && after->snapshot.state.start_offset != kNoOffset &&
+                          (before == nullptr || before->snapshot.state.start_offset == kNoOffset ||
+                           before->snapshot.state.state_epoch != after->snapshot.state.state_epoch);
 
   if (!known) entry = entries_.try_emplace(key).first;
   const Change change{entry, writes_.next_position(), record.type, superseded_bytes};
@@ -189,6 +193,7 @@ share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& ke
   Settle(entry);
   std::vector<Record> records;
   records.push_back(EncodeShareRecord(key, record));
+  records.back().durable = sets_start;
   writes_.Append(std::move(records), change, nullptr, now.monotonic + config_.write_timeout);
   return {};
 }

@@ -151,6 +151,18 @@ TEST_F(ShareStateShardTest, TheBatchesOfOneAddressLeaveRoomForOthers) {
   EXPECT_EQ(budget_->used_bytes(), 0U);
 }
 
+TEST_F(ShareStateShardTest, OnlyTheFirstStartOffsetAndAResetMustBeDurable) {
+  Send(kInitialize);
+  Send(kRead, {.leader_epoch = LeaderEpoch(0)});
+  EXPECT_FALSE(log_.back().durable);
+  Send(kWrite, {0, LeaderEpoch(0), Offset(9)});
+  EXPECT_TRUE(log_.back().durable);
+  Send(kWrite, {0, LeaderEpoch(0), Offset(10)});
+  EXPECT_FALSE(log_.back().durable);
+  Send(kInitialize, {1, kNoLeaderEpoch, Offset(3)});
+  EXPECT_TRUE(log_.back().durable);
+}
+
 TEST_F(ShareStateShardTest, AnUnreadableRecordIsNotPruned) {
   Send(kInitialize);
   log_.push_back({log_[0].key, "?"});

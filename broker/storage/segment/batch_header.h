@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "lib/base/ids.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::storage {
@@ -35,6 +36,11 @@ struct BatchHeader {
   int codec() const { return attributes & kafka::kCodecMask; }
   bool log_append_time() const { return (attributes & kafka::kLogAppendTimeBit) != 0; }
   bool transactional() const { return (attributes & kafka::kTransactionalBit) != 0; }
+  // Returns whether the coordinator of `topic` has asked all replicas to flush this batch.
+  bool must_be_durable(std::string_view topic) const {
+    return producer_id == kNoProducerId && base_sequence == kafka::kDurableBatchSequence &&
+           kafka::IsInternalTopic(topic);
+  }
   bool control() const { return (attributes & kafka::kControlBit) != 0; }
   bool has_delete_horizon() const { return (attributes & kafka::kDeleteHorizonBit) != 0; }  // KIP-534
   bool has_producer() const { return producer_id.value() >= 0; }
