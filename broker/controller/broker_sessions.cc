@@ -95,4 +95,12 @@ bool BrokerSessions::AllBrokersPassedShutdownOffset(const MetadataImage& image, 
   });
 }
 
+std::optional<NodeId> BrokerSessions::BrokerBefore(const MetadataImage& image, Offset offset) const {
+  for (const auto& [id, broker] : image.cluster.brokers) {
+    const auto found = brokers_.find(id);
+    if (found == brokers_.end() || found->second.metadata_offset < offset.value()) return id;
+  }
+  return std::nullopt;
+}
+
 }  // namespace dohle::controller

@@ -54,6 +54,8 @@ class BrokerSessions {
   void SetControlledShutdownOffset(NodeId broker, Offset offset);
   // Returns whether all other active brokers have applied these changes, so that `broker` may shut down.
   bool AllBrokersPassedShutdownOffset(const MetadataImage& image, NodeId broker) const;
+  // Returns a registered broker whose heartbeats have not shown that it has applied `offset`. It may be fenced.
+  std::optional<NodeId> BrokerBefore(const MetadataImage& image, Offset offset) const;
 
  private:
   struct State {

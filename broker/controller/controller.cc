@@ -76,7 +76,7 @@ Controller::Controller(ControllerConfig config, metadata::MetadataLog& log, cons
     : config_(std::move(config)),
       log_(log),
       runner_(std::make_unique<DecisionRunner>(config_, log, validator, env)),
-      sessions_(std::make_unique<BrokerSessions>(config_.broker_session_timeout_ms)),
+      sessions_(&runner_->sessions()),
       periodic_tasks_(std::make_unique<PeriodicTasks>()) {}
 
 Controller::~Controller() = default;

@@ -144,7 +144,7 @@ class Controller {
   const std::unique_ptr<DecisionRunner> runner_;
   std::atomic<int64_t> timed_out_sessions_ = 0;
   // The following members are used only by decisions, which run in the metadata lane.
-  const std::unique_ptr<BrokerSessions> sessions_;
+  BrokerSessions* const sessions_;  // `runner_` owns them.
   const std::unique_ptr<PeriodicTasks> periodic_tasks_;
 };
 

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "broker/controller/broker_sessions.h"
 #include "broker/controller/client_request_queue.h"
 #include "broker/controller/decision.h"
 #include "broker/controller/metadata_limits.h"
@@ -92,6 +93,8 @@ class DecisionRunner {
   std::vector<VoterState> Voters() const;
   // Returns the reports that every decision sees in its context. Only decisions may use them.
   LogReports& log_reports() { return log_reports_; }
+  // Returns the sessions of the brokers. Only decisions may use them.
+  BrokerSessions& sessions() { return sessions_; }
 
  private:
   using Encode = absl::AnyInvocable<StatusOr<metadata::EncodedRecords>(const metadata::WriteContext&)>;
@@ -112,6 +115,7 @@ class DecisionRunner {
   const ConfigValidator& validator_;
   env::Env& env_;
   LogReports log_reports_;
+  BrokerSessions sessions_{config_.broker_session_timeout_ms};
   MetadataLimits limits_;  // The metadata lane guards it.
   std::atomic<int32_t> active_epoch_ = kNotActive;
   const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();

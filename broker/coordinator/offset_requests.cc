@@ -446,7 +446,9 @@ env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicL
   FetchedGroup fetched = co_await FetchGroup(shard, topics, request, version, require_stable, may_describe);
   if (!barrier || !request.topics || std::ranges::none_of(fetched.topics, LacksOffset)) co_return fetched;
   const bool knows_topics = std::ranges::all_of(fetched.topics, [&topics](const FetchedTopic& topic) {
-    return !LacksOffset(topic) || topics.Find(topic.name).has_value();
+    if (!LacksOffset(topic)) return true;
+    const std::optional<TopicLookup::Topic> known = topics.Find(topic.name);
+    return known && !known->may_be_replaced;
   });
   const bool current = co_await barrier(knows_topics);
   if (!current) co_return GroupFailed(request, ErrorCode::kCoordinatorLoadInProgress, version);

@@ -16,8 +16,8 @@ template <typename Shard>
 class ShardSet;
 
 // Waits briefly until this broker has the metadata that the active controller had when it was called. Returns false if
-// a restore may have begun without the broker's knowledge. The argument tells whether the broker knows all topics
-// in question. The function must be thread-safe.
+// a restore may have begun without the broker's knowledge. The argument is true if the broker knows all topics in
+// question, and no replacement of one has been announced. The function must be thread-safe.
 using RestoreBarrier = std::function<env::Task<bool>(bool knows_topics)>;
 
 class OffsetRequests {

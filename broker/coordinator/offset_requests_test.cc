@@ -87,6 +87,18 @@ TEST_F(OffsetRequestsTest, ReportsNoOffsetOnlyWithCurrentMetadata) {
       Code(ErrorCode::kUnstableOffsetCommit));
 }
 
+TEST_F(OffsetRequestsTest, WithoutAControllerOnlyAnAnnouncedReplacementDelaysNewGroups) {
+  env::Env& env = node_.env();
+  GroupCoordinator::Parts parts{env.clock, env.random, env.blocking_pool, log_, topics_, env.executors};
+  parts.restore_barrier = &BarrierResult;
+  coordinator_ = std::make_unique<GroupCoordinator>(config_, parts);
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Fetched("new"), -1);
+  topics_.may_be_replaced = true;
+  EXPECT_EQ(Fetched("new"), -1000 * Code(ErrorCode::kCoordinatorLoadInProgress));
+}
+
 TEST_F(OffsetRequestsTest, RepeatedElementsAreAnsweredOnce) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

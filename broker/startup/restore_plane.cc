@@ -162,7 +162,7 @@ env::Task<std::string> RestorePlane::ServeClient(std::string request, bool may_a
 }
 
 env::Task<bool> RestorePlane::PassBarrier(bool knows_topics) {
-  // Without a backup, an existing topic is so rarely restored that its new groups must not depend on the controller.
+  // A replacement is announced first, so new groups in a cluster without a backup need not ask the controller.
   if (!barrier_ || (knows_topics && context_.stores.own == nullptr)) co_return true;
   co_return co_await env::RunOn(*context_.env.executors.front(), barrier_->Pass(knows_topics));
 }

@@ -164,3 +164,20 @@ def test_topic_is_replaced_under_a_running_producer(cluster, store):
         cluster.dohle(*words, "--time", time, "--yes")
         tell(producer, f"orders {number}", "flush")
         equal([*range(101), number, MARK], cluster.numbers("orders"), "the records")
+
+
+def test_offsets_are_replaced_only_while_every_broker_responds(cluster):
+    reader = cluster.start_client("follow", "orders", "readers")
+    eventually(lambda: cluster.state.committed_offset("readers", "orders") == 101, "the group commits", 60)
+    reader.kill()
+    time = cluster.await_point()
+    cluster.produce("orders", 200, 210)
+    words = ("backup", "restore", "--topic=orders", "--replace", "--group-offsets", "--time", time, "--yes")
+    cluster.nodes[3].stop()
+    contains(cluster.dohle.run(*words, code=1).err, "broker 3 does not respond", "the error")
+    equal(111, len(cluster.numbers("orders")), "the number of records after the refusal")
+    cluster.nodes[3].start()
+    cluster.await_brokers()
+    cluster.dohle(*words)
+    equal([*range(100), MARK], cluster.numbers("orders"), "the records")
+    equal(101, cluster.state.committed_offset("readers", "orders"), "the group's offset")

@@ -22,8 +22,8 @@ class MetadataBarrier {
   // A caller waits at most this long, because the later requests on its connection wait too.
   static constexpr absl::Duration kMaxWait = absl::Milliseconds(500);
   // New groups must be able to start without a controller. If the broker knows their topics, the barrier therefore
-  // opens once it has been unable to reach a controller for this long. The broker has been fenced by then if a
-  // controller exists.
+  // opens once it has been unable to reach a controller for this long. No restore can replace such a topic in
+  // the meantime, because that waits until every broker has seen its announcement.
   static constexpr absl::Duration kMaxOutage = absl::Seconds(15);
 
   // The references must outlive this object.

@@ -8,6 +8,7 @@
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/controller/losses.h"
 #include "lib/base/log.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle::archive {
@@ -23,6 +24,9 @@ constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
 constexpr int kMaxRunningJobs = 2;
 constexpr int kMaxKeptJobs = 64;
 constexpr absl::Duration kRetentionReportLifetime = absl::Seconds(5);
+// Brokers confirm the announcement of a replacement with their next heartbeat.
+constexpr absl::Duration kAnnouncementTimeout = absl::Seconds(10);
+constexpr absl::Duration kAnnouncementPollInterval = absl::Milliseconds(100);
 constexpr size_t kCompletionBatchRecords = 200;
 
 // A replacement deletes a topic, so it first downloads everything. Other restores only check that the objects exist.
@@ -251,7 +255,9 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
       CheckReplacement(*context_.metadata.Current(), context_.settings, loaded, request));
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request));
   Status refusal;
-  controller::ResponseDecision<bool> decide = [&](const controller::DecisionContext& context) {
+  // The response is false while the replacement waits for the brokers.
+  const auto decide = [&](const controller::DecisionContext& context) {
+    refusal = OkStatus();
     // An earlier attempt, for example on another controller, may have succeeded since this job began.
     for (const std::string_view property : {kafka::kRestoreSourceProperty, kafka::kRestoreResultProperty}) {
       const auto origin = TopicRestoreOf(context.image, request.target_topic, property);
@@ -259,10 +265,26 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
         return controller::Decision<bool>{{}, true};
     }
     StatusOr<metadata::RecordList> records = BeginTopicRestore(context, loaded, request);
-    refusal = records.status();
-    return controller::Decision<bool>{{std::move(records).value_or(metadata::RecordList())}, true};
+    metadata::RecordList announcement;
+    refusal = records.ok() ? AnnounceReplacement(context, context_.runner.sessions(), request, &announcement)
+                           : records.status();
+    if (!refusal.ok()) return controller::Decision<bool>{{std::move(announcement)}, !records.ok()};
+    return controller::Decision<bool>{{*std::move(records)}, true};
   };
-  const StatusOr<bool> written = co_await context_.runner.Run<bool>(std::move(decide), /*client_elements=*/1);
+  const env::MonotonicTime deadline = context_.env.clock.Now() + kAnnouncementTimeout;
+  StatusOr<bool> written;
+  while (true) {
+    controller::ResponseDecision<bool> attempt = decide;
+    written = co_await context_.runner.Run<bool>(std::move(attempt), /*client_elements=*/1);
+    if (written.value_or(true) || context_.env.clock.Now() >= deadline) break;
+    co_await env::Sleep(kAnnouncementPollInterval);
+  }
+  if (!written.ok() || !refusal.ok()) {
+    controller::DecisionRunner::Decide withdraw = [&request](const controller::DecisionContext& context) {
+      return controller::Changes{WithdrawReplacement(context.image, request.target_topic)};
+    };
+    (void)co_await context_.runner.Write(std::move(withdraw));
+  }
   if (!written.ok()) co_return written.status();
   if (refusal.ok()) {
     log::Info("restore", "Restoring the topic {} as {} from point {} of {}.{}", request.topic,

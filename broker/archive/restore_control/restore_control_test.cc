@@ -350,6 +350,36 @@ TEST_F(RestoreControlTest, AReplacementDeletesAndCreatesTheTopicInOneBatch) {
   EXPECT_FALSE(StemsFrom(origin, request_));
 }
 
+TEST_F(RestoreControlTest, OffsetsAreReplacedOnlyAfterEveryBrokerHasSeenTheAnnouncement) {
+  AddTargetBrokers({1, 2, 3});
+  target_.AddTopic("copy", {Ids({1})});
+  request_.replacement_id = 5;
+  controller::BrokerSessions sessions(9000);
+  const auto announce = [&] {
+    metadata::RecordList records;
+    const Status status = AnnounceReplacement(target_.Context(), sessions, request_, &records);
+    target_.Replay(records);
+    return status.code();
+  };
+  EXPECT_EQ(announce(), StatusCode::kOk) << "without offsets, the consumers are meant to reset";
+  request_.group_offsets = true;
+  const int64_t offset = target_.Context().next_offset.value();
+  EXPECT_EQ(announce(), StatusCode::kUnavailable);
+  for (const int id : {1, 2, 3}) sessions.Touch(NodeId(id), id == 3 ? offset - 1 : offset, 0);
+  EXPECT_EQ(announce(), StatusCode::kUnavailable);
+  sessions.Touch(NodeId(3), offset, 0);
+  EXPECT_EQ(announce(), StatusCode::kOk);
+  EXPECT_EQ(WithdrawReplacement(target_.image(), "copy").size(), 1U);
+
+  metadata::BrokerRegistration broker = *target_.image().cluster.Broker(NodeId(3));
+  for (const bool fenced : {true, false}) {
+    broker.fenced = fenced;
+    target_.Set(broker);
+    EXPECT_EQ(Begin(), fenced ? StatusCode::kFailedPrecondition : StatusCode::kOk);
+  }
+  EXPECT_TRUE(WithdrawReplacement(target_.image(), "copy").empty());
+}
+
 TEST_F(RestoreControlTest, ATopicIsReplacedWithItselfOnlyForAnExplicitTime) {
   request_.target_topic = "orders";
   request_.replacement_id = 5;

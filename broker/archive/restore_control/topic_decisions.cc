@@ -97,6 +97,7 @@ metadata::ConfigMap RestoredSettings(const DecisionContext& context, const Loade
     settings[name] = value;
     origin.inherited_settings.push_back(name);
   }
+  settings.erase(std::string(kafka::kRestorePendingProperty));
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
   if (context.config.dohle_object_storage_url.empty() ||
       (origin.bucket && controller::BrokerWithoutObjectStorage(context.image))) {
@@ -152,6 +153,13 @@ bool Overlaps(const backup::Omission& a, const backup::Omission& b) {
   return a.partition == b.partition && a.first_offset < b.end_offset && b.first_offset < a.end_offset;
 }
 
+std::string DescribeSilentBroker(NodeId broker, const std::string& topic) {
+  return fmt::format(
+      "The topic {} has not been replaced, because broker {} does not respond and could report to consumers "
+      "that they have no offsets. Start or unregister that broker, or restore the topic under another name.",
+      topic, broker.value());
+}
+
 controller::VersionedRecord OriginChange(const std::string& topic, const backup::TopicRestore& origin) {
   return ConfigChange({ConfigResourceType::kTopic, topic}, kafka::kRestoreSourceProperty,
                       backup::Encode(origin));
@@ -197,7 +205,34 @@ Status CheckReplacement(const MetadataImage& image, const kafka::BrokerSettings&
         "records. Choose a time before the topic was deleted or damaged.",
         request.target_topic);
   }
+  for (const auto& [id, broker] : image.cluster.brokers) {
+    if (request.group_offsets && broker.fenced)
+      return FailedPreconditionError("{}", DescribeSilentBroker(id, request.target_topic));
+  }
   return OkStatus();
+}
+
+Status AnnounceReplacement(const DecisionContext& context, const controller::BrokerSessions& sessions,
+                           const backup::Request& request, RecordList* records) {
+  const std::string& topic = request.target_topic;
+  if (request.replacement_id == 0 || !request.group_offsets || context.image.topics.Find(topic) == nullptr)
+    return OkStatus();
+  Offset announced(NumberSetting(context.image.configs.Topic(topic), kafka::kRestorePendingProperty, -1));
+  if (announced < Offset(0)) {
+    announced = context.next_offset + std::ssize(*records);
+    records->push_back(ConfigChange({ConfigResourceType::kTopic, topic}, kafka::kRestorePendingProperty,
+                                    std::to_string(announced.value())));
+  }
+  const std::optional<NodeId> behind = sessions.BrokerBefore(context.image, announced);
+  return behind ? UnavailableError("{}", DescribeSilentBroker(*behind, topic)) : OkStatus();
+}
+
+RecordList WithdrawReplacement(const MetadataImage& image, const std::string& topic) {
+  RecordList records;
+  if (image.configs.Topic(topic).contains(kafka::kRestorePendingProperty))
+    records.push_back(
+        ConfigChange({ConfigResourceType::kTopic, topic}, kafka::kRestorePendingProperty, std::nullopt));
+  return records;
 }
 
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request) {

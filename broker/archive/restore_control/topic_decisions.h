@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/archive/restore_control/restore_plan.h"
+#include "broker/controller/broker_sessions.h"
 #include "broker/controller/decision.h"
 #include "lib/kafka/loss.h"
 
@@ -23,11 +24,23 @@ using BrokerRetention = std::map<NodeId, backup::TextMap>;
 // not be replaced, the code is kAlreadyExists.
 Status CheckTopicRestore(const metadata::MetadataImage& image, const backup::Request& request);
 // Returns an error if `request` would delete a topic although that is disabled, or only to get its latest point.
+// It also fails if a broker is fenced, and could therefore not confirm an announcement.
 Status CheckReplacement(const metadata::MetadataImage& image, const kafka::BrokerSettings& settings,
                         const LoadedPoint& loaded, const backup::Request& request);
 // Returns whether `request` repeats the one that has created `origin`. Two requests for the latest point count as
 // equal, even if there are newer points by now.
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request);
+
+// A coordinator that is cut off from the controller reports "no offset" for a topic that it knows. A topic is therefore
+// replaced together with its offsets only after every broker has seen an announcement, which suspends that response.
+//
+// Appends the announcement to `records` if `request` needs one that does not exist. Returns kUnavailable until all
+// brokers have seen it. The caller writes `records` in either case.
+Status AnnounceReplacement(const controller::DecisionContext& context,
+                           const controller::BrokerSessions& sessions, const backup::Request& request,
+                           metadata::RecordList* records);
+// Returns the records that withdraw the announcement for `topic`, if it has one.
+metadata::RecordList WithdrawReplacement(const metadata::MetadataImage& image, const std::string& topic);
 
 // Returns the batch that creates the target topic with a new id, and __consumer_offsets if the import needs it. A
 // replaced topic is deleted in the same batch, so no client can create it again in between.

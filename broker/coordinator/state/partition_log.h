@@ -21,7 +21,8 @@ class TopicLookup {
   struct Topic {
     Uuid id;
     int32_t partition_count = 0;
-    bool restoring = false;  // True while a restore may still import offsets for the topic.
+    bool restoring = false;        // True while a restore may still import offsets for the topic.
+    bool may_be_replaced = false;  // True if a restore has announced that it will replace the topic.
   };
   virtual std::optional<Topic> Find(std::string_view name) const = 0;
   virtual std::optional<std::string> NameOf(const Uuid& id) const = 0;

@@ -16,7 +16,7 @@ class FakeTopics : public TopicLookup {
  public:
   std::optional<Topic> Find(std::string_view name) const override {
     if (name != "t") return std::nullopt;
-    return Topic{Uuid(1, 2), 3, restoring};
+    return Topic{Uuid(1, 2), 3, restoring, may_be_replaced};
   }
   std::optional<std::string> NameOf(const Uuid& id) const override {
     if (id != Uuid(1, 2)) return std::nullopt;
@@ -24,6 +24,7 @@ class FakeTopics : public TopicLookup {
   }
 
   bool restoring = false;
+  bool may_be_replaced = false;
 };
 
 class CoordinatorFixture : public testing::Test {

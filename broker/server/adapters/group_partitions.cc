@@ -19,8 +19,9 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
   std::optional<Topic> Find(std::string_view name) const override {
     const metadata::TopicImage* topic = image_->topics.Find(name);
     if (topic == nullptr) return std::nullopt;
-    return Topic{topic->id, topic->partition_count(),
-                 image_->configs.Topic(name).contains(kafka::kRestoreSourceProperty)};
+    const metadata::ConfigMap& settings = image_->configs.Topic(name);
+    return Topic{topic->id, topic->partition_count(), settings.contains(kafka::kRestoreSourceProperty),
+                 settings.contains(kafka::kRestorePendingProperty)};
   }
 
   std::optional<std::string> NameOf(const Uuid& id) const override {

@@ -20,6 +20,8 @@ DOHLE_SETTING(delete_retention_ms, kLong, "86400000", kMedium, kDynamic, AtLeast
  .synonyms = "log.cleaner.delete.retention.ms")
 DOHLE_SETTING(dohle_remote_log_recall, kBoolean, "false", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
  "Whether every replica of a tiered topic downloads the remote records and keeps them. Uploads stop meanwhile.")
+DOHLE_KEY(dohle_restore_pending, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal | kStoredOnly,
+ "Announces that a restore is about to replace the topic. Only the controller can change it.")
 DOHLE_KEY(dohle_restore_result, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal | kStoredOnly,
  "The point from which the topic was restored, and its stale partitions. Only the controller can change it.")
 DOHLE_SETTING(dohle_restore_source, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
