@@ -160,6 +160,8 @@ struct Broker::Parts {
   server::ProgressMonitor progress{env, UsedDirectories(config())};
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle_io_threads};
   server::ReplicaListing replica_listing;
+  FormatLevelRecorder format_level{env, StorageDirectories(config()), config().max_format_level,
+                                   std::bind_front(&Parts::Fail, this)};
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners controller_listeners;
   Listeners broker_listeners;
@@ -248,7 +250,8 @@ Status Broker::Parts::OpenStorage() {
   if (store == nullptr && !config().dohle_object_storage_url.empty()) {
     DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), variables));
   }
-  DOHLE_RETURN_IF_ERROR(CheckFormatLevel(env.file_system, StorageDirectories(config())));
+  DOHLE_RETURN_IF_ERROR(
+      CheckFormatLevel(env.file_system, StorageDirectories(config()), config().max_format_level));
   DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name, initial_users));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
@@ -410,6 +413,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   // recorded as recently departed.
   metadata_log->AddPublisher(&departed_brokers);
   metadata_log->AddPublisher(&suspected_brokers);
+  metadata_log->AddPublisher(&format_level);
   metadata_log->AddPublisher(&live_config);
   metadata_log->AddPublisher(&quotas);
   metadata_log->AddPublisher(&replica_listing);
@@ -471,6 +475,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.node_id = config().node_id;
   options.cluster_id = cluster_id;
   options.rack = config().rack;
+  options.max_format_level = config().max_format_level;
   options.object_storage = !config().dohle_object_storage_url.empty();
   options.restore_source = !config().dohle_restore_url.empty();
   options.endpoints = broker_listeners.AdvertisedEndpoints();

@@ -7,6 +7,7 @@
 #include "broker/controller/api_error.h"
 #include "broker/controller/rules.h"
 #include "broker/metadata/image.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::controller {
@@ -31,6 +32,7 @@ struct ControllerConfig : kafka::BrokerSettings {
   Uuid incarnation_id;
   std::vector<metadata::ListenerEndpoint> endpoints;
   ControllerRules rules;
+  int16_t max_format_level = kafka::kMaxFormatLevel;
 };
 
 }  // namespace dohle::controller

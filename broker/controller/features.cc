@@ -38,7 +38,7 @@ std::optional<std::string> ReasonNotSupported(const metadata::SupportedFeatures&
 std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& context,
                                                        const std::vector<NodeId>& voters,
                                                        std::string_view feature, int16_t level) {
-  auto reason = ReasonNotSupported(metadata::BrokerSupportedFeatures(), feature, level,
+  auto reason = ReasonNotSupported(metadata::NodeFeatures(context.config.max_format_level), feature, level,
                                    fmt::format("Local controller {}", context.config.node_id.value()));
   if (reason.has_value()) return reason;
   for (const auto& [id, broker] : context.image.cluster.brokers) {
@@ -109,6 +109,9 @@ ApiError UpdateOne(const DecisionContext& context, const std::vector<NodeId>& vo
   if (const auto reason = ReasonNotSupportedByCluster(context, voters, feature, level); reason.has_value()) {
     return Invalid(feature, level, *reason);
   }
+  if (level < current && feature == kafka::kFormatFeature)
+    return Invalid(feature, level,
+                   "The level cannot be lowered, because the nodes may have written the newer formats.");
   if (level < current && type == UpgradeType::kUpgrade) {
     return Invalid(
         feature, level,

@@ -213,7 +213,7 @@ std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const Met
   const metadata::ControllerRegistration* registered = image.cluster.controllers.Find(config.node_id);
   if (registered != nullptr && registered->incarnation_id == config.incarnation_id &&
       registered->endpoints == config.endpoints &&
-      registered->features == metadata::BrokerSupportedFeatures()) {
+      registered->features == metadata::NodeFeatures(config.max_format_level)) {
     return std::nullopt;
   }
   kafka::ControllerRegistrationRequest request;
@@ -226,7 +226,7 @@ std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const Met
     listener.port = endpoint.port;
     listener.security_protocol = endpoint.security_protocol;
   }
-  for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
+  for (const auto& [name, range] : metadata::NodeFeatures(config.max_format_level)) {
     request.features.push_back(
         {.name = std::string(name), .min_supported_version = range.min, .max_supported_version = range.max});
   }

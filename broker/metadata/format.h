@@ -37,6 +37,8 @@ bool MetadataChangedBetween(int16_t to, int16_t from);
 // Returns the feature levels that this build supports. They are reported in BrokerRegistration,
 // ControllerRegistration and ApiVersions.
 const SupportedFeatures& BrokerSupportedFeatures();
+// Returns the same for a node that supports Dohle's own formats up to `max_format_level`.
+SupportedFeatures NodeFeatures(int16_t max_format_level);
 
 struct FormatOptions {
   std::string cluster_id;

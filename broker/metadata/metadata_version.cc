@@ -3,6 +3,7 @@
 #include <array>
 
 #include "broker/metadata/format.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::metadata {
 namespace {
@@ -46,10 +47,10 @@ bool MetadataChangedBetween(int16_t to, int16_t from) {
   return false;
 }
 
-const SupportedFeatures& BrokerSupportedFeatures() {
+SupportedFeatures NodeFeatures(int16_t max_format_level) {
   // These are the ranges that Apache Kafka 4.3.1 registers. A broker cannot join a cluster whose finalized
   // levels are outside its ranges, so narrower ranges would reject data that Apache Kafka wrote.
-  static const SupportedFeatures kSupported = {
+  SupportedFeatures supported = {
       {std::string(kMetadataVersion), {kMinMetadataVersion, kLatestMetadataVersion}},
       {std::string(kKraftVersion), {0, 1}},
       {std::string(kElrVersion), {0, 1}},
@@ -58,6 +59,12 @@ const SupportedFeatures& BrokerSupportedFeatures() {
       {std::string(kStreamsVersion), {0, 1}},
       {std::string(kTransactionVersion), {0, 2}},
   };
+  if (max_format_level > 0) supported[std::string(kafka::kFormatFeature)] = {0, max_format_level};
+  return supported;
+}
+
+const SupportedFeatures& BrokerSupportedFeatures() {
+  static const SupportedFeatures kSupported = NodeFeatures(kafka::kMaxFormatLevel);
   return kSupported;
 }
 

@@ -48,6 +48,7 @@ controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& conf
                                                 std::vector<metadata::ListenerEndpoint> endpoints) {
   controller::ControllerConfig options{config};
   options.node_id = config.node_id;
+  options.max_format_level = config.max_format_level;
   options.log_dir = config.metadata_log_dir;
   options.endpoints = std::move(endpoints);
   return options;

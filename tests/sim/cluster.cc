@@ -171,9 +171,11 @@ void Cluster::Start(size_t i) {
   env::Env& env = member.node->env();
   if (size() > 1 && !options_.auto_format && !std::exchange(member.formatted, true)) Format(i);
   member.failed = std::make_shared<bool>(false);
+  server::LoadedConfig config = Config(i);
+  config.config.max_format_level = member.max_format_level;
   member.broker = std::make_unique<Broker>(
-      env, Config(i), member.node->name(), [failed = member.failed](const Status&) { *failed = true; },
-      options_.rules);
+      env, std::move(config), member.node->name(),
+      [failed = member.failed](const Status&) { *failed = true; }, options_.rules);
   if (bucket_) member.broker->SetObjectStore(bucket_->NewClient(host(i)));
   if (options_.restore_bucket) member.broker->SetRestoreStore(options_.restore_bucket->NewClient(host(i)));
   member.start_at.reset();

@@ -82,6 +82,10 @@ class Cluster {
   // Makes the next start of node `i` use an empty disk, which is formatted with the same node id.
   void ScheduleDiskReplacement(size_t i);
   bool AnyDiskCondemned() const;
+  // Makes the next starts of node `i` act as a release that supports Dohle's formats up to `level`.
+  void SetMaxFormatLevel(size_t i, int16_t level) { nodes_[i].max_format_level = level; }
+  // Returns the result of the start of a running node, or nothing while that start is in progress.
+  std::optional<Status> start_result(size_t i) const { return *nodes_[i].outcome; }
   // Returns how many times the disk of node `i` has been replaced.
   int disks_lost(size_t i) const { return nodes_[i].disks_lost; }
   // Acts as the init system. It completes clean restarts, and restarts brokers that have failed or could not
@@ -108,6 +112,7 @@ class Cluster {
     env::SimNode* node = nullptr;
     bool formatted = false;
     int disks_lost = 0;
+    int16_t max_format_level = kafka::kMaxFormatLevel;
     bool condemned = false;  // True if the disk is replaced at the next start.
     std::unique_ptr<Broker> broker;
     std::shared_ptr<std::optional<Status>> outcome;

@@ -21,6 +21,7 @@
 #include "broker/server/config/topic_config.h"
 #include "lib/base/ids.h"
 #include "lib/env/transport.h"
+#include "lib/kafka/format_feature.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::server {
@@ -48,6 +49,7 @@ struct BrokerConfig : kafka::BrokerSettings {
   bool broker_role = true;
   bool controller_role = true;
   std::optional<std::string> rack;
+  int16_t max_format_level = kafka::kMaxFormatLevel;  // Only tests change it, to act as another release.
   ListenersConfig listeners;
   QuorumConfig quorum;
   GroupProtocolsConfig group_protocols;

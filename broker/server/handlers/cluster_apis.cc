@@ -52,9 +52,9 @@ bool IsSoftwareName(std::string_view name) {
                      [&](char c) { return alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-void AddFeatures(const RequestContext& context, const metadata::MetadataCache& metadata,
-                 ApiVersionsResponse* response) {
-  for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
+void AddFeatures(const RequestContext& context, const BrokerConfig& config,
+                 const metadata::MetadataCache& metadata, ApiVersionsResponse* response) {
+  for (const auto& [name, range] : metadata::NodeFeatures(config.max_format_level)) {
     if (range.min == 0 && context.api_version < kFirstVersionWithZeroMinimum) continue;
     response->supported_features.push_back(
         {.name = kafka::Text::Copy(name), .min_version = range.min, .max_version = range.max});
@@ -123,7 +123,7 @@ env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const 
   }
   std::sort(response.api_keys.begin(), response.api_keys.end(),
             [](const auto& a, const auto& b) { return a.api_key < b.api_key; });
-  if (context.api_version >= kFirstVersionWithSoftwareName) AddFeatures(context, metadata, &response);
+  if (context.api_version >= kFirstVersionWithSoftwareName) AddFeatures(context, config, metadata, &response);
   co_return response;
 }
 

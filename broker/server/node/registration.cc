@@ -132,9 +132,10 @@ env::Task<Status> Registration::RegisterOnce() {
                                  .port = endpoint.port,
                                  .security_protocol = endpoint.security_protocol});
   }
-  for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
-    request.features.push_back(
-        {.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
+  for (const auto& [name, range] : metadata::NodeFeatures(options_.max_format_level)) {
+    request.features.push_back({.name = kafka::Text::Copy(name),
+                                .min_supported_version = range.min,
+                                .max_supported_version = range.max});
   }
   if (options_.object_storage) {
     request.features.push_back(

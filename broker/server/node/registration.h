@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/task.h"
+#include "lib/kafka/format_feature.h"
 
 namespace dohle::metadata {
 class MetadataLog;
@@ -44,11 +45,12 @@ struct RegistrationOptions {
   // The incarnation id with which to register. If it is zero, a random id is generated.
   Uuid incarnation_id;
   absl::Duration heartbeat_interval = absl::Seconds(2);
-  // How long Register() retries after transient rejections, for example while the session of a previous
+  // Register() retries for this long after transient rejections, for example while the session of a previous
   // process with the same id is still valid. This is initial.broker.registration.timeout.ms.
   absl::Duration registration_timeout = absl::Seconds(60);
   // If this is false, Stop() does not ask the controller to move the leaders (controlled.shutdown.enable).
   bool controlled_shutdown = true;
+  int16_t max_format_level = kafka::kMaxFormatLevel;
   bool object_storage = false;  // Whether the broker can serve tiered topics.
   bool restore_source = false;  // Whether the broker can take part in the restore of a cluster.
   // Returns the log directories that currently accept no new replicas (cordoned.log.dirs, KIP-1066). If the

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/kafka/format_feature.h"
 #include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/plan_id.h"
@@ -28,8 +29,6 @@ constexpr DefaultLevel kDefaultLevels[] = {
     {"share.version", 1, 28},                     // KIP-932, from 4.2-IV0 on.
     {"streams.version", 1, 29},                   // KIP-1071, from 4.2-IV1 on.
 };
-
-constexpr char kFormatVersion[] = "dohle.format.version";
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   int16_t level = 0;
@@ -120,8 +119,8 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
     }
   }
   // The brokers may be newer than the operator, so the level of Dohle's own formats is the highest that they report.
-  if (const auto format = features.find(kFormatVersion); format != features.end() && format->second.max > 0)
-    levels[kFormatVersion] = format->second.max;
+  const auto format = features.find(std::string(kafka::kFormatFeature));
+  if (format != features.end() && format->second.max > 0) levels[format->first] = format->second.max;
   return levels;
 }
 
