@@ -159,7 +159,7 @@ struct Broker::Parts {
   server::WaitingRequests waiting;
   server::ProgressMonitor progress{env, UsedDirectories(config())};
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle_io_threads};
-  server::ReplicaListing replica_listing;
+  server::ReplicaListing replica_listing{env.clock};
   FormatLevelRecorder format_level{env, StorageDirectories(config()), config().max_format_level,
                                    std::bind_front(&Parts::Fail, this)};
   std::unique_ptr<server::AdminEndpoint> admin;

@@ -66,14 +66,12 @@ std::string Encode(const Request& request) {
                      fmt::join(request.intact, ","), fmt::join(request.emptied, ","));
 }
 
-std::string Encode(const std::vector<Placement>& placements) {
-  std::string text;
-  for (const Placement& each : placements) {
-    text += fmt::format("topic={} partition={} replicas={} complete={}\n", each.topic, each.partition,
-                        fmt::join(each.replicas, ","), fmt::join(each.complete, ","));
-  }
-  return text + fmt::format("partitions={}\n", placements.size());
+std::string Encode(const Placement& placement) {
+  return fmt::format("topic={} partition={} replicas={} complete={}\n", placement.topic, placement.partition,
+                     fmt::join(placement.replicas, ","), fmt::join(placement.complete, ","));
 }
+
+std::string EncodeEndOfPlacements(size_t count) { return fmt::format("partitions={}\n", count); }
 
 std::optional<std::vector<Placement>> ParsePlacements(std::string_view text) {
   std::vector<std::string_view> lines = NonEmptyParts(text, '\n');

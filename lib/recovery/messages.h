@@ -23,7 +23,10 @@ inline constexpr int64_t kMaxGeneration = 1'000;
 
 constexpr int64_t GenerationOf(int64_t offset) { return offset / kGenerationOffsets; }
 
-// Says where the replicas of one partition are.
+// A longer list of placements is neither served nor read.
+inline constexpr size_t kMaxPlacementsBytes = 64 << 20;
+
+// Locates the replicas of one partition.
 struct Placement {
   std::string topic;
   int32_t partition = 0;
@@ -74,7 +77,9 @@ struct Request {
 
 std::string Encode(const Report& report);
 std::string Encode(const Request& request);
-std::string Encode(const std::vector<Placement>& placements);
+// A list consists of its encoded placements and the line for their number.
+std::string Encode(const Placement& placement);
+std::string EncodeEndOfPlacements(size_t count);
 // These return nothing if `text` is empty or malformed.
 std::optional<Report> ParseReport(std::string_view text);
 std::optional<Request> ParseRequest(std::string_view text);

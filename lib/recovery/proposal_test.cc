@@ -59,11 +59,14 @@ TEST(ProposalTest, ListsThePartitionsWithoutASurvivingReplica) {
   EXPECT_TRUE(lists("it is unknown which have survived"));
   survivor.placements = std::vector<Placement>{{"safe", 0, {0, 1}, {0}}};
   EXPECT_TRUE(lists("Every partition has a surviving replica"));
-  const std::string page = Encode(std::vector<Placement>{{"__x", 0, {1}, {1}},
-                                                         {"a", 2, {1, 2}, {1}},
-                                                         {"a", 0, {2}, {}},
-                                                         {"b", 1, {0, 1}, {1}},
-                                                         {"safe", 0, {0}, {0}}});
+  const std::vector<Placement> placements{{"__x", 0, {1}, {1}},
+                                          {"a", 2, {1, 2}, {1}},
+                                          {"a", 0, {2}, {}},
+                                          {"b", 1, {0, 1}, {1}},
+                                          {"safe", 0, {0}, {0}}};
+  std::string page;
+  for (const Placement& placement : placements) page += Encode(placement);
+  page += EncodeEndOfPlacements(placements.size());
   survivor.placements = ParsePlacements(page);
   EXPECT_TRUE(
       lists("3 partitions have no surviving replica:\n  a: 0, 2\n  __x: 0\n"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/env/for_each_bounded.h"
+#include "lib/env/sleep.h"
 #include "lib/http/http_client.h"
 #include "lib/recovery/proposal.h"
 
@@ -13,7 +14,9 @@ namespace {
 
 constexpr size_t kMaxConcurrentQueries = 64;
 constexpr size_t kMaxReportBytes = 4096;
-constexpr size_t kMaxPlacementsBytes = 64 << 20;
+// A node lists its placements only once the quorum has been down for a moment.
+constexpr int kPlacementsAttempts = 8;
+constexpr absl::Duration kPlacementsRetryDelay = absl::Milliseconds(500);
 constexpr absl::Duration kPlacementsTimeout = absl::Seconds(10);
 
 env::Task<void> FetchReport(env::Transport* transport, env::Endpoint endpoint, std::vector<Report>* reports,
@@ -33,9 +36,13 @@ env::Task<void> FetchPlacements(env::Transport* transport, env::Endpoint endpoin
   http::HttpGetOptions options;
   options.timeout = kPlacementsTimeout;
   options.max_body_bytes = kMaxPlacementsBytes;
-  const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(*transport, *env::Executor::Current(), endpoint, "/replicas", options);
-  if (response.ok() && response->status == 200) report->placements = ParsePlacements(response->body);
+  for (int attempt = 0; attempt < kPlacementsAttempts; ++attempt) {
+    if (attempt > 0) co_await env::Sleep(kPlacementsRetryDelay);
+    const StatusOr<http::HttpClientResponse> response =
+        co_await http::HttpGet(*transport, *env::Executor::Current(), endpoint, "/replicas", options);
+    if (response.ok() && response->status == 200) report->placements = ParsePlacements(response->body);
+    if (!response.ok() || response->status != 503) break;
+  }
 }
 
 }  // namespace

@@ -92,8 +92,9 @@ env::Task<http::HttpResponse> AdminEndpoint::Quorum() {
 env::Task<http::HttpResponse> AdminEndpoint::Replicas() {
   if (replicas_ == nullptr) co_return Text(503, "The metadata log is not open.\n");
   auto render = [listing = replicas_.load()] { return listing->Page(); };
-  std::string page = co_await env::RunBlocking<std::string>(*pool_, render);
-  co_return Text(200, std::move(page));
+  StatusOr<std::string> page = co_await env::RunBlocking<StatusOr<std::string>>(*pool_, render);
+  if (page.ok()) co_return Text(200, *std::move(page));
+  co_return Text(absl::IsUnavailable(page.status()) ? 503 : 500, fmt::format("{}\n", Message(page.status())));
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Restore() {

@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/controller/testing/test_cluster.h"
 #include "lib/env/posix/posix_env.h"
+#include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
 #include "lib/http/testing/exchange.h"
 
@@ -106,6 +108,22 @@ TEST_F(AdminEndpointTest, ErrorNamesSettingWhenPortIsInUse) {
   const auto second = AdminEndpoint::Listen(posix_.env(), {"127.0.0.1", port_}, "1.2.3");
   ASSERT_FALSE(second.ok());
   EXPECT_THAT(std::string(second.status().message()), HasSubstr("metrics.port"));
+}
+
+TEST(ReplicaListingTest, IsBoundedAndAvailableOnlyWhileTheQuorumIsDown) {
+  env::SimWorld world(1);
+  controller::testing::TestCluster cluster;
+  cluster.AddBrokers({1, 2});
+  cluster.AddTopic("orders", {controller::testing::Ids({1, 2})});
+  ReplicaListing listing(world.AddNode("node").env().clock);
+  listing.Load(cluster.image());
+  const std::string page = "topic=orders partition=0 replicas=1,2 complete=1,2\npartitions=1\n";
+  EXPECT_EQ(listing.Page().value_or(""), page);
+  EXPECT_TRUE(absl::IsResourceExhausted(listing.Page(/*max_bytes=*/20).status()));
+  listing.OnApplied();
+  EXPECT_TRUE(absl::IsUnavailable(listing.Page().status()));
+  world.RunFor(ReplicaListing::kMinSilence);
+  EXPECT_EQ(listing.Page().value_or(""), page);
 }
 
 }  // namespace
