@@ -148,7 +148,6 @@ def test_commands_resolve_feature_levels_and_old_records(testbed):
             report,
             "metadata.version has level 31",
             "records below offset 2",
-            "unstable.feature.versions.enable",
         )
         _resolve(kafka_tools, report.problems)
         await_no_problem(apache.bootstrap, "--config", properties)

@@ -275,5 +275,17 @@ TEST(BrokerConfig, ChecksObjectStorage) {
   EXPECT_EQ(Refusal({{url, "file:///ab"}, {"log.dirs", "/a"}}), "accepted");
 }
 
+// Guides for share groups and streams groups in early versions of Kafka 4 ask for these settings.
+TEST(PreviewSettingsTest, DoNotPreventTheStart) {
+  const auto loaded =
+      LoadBrokerConfig({{"unstable.api.versions.enable", "true"},
+                        {"unstable.feature.versions.enable", "true"},
+                        {"group.coordinator.rebalance.protocols", "classic,consumer,share,streams"},
+                        {"group.coordinator.new.enable", "true"},
+                        {"group.share.enable", "true"}});
+  ASSERT_TRUE(loaded.ok()) << loaded.status();
+  EXPECT_GE(loaded->warnings.size(), 2U);
+}
+
 }  // namespace
 }  // namespace dohle::server

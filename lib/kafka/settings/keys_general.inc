@@ -55,10 +55,10 @@ DOHLE_SETTING(max_request_partition_size_limit, kInt, "2000", kMedium, kReadOnly
  "The maximum number of partitions in one DescribeTopicPartitions response.")
 DOHLE_KEY(server_max_startup_time_ms, kLong, "9223372036854775807", kMedium, kReadOnly, AtLeast("0"), kAccepted, kInternal,
  "This setting has no effect, because startup has no deadline.")
-DOHLE_KEY(unstable_api_versions_enable, kBoolean, "false", kHigh, kReadOnly, Any(), kRefused, kInternal,
- "Dohle supports only stable API versions.")
-DOHLE_KEY(unstable_feature_versions_enable, kBoolean, "false", kHigh, kReadOnly, Any(), kRefused, kInternal,
- "Dohle supports only stable feature versions.")
+DOHLE_KEY(unstable_api_versions_enable, kBoolean, "false", kHigh, kReadOnly, Any(), kAccepted, kInternal,
+ "This setting has no effect, because Dohle serves all stable API versions and no others.")
+DOHLE_KEY(unstable_feature_versions_enable, kBoolean, "false", kHigh, kReadOnly, Any(), kAccepted, kInternal,
+ "This setting has no effect, because Dohle supports all stable feature versions and no others.")
 DOHLE_KEY(metric_reporters, kList, "org.apache.kafka.common.metrics.JmxReporter", kLow, kClusterWide, ListOf("", kMayBeEmpty), kAccepted, kPlain,
  "This setting has no effect, because metrics are served in Prometheus format on metrics.port.")
 DOHLE_KEY(kafka_metrics_reporters, kList, "", kLow, kReadOnly, ListOf("", kMayBeEmpty), kAccepted, kPlain,
