@@ -48,7 +48,8 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
       store_(archive::CountRequests(components.store, components.registry)),
       journal_(ToJournalOptions(config_, cluster_id, rules), *store_, metadata_log_, env),
       link_(ArchiveService::kCatalog, components.services, config_, env),
-      catalog_(config_.node_id, std::bind_front(&ArchiveLink::Send, &link_), env) {
+      catalog_(config_.node_id, std::bind_front(&ArchiveLink::Send, &link_), env,
+               std::bind_front(&ArchivePlane::RecordUploads<archive::LogChange>, this)) {
   components.services.Register(ArchiveService::kCatalog,
                                std::bind_front(&archive::Journal::Serve, &journal_));
   if (!config_.broker_role) return;
@@ -78,7 +79,8 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   options.report_loss = std::move(components.report_loss);
   tiering_.emplace(std::move(options), env, components.partitions, catalog_, *store_, *reader_);
   archive::RefillerOptions refilling{config_.node_id, tiering_->options(),
-                                     std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_)};
+                                     std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_),
+                                     config_.metadata_log_dir};
   refiller_.emplace(std::move(refilling), env, components.partitions, catalog_, *store_,
                     components.isr_updates);
 }

@@ -55,6 +55,14 @@ class ArchivePlane {
   // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has been stopped too.
   env::Task<void> Join();
 
+  // Must succeed before a broker sends `changes` to the controller. See Refiller::RecordUploads().
+  template <typename Change>
+  env::Task<Status> RecordUploads(const std::vector<Change>& changes) {
+    std::vector<archive::UploadBound> uploads;
+    for (const Change& change : changes) uploads.push_back(archive::BoundOf(change));
+    return refiller_->RecordUploads(std::move(uploads));
+  }
+
   archive::Journal& journal() { return journal_; }
   archive::CatalogClient& catalog() { return catalog_; }
   object_store::ObjectStore& store() { return *store_; }

@@ -36,9 +36,12 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
       .partitions = components.partitions,
       .metrics = metrics_,
       .rules = rules,
-      .retention = [live = &components.live_config] {
-        return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);
-      }};
+      .retention =
+          [live = &components.live_config] {
+            return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);
+          },
+      .before_changes =
+          std::bind_front(&ArchivePlane::RecordUploads<archive::BackupChange>, &components.archive_plane)};
   member_.emplace(components.config.node_id, std::move(parts), env);
 }
 

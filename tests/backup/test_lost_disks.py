@@ -1,5 +1,6 @@
 """Destroys every disk of a partition, and checks that it continues from the bucket."""
 
+import os
 import shutil
 
 from backup.backup_cluster import BackupCluster, backup_to
@@ -49,12 +50,32 @@ def test_all_replicas_continue_from_the_backup(tmp_path):
         cluster.await_point()
 
 
+def test_a_crashed_single_replica_serves_without_the_bucket(tmp_path):
+    store = Directory(tmp_path / "store")
+    with BackupCluster(tmp_path, backup_to(store), 1) as cluster:
+        cluster.start().topic("orders", 1).produce("orders", 0, 100).await_point()
+        store.stop()
+        for count in (200, 300):
+            cluster.nodes[1].kill()
+            cluster.nodes[1].start()
+            cluster.await_whole("orders")
+            cluster.produce("orders", count - 100, count)
+        store.start()
+        cluster.await_point()
+        equal(list(range(300)), cluster.numbers("orders"), "the records")
+
+
 def test_administrator_gives_up_a_lost_bucket(tmp_path):
     store = Directory(tmp_path / "store")
     with BackupCluster(tmp_path, backup_to(store), 1) as cluster:
         cluster.start().topic("orders", 1).produce("orders", 0, 100).await_point()
+        [segment] = cluster.nodes[1].data.rglob("orders-0/*.log")
+        size = segment.stat().st_size
+        cluster.produce("orders", 100, 200).await_point()
         cluster.nodes[1].kill()
         store.stop()
+        # The log loses records that the bucket has, as it can in a power failure.
+        os.truncate(segment, size)
         cluster.nodes[1].start()
         await_reason(cluster)
         cluster.dohle("cluster", "config", "unset", ARCHIVE_ID, "--yes")

@@ -23,8 +23,8 @@ StatusOr<JournalState> ReplayAll(JournalState state, const std::vector<std::stri
 
 }  // namespace
 
-CatalogReplica::CatalogReplica(NodeId broker, Send send, env::Env& env)
-    : broker_(broker), send_(std::move(send)), env_(env) {
+CatalogReplica::CatalogReplica(NodeId broker, Send send, env::Env& env, BeforeChanges before_changes)
+    : broker_(broker), send_(std::move(send)), env_(env), before_changes_(std::move(before_changes)) {
   catalog_.Set(nullptr);
   health_.Set(std::make_shared<const ArchiveHealth>(
       ArchiveHealth{.message = "The active controller has not sent the catalog yet."}));
@@ -112,6 +112,8 @@ env::Task<void> CatalogReplica::Loop(env::RunningTasks::Hold) {
 }
 
 env::Task<StatusOr<std::vector<Status>>> CatalogReplica::Synchronize(CatalogRequest request) {
+  if (before_changes_ && !request.changes.empty())
+    DOHLE_CO_RETURN_IF_ERROR(co_await before_changes_(request.changes));
   std::vector<Status> results;
   std::string checkpoint;
   JournalState state = state_;

@@ -25,8 +25,11 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   // Passes an encoded request to Journal::Serve() on the active controller.
   using Send = std::function<env::Task<StatusOr<std::string>>(std::string)>;
 
-  // `env` must outlive this object.
-  CatalogReplica(NodeId broker, Send send, env::Env& env);
+  // Runs before changes are sent, and makes them fail if it returns an error.
+  using BeforeChanges = std::function<env::Task<Status>(const std::vector<LogChange>&)>;
+
+  // `env` must outlive this object. `before_changes` may be null.
+  CatalogReplica(NodeId broker, Send send, env::Env& env, BeforeChanges before_changes = nullptr);
 
   void Start();
   // Makes current and later calls fail at once with kCancelled.
@@ -63,6 +66,7 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   const NodeId broker_;
   const Send send_;
   env::Env& env_;
+  const BeforeChanges before_changes_;
   JournalState state_;
   metadata::Published<Catalog> catalog_;
   metadata::Published<ArchiveHealth> health_;

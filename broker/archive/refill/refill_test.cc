@@ -320,6 +320,56 @@ TEST_F(RefillTest, ALostPackCostsItsRecordsAndExposesNoAbortedOnes) {
   EXPECT_EQ(reported_skips_, (std::vector{Offset(1), Offset(2)}));
 }
 
+class UploadBoundsTest : public RefillTest {
+ protected:
+  static UploadBound Bound(int32_t epoch, int64_t end) {
+    return {kId, LeaderEpoch(epoch), Offset(0), Offset(end)};
+  }
+  // Returns whether a new process would trust a log with these offsets.
+  bool Covers(int32_t epoch, int64_t start, int64_t end) {
+    const replica::ObservedLog log{
+        .leader_epoch = LeaderEpoch(epoch), .log_start = Offset(start), .log_end = Offset(end)};
+    return UploadBounds(node_.env(), "/bounds").Covers(kId, log);
+  }
+
+  const Status created_ = node_.env().file_system.CreateDirectories("/bounds");
+  UploadBounds bounds_{node_.env(), "/bounds"};
+};
+
+TEST_F(UploadBoundsTest, CoverOnlyALogThatHasEverythingThatWasUploaded) {
+  bounds_.Raise(Bound(3, 7));
+  ASSERT_EQ(Run(bounds_.Store()), OkStatus());
+  EXPECT_FALSE(Covers(5, 0, 9)) << "an earlier leader may have uploaded more";
+  bounds_.Begin(Bound(3, 5));
+  ASSERT_EQ(Run(bounds_.Store()), OkStatus());
+  EXPECT_TRUE(Covers(5, 0, 7));
+  EXPECT_FALSE(Covers(5, 0, 6)) << "the log has lost an uploaded record";
+  EXPECT_FALSE(Covers(5, 7, 7)) << "the log may have lost its segments";
+  EXPECT_FALSE(Covers(6, 0, 7)) << "another leader may have uploaded more";
+  EXPECT_FALSE(Covers(3, 0, 7)) << "the metadata is older than the file";
+  bounds_.Prune(metadata::MetadataImage());
+  ASSERT_EQ(Run(bounds_.Store()), OkStatus());
+  EXPECT_FALSE(Covers(5, 0, 7));
+}
+
+TEST_F(UploadBoundsTest, ProveNothingAfterDamageOrAFailedWrite) {
+  const std::string path = env::JoinPath("/bounds", kUploadBoundsFile);
+  bounds_.Begin(Bound(3, 5));
+  ASSERT_EQ(Run(bounds_.Store()), OkStatus());
+  std::string bytes = node_.env().file_system.ReadFileToString(path).value();
+  bytes.back() ^= 2;
+  ASSERT_EQ(node_.env().file_system.WriteFileAtomically(path, bytes), OkStatus());
+  EXPECT_FALSE(Covers(5, 0, 9));
+
+  bounds_.Raise(Bound(3, 6));
+  ASSERT_EQ(Run(bounds_.Store()), OkStatus());
+  ASSERT_TRUE(Covers(5, 0, 6));
+  node_.disk().AddFault({.pattern = "/bounds/*", .op = env::DiskOp::kWrite});
+  bounds_.Raise(Bound(3, 8));
+  EXPECT_EQ(Run(bounds_.Store()), OkStatus());
+  EXPECT_FALSE(Covers(5, 0, 6));
+}
+
 TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {
   AddChunk({SimpleBatch(5)});
   archive_.refresh_failure = UnavailableError("down");

@@ -9,6 +9,7 @@
 #include "lib/base/backoff.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/with_timeout.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle::archive {
@@ -18,6 +19,8 @@ constexpr Backoff kRefillBackoff{absl::Milliseconds(100), absl::Seconds(3)};
 // Most leaders lack nothing, and need less time than this to learn it.
 constexpr absl::Duration kUnreportedWait = absl::Seconds(5);
 constexpr absl::Duration kRefillReportInterval = absl::Seconds(1);
+// A log that seems complete still gives the catalog this long, because it may be an older copy of its directory.
+constexpr absl::Duration kProvenLogPatience = absl::Seconds(2);
 constexpr uint64_t kRefillMemoryBytes = 64 << 20;
 
 // The recovery of one partition in one leader epoch.
@@ -26,6 +29,7 @@ struct RefillJob {
   TopicPartition name;
   LeaderEpoch leader_epoch;
   env::MonotonicTime began;
+  bool is_only_replica = false;
   RefillProgress progress;
   bool waits = false;                   // True while the partition is unavailable because of this job.
   std::optional<TieringProblem> cause;  // The reason why the last attempt has failed.
@@ -112,6 +116,45 @@ struct Refiller::Driver {
     for (const auto& entry : jobs) entry.second->stop.Stop();
   }
 
+  // This is a task of its own, because a partition's lane can wait for a hung disk.
+  env::Task<void> FollowSingleLeaders(env::RunningTasks::Hold) {
+    while (!stop.stopped()) {
+      const metadata::ImagePtr image = latest_metadata.Current();
+      const std::vector<PartitionId> unbounded = FindUnbounded(*image);
+      for (const PartitionId& id : unbounded) co_await BeginBound(id);
+      // The metadata of a broker that is starting would prune everything.
+      if (image->cluster.Broker(options.node_id) != nullptr) (co_await StoreBounds()).IgnoreError();
+      // The end of a restore changes no partition.
+      const absl::Duration timeout = unbounded.empty() ? absl::InfiniteDuration() : kUnreportedWait;
+      co_await single_leaders_changed.WaitFor(timeout);
+    }
+  }
+
+  std::vector<PartitionId> FindUnbounded(const metadata::MetadataImage& image) const {
+    std::vector<PartitionId> ids;
+    for (const auto& [topic_id, topic] : image.topics.by_id) {
+      for (const auto& [index, partition] : topic.partitions) {
+        if (partition.leader == options.node_id && partition.replicas.size() == 1 &&
+            !bounds.HasBegun({topic_id, index}, partition.leader_epoch))
+          ids.push_back({topic_id, index});
+      }
+    }
+    return ids;
+  }
+
+  env::Task<void> BeginBound(PartitionId id) {
+    const std::shared_ptr<replica::Partition> partition = partitions.Find(id.topic_id, id.index);
+    if (partition == nullptr) co_return;
+    const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(*partition);
+    if (log.ok() && log->leader && !log->config->restoring())
+      bounds.Begin({id, log->leader_epoch, log->log_start, log->log_end});
+  }
+
+  env::Task<Status> StoreBounds() {
+    bounds.Prune(*latest_metadata.Current());
+    return bounds.Store();
+  }
+
   bool IsDue(const metadata::MetadataImage& image, const metadata::PartitionRegistration& partition) const {
     return partition.leader == options.node_id && metadata::AwaitsRefill(image, partition);
   }
@@ -134,7 +177,11 @@ struct Refiller::Driver {
         std::shared_ptr<RefillJob>& job = jobs[id];
         if (job != nullptr && job->leader_epoch == partition.leader_epoch) continue;
         if (job != nullptr) job->stop.Stop();
-        job.reset(new RefillJob{id, {topic.name, index}, partition.leader_epoch, env.clock.Now()});
+        job.reset(new RefillJob{id,
+                                {topic.name, index},
+                                partition.leader_epoch,
+                                env.clock.Now(),
+                                partition.replicas.size() == 1});
         env::Spawn(*env.executors.front(), RunJob(job, reporting.Take()));
       }
     }
@@ -212,20 +259,30 @@ struct Refiller::Driver {
     Catalog copies;
     if ((config->remote_storage_enable || refill.uses_backup) && !config->restoring() &&
         !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
-      const StatusOr<std::shared_ptr<const Catalog>> refreshed = co_await catalog.Refresh();
+      const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(*partition);
+      const bool proven =
+          job.is_only_replica && log.ok() && job.progress.own_end == kNoOffset && bounds.Covers(job.id, *log);
+      auto refresh = RefreshCatalog(running.Take());
+      const absl::Duration patience = proven ? kProvenLogPatience : absl::InfiniteDuration();
+      const StatusOr<std::shared_ptr<const Catalog>> refreshed =
+          co_await env::WithTimeout(patience, std::move(refresh));
       const ArchiveHealth health = catalog.Health();
-      if (!refreshed.ok()) {
+      if (!refreshed.ok() && !proven) {
         job.cause = health.ok() ? StoreProblem(StatusCode::kUnavailable, "use the controller's catalog of",
                                                options.archive)
                                 : JournalProblem(health, options.archive);
         co_return refreshed.status();
       }
-      copies = **refreshed;
+      if (refreshed.ok()) copies = **refreshed;
       refill.archive_is_damaged = health.problem == ArchiveProblem::kDamaged;
     }
     const Status status = co_await RefillPartition(*partition, copies, downloads, refill, job.progress);
     if (!status.ok()) job.cause = CauseOfFailedRefill(status, options.archive);
     co_return status;
+  }
+
+  env::Task<StatusOr<std::shared_ptr<const Catalog>>> RefreshCatalog(env::RunningTasks::Hold) {
+    co_return co_await catalog.Refresh();
   }
 
   // One write covers all partitions, so the jobs that ask while it runs share the next one.
@@ -251,6 +308,8 @@ struct Refiller::Driver {
   metadata::MetadataCache latest_metadata;
   std::atomic<bool> has_new_leaders{false};
   env::AutoResetEvent wake;
+  env::AutoResetEvent single_leaders_changed;
+  UploadBounds bounds{env, options.directory};
   env::StopSignal stop;
   env::RunningTasks running;    // It counts the tasks that use partitions or the store.
   env::RunningTasks reporting;  // It counts the jobs, which may be waiting for the controller.
@@ -272,11 +331,23 @@ Refiller::Refiller(RefillerOptions options, env::Env& env, const replica::Partit
 
 Refiller::~Refiller() = default;
 
-void Refiller::Start() { env::Spawn(*driver_->env.executors.front(), driver_->Run(driver_->running.Take())); }
+void Refiller::Start() {
+  env::Executor& executor = *driver_->env.executors.front();
+  env::Spawn(executor, driver_->Run(driver_->running.Take()));
+  env::Spawn(executor, driver_->FollowSingleLeaders(driver_->running.Take()));
+}
+
+env::Task<Status> Refiller::RecordUploads(std::vector<UploadBound> uploads) {
+  if (driver_->stop.stopped()) co_return absl::CancelledError("This broker is stopping.");
+  const env::RunningTasks::Hold hold = driver_->running.Take();
+  for (const UploadBound& upload : uploads) driver_->bounds.Raise(upload);
+  co_return co_await driver_->StoreBounds();
+}
 
 env::Task<void> Refiller::Stop() {
   driver_->stop.Stop();
   driver_->wake.Notify();
+  driver_->single_leaders_changed.Notify();
   co_await driver_->running.WaitUntilIdle();
 }
 
@@ -287,6 +358,8 @@ env::Task<void> Refiller::Publish(const metadata::MetadataUpdate& update) {
   for (const replica::AssignedPartition& changed :
        replica::ChangedPartitions(update, driver_->options.node_id, update.changes.everything)) {
     if (driver_->IsDue(*update.after, *changed.registration)) driver_->has_new_leaders = true;
+    if (changed.registration->replicas.size() == 1 || !changed.registration->adding_replicas.empty())
+      driver_->single_leaders_changed.Notify();
   }
   if (update.changes.everything || !update.changes.partitions.empty()) driver_->wake.Notify();
   co_return;

@@ -3,7 +3,8 @@
 // the leader has recovered, and the resulting metadata makes the replica lead.
 //
 // A partition does not wait for the catalog if it is neither tiered nor backed up, if it is being restored, or if the
-// metadata names no archive. Removing that name is how an administrator gives up a lost bucket.
+// metadata names no archive. Removing that name is how an administrator gives up a lost bucket. A single replica
+// waits only briefly if it can prove that it lacks nothing (see upload_bounds.h).
 //
 // Everything runs on the first executor of the environment. Only Publish() may be called on another one.
 #pragma once
@@ -13,6 +14,7 @@
 #include <optional>
 
 #include "broker/archive/catalog/catalog_client.h"
+#include "broker/archive/refill/upload_bounds.h"
 #include "broker/archive/tiering/problem.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
@@ -27,6 +29,7 @@ struct RefillerOptions {
   TieringOptions archive;
   // Receives the reason why a partition has been waiting for several seconds, or nothing once none does.
   std::function<void(std::optional<TieringProblem>)> report;
+  std::string directory;  // It holds kUploadBoundsFile.
 };
 
 // The owner must register the object as a metadata publisher after the ReplicaSet.
@@ -43,6 +46,9 @@ class Refiller : public metadata::MetadataPublisher {
   env::Task<void> Stop();
   // Waits for the requests to the controller. The caller first calls Stop(), and stops `controller`.
   env::Task<void> Join();
+
+  // Must succeed before this broker offers the records of `uploads` to the catalog.
+  env::Task<Status> RecordUploads(std::vector<UploadBound> uploads);
 
   std::string_view name() const override { return "refiller"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;

@@ -96,6 +96,11 @@ env::Task<void> RoundMember::Upload(const RoundCommand& command, RoundReport* re
   }
   UploadedCut cut =
       co_await parts_.source.Upload(std::max(deadline - env_.clock.Now(), absl::ZeroDuration()));
+  if (parts_.before_changes && !cut.changes.empty()) {
+    const Status recorded = co_await parts_.before_changes(cut.changes);
+    report->failed = !recorded.ok();
+    if (report->failed) co_return;
+  }
   report->changes = std::move(cut.changes);
   report->stale = std::move(cut.stale);
   if (command.transactions_unknown) {

@@ -34,6 +34,8 @@ class RoundMember {
     BackupMetrics& metrics;
     ArchiveRules rules;
     std::function<RetentionDefaults()> retention = nullptr;  // It may be null.
+    // Runs before changes are reported, and makes the step fail if it returns an error. It may be null.
+    std::function<env::Task<Status>(const std::vector<BackupChange>&)> before_changes = nullptr;
   };
 
   RoundMember(NodeId broker, Parts parts, env::Env& env)
