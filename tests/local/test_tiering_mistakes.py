@@ -1,5 +1,9 @@
 """Tests that mistakes with object storage are explained, stop no broker and lose no record."""
 
+import os
+import shutil
+import signal
+
 from harness.broker import free_port
 from harness.object_stores import Directory, Minio
 from harness.scenario import check, contains, equal, eventually
@@ -87,3 +91,29 @@ class TestSettings:
         check(has_identity(), "the ServiceAccount lacks the annotation")
         edit_cluster(world, objectStorage=storage)
         eventually(lambda: not has_identity(), "the annotation is removed", LONG)
+
+
+class TestUnreachableBucket:
+    def test_only_a_log_that_has_lost_records_waits_for_the_bucket(self, world, tmp_path):
+        store = world.cleanup.enter_context(Minio(tmp_path / "store"))
+        storage = {"url": store.url, "endpoint": store.endpoint, "credentialsSecretName": "keys"}
+        world.write("keys.yaml", secret("keys", store.credentials))
+        topics = [topic(name, partitions=1) for name in ("intact", "lost")]
+        start_editable(world, *topics, config=CONFIG, objectStorage=storage | {"tierByDefault": True})
+        for name in ("intact", "lost"):
+            fill(world, name)
+            await_uploaded(world, name)
+        pid = world.signal_broker(signal.SIGSTOP)
+        store.stop()
+        shutil.rmtree(volume_of(world, 0) / "log/lost-0")
+        os.kill(pid, signal.SIGKILL)
+        eventually(
+            lambda: "lost-0 is unavailable." in await_store(world, "RefillPending"),
+            "one partition waits",
+            LONG,
+        )
+        world.produce("intact", ["later"])
+        store.start()
+        await_store(world, "ObjectStorageAvailable")
+        world.await_records("intact", [*RECORDS, "later"])
+        eventually(lambda: RECORDS[0] in world.consume("lost"), "the uploaded records return", LONG)

@@ -404,6 +404,7 @@ TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {
   publish("an archive");
   EXPECT_TRUE(updates_.proposals.empty());
   EXPECT_THAT(problem.value_or(TieringProblem()).message, HasSubstr("t-0 is unavailable"));
+  EXPECT_EQ(problem.value_or(TieringProblem()).kind, ProblemKind::kRefillPending);
   publish("");
   EXPECT_FALSE(updates_.proposals.empty());
   EXPECT_FALSE(problem.has_value());

@@ -212,6 +212,8 @@ struct Refiller::Driver {
           "{}`.",
           kArchiveIdProperty);
     }
+    // An outage of the store normally only delays uploads, and is reported as a passing problem.
+    problem.kind = std::min(problem.kind, ProblemKind::kRefillPending);
     return problem;
   }
 

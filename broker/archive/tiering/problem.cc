@@ -4,8 +4,8 @@ namespace dohle::archive {
 
 std::string_view Name(ProblemKind kind) {
   constexpr std::string_view kNames[] = {"AccessDenied",   "WrongBucket",    "OwnedByAnotherCluster",
-                                         "ArchiveDamaged", "RecordsMissing", "Unavailable",
-                                         "UploadBlocked",  "RecallBlocked",  "RefillPending"};
+                                         "ArchiveDamaged", "RecordsMissing", "RefillPending",
+                                         "Unavailable",    "UploadBlocked",  "RecallBlocked"};
   return kNames[static_cast<size_t>(kind)];
 }
 

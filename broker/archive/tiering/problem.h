@@ -18,10 +18,10 @@ enum class ProblemKind : uint8_t {
   kOwnedByAnotherCluster,
   kArchiveDamaged,
   kRecordsMissing,
+  kRefillPending,  // A leader serves no clients until it has copied records from the bucket.
   kUnavailable,
   kUploadBlocked,  // The state of a replica prevents it from uploading or dropping segments.
   kRecallBlocked,
-  kRefillPending,  // A leader serves no clients until it has copied records from the bucket.
 };
 
 // Returns a name such as "AccessDenied".
