@@ -66,6 +66,4 @@ def test_a_cluster_wide_rate_of_an_administrator_throttles_a_copy(world, tmp_pat
         equal(1, len(world.places("invoices")[0]["isrs"]), "the in-sync replicas during the copy")
         dohle("cluster", "config", "unset", *RATES, "--yes")
         eventually(lambda: len(world.places("invoices")[0]["isrs"]) == 2, "the copy ends", LONG)
-        # The lists have no effect without a rate, so the operator reads them only while one is set.
-        dohle("cluster", "config", "set", *(f"{rate}=20000" for rate in RATES), "--yes")
         eventually(lambda: "throttled" not in dohle("topic", "describe", "invoices"), "the lists are removed")

@@ -253,7 +253,7 @@ env::Task<StatusOr<reconcile::Topology>> KafkaModel::Observe(reconcile::KafkaAdd
   }
   topology.quorum = Quorum();
   topology.broker_defaults = defaults_;
-  if (defaults_.contains(reconcile::kLeaderThrottle)) topology.throttled_topics = throttled_topics_;
+  topology.throttled_topics = throttled_topics_;
   co_return topology;
 }
 

@@ -305,7 +305,11 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
     // Remove the topics' throttles first, because only the brokers' rate shows that the operator set them.
     planned->throttle = throttle.operator_rate;
   }
-  if (throttle.operator_rate <= 0) return {};
+  if (throttle.operator_rate <= 0) {
+    // A list has no effect without a rate, but it would take effect as soon as somebody sets one.
+    return throttle.rate_removed && !copies ? ThrottleTopics(topology, {})
+                                            : ThrottleListedReplicas(topology, {}, {});
+  }
   std::set<std::string> copied;
   if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
   if (copies) copied.merge(other_copied_topics);
@@ -317,6 +321,7 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
 ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults,
                               const std::map<std::string, std::string>& remembered) {
   ThrottleState state;
+  state.rate_removed = ThrottleOf(defaults) == 0 && ThrottleOf(remembered) > 0;
   if (ThrottleOf(defaults) == 0) return state;
   state.operator_rate = ThrottleOf(remembered);
   state.set_externally = state.operator_rate == 0;

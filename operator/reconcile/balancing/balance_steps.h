@@ -37,6 +37,7 @@ struct ThrottleState {
   double copied_produce_rate = 0;  // The result of MaxCopiedProduceRate(), or 0 if it is unknown.
   // The topics that the topic reconciler wants to copy once they are throttled (see copy_permits.h).
   std::set<std::string> requested_topics;
+  bool rate_removed = false;  // True if the operator has recorded a rate that the brokers do not have.
 };
 
 // Determines whether the operator or another tool has set the current throttle. `defaults` is the

@@ -371,6 +371,17 @@ TEST_F(BalanceStepsTest, ThrottlesItsCopiesWithTheRateOfAnAdministrator) {
       "orders follower.replication.throttled.replicas=unset\n");
 }
 
+TEST_F(BalanceStepsTest, RemovesItsListsAfterTheRateHasGone) {
+  constexpr char kDone[] = "broker 0\nbroker 1\ntopic orders\norders-0 1\norders-1 0\n";
+  constexpr char kRemoval[] =
+      "brokers 0\norders leader.replication.throttled.replicas=unset\n"
+      "orders follower.replication.throttled.replicas=unset\n";
+  throttled_topics_ = Topics{{"orders", "2147483647:0,0:1"}, {"theirs", "*"}};
+  EXPECT_EQ(ConfigsText(Plan(kDone, kThrottled)), kRemoval);
+  throttled_topics_ = Topics{{"orders", "*"}, {"theirs", "0:1"}};
+  EXPECT_EQ(ConfigsText(Plan(kDone, kThrottled, ObserveThrottle({}, ThrottleConfigs(7)))), kRemoval);
+}
+
 TEST_F(BalanceStepsTest, NamesTheThrottlesOfOtherToolsThatAffectACopy) {
   Topology topology = TopologyText(kMoving).topology;
   const auto warns_of = [&](const char* text, bool foreign_default = false) {

@@ -21,12 +21,6 @@
 
 namespace dohle::reconcile {
 
-// An entry in a list of throttled replicas that matches no replica, because no topic has that many partitions.
-inline constexpr std::string_view kOperatorListMarker = "2147483647:0";
-
-// Returns true if the operator has written this value of kThrottledReplicas as an explicit list.
-inline bool IsOperatorList(std::string_view replicas) { return replicas.starts_with(kOperatorListMarker); }
-
 // All rates apply to one broker.
 struct ThrottleGoals {
   // The throttle that the spec requests. If it is 0, the throttle is derived from the rates below.

@@ -201,8 +201,17 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   auto defaults = co_await kafka->cluster_admin.DescribeBrokerDefaults();
   if (defaults.ok()) topology.broker_defaults = *std::move(defaults);
   co_await AddBrokerThrottles(kafka->client, &topology);
-  if (HasThrottle(topology) || !topology.broker_throttles.empty())
+  const bool has_rate = HasThrottle(topology) || !topology.broker_throttles.empty();
+  const auto due = lists_due_until_.find(topology.cluster_id);
+  if (has_rate || due == lists_due_until_.end() || clock_.Now() < due->second) {
     co_await AddThrottledTopics(kafka->cluster_admin, &topology);
+    const auto is_own = [](const auto& topic) { return IsOperatorList(topic.second); };
+    const auto& lists = topology.throttled_topics;
+    lists_due_until_.try_emplace(topology.cluster_id, clock_.Now());
+    // A broker can report a list late, so one observation without lists is not enough after a rate.
+    if (has_rate || !lists || std::ranges::any_of(*lists, is_own))
+      lists_due_until_[topology.cluster_id] = clock_.Now() + kTopicConfigCacheTtl;
+  }
   co_return topology;
 }
 

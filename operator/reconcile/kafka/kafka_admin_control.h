@@ -48,6 +48,8 @@ class KafkaAdminControl : public KafkaControl {
   KafkaClients& clusters_;
   const env::Clock& clock_;
   std::map<std::string, TopicConfigs> configs_;  // The cache, keyed by cluster ID.
+  // The time until which the lists of throttled replicas are fetched even without a rate, keyed by cluster ID.
+  std::map<std::string, env::MonotonicTime> lists_due_until_;
 };
 
 // Combines the responses of a cluster into one Topology. Entries of `reassignments` and `dirs` whose
@@ -71,7 +73,7 @@ Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
 // Converts `action` to the types of the Kafka client.
 std::vector<kafka::client::ConfigChange> ToConfigChanges(const AlterConfigs& action);
 
-// Returns true if a cluster-wide replication throttle is set. Only then can topics be throttled.
+// Returns true if a cluster-wide replication throttle is set.
 bool HasThrottle(const Topology& topology);
 
 // Sets Topology::throttled_topics, or leaves it unset if the configuration of some topic cannot be fetched.

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -143,6 +144,12 @@ inline constexpr const char* kLeaderThrottle = "leader.replication.throttled.rat
 inline constexpr const char* kFollowerThrottle = "follower.replication.throttled.rate";
 inline constexpr const char* kThrottledReplicas = "follower.replication.throttled.replicas";
 
+// An entry in a list of throttled replicas that matches no replica, because no topic has that many partitions.
+inline constexpr std::string_view kOperatorListMarker = "2147483647:0";
+
+// Returns true if the operator has written this value of kThrottledReplicas as an explicit list.
+inline bool IsOperatorList(std::string_view replicas) { return replicas.starts_with(kOperatorListMarker); }
+
 struct Topology {
   std::string cluster_id;
   std::vector<BrokerInfo> brokers;  // All registered brokers, including fenced ones, sorted by ID.
@@ -155,7 +162,7 @@ struct Topology {
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;
   // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
-  // It is only fetched while a cluster-wide throttle is set, or while `broker_throttles` is not empty.
+  // It is only fetched while a rate is set, or while a list of the operator may remain.
   std::optional<std::map<std::string, std::string>> throttled_topics;
   // The brokers that override the cluster-wide throttle, each with its lower rate in bytes per second. It is only
   // fetched during reassignments and while a cluster-wide throttle is set.

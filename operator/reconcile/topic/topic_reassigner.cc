@@ -28,12 +28,18 @@ env::Task<Status> TopicReassigner::ObserveReplicas(KafkaClient* kafka,
         absl::IsPermissionDenied(described.status()) || absl::IsUnimplemented(described.status());
     if (!described.ok() && !hidden) co_return described.status();
     if (described.ok()) defaults = *std::move(described);
-    may_be_throttled_ = defaults && ThrottleOf(*defaults) > 0;
   }
+  const bool has_rate = defaults && ThrottleOf(*defaults) > 0;
+  may_be_throttled_ = has_rate || (defaults && may_be_throttled_);
   if (!needed && !may_be_throttled_) co_return OkStatus();
-  DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
+  // The search for leftover lists needs neither the reassignments nor the sizes, nor the permissions for them.
+  std::vector<kafka::client::OngoingReassignment> reassignments;
+  kafka::client::LogDirs dirs;
+  if (needed || has_rate) {
+    DOHLE_CO_ASSIGN_OR_RETURN(reassignments, co_await kafka->cluster_admin.ListReassignments());
+  }
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
-  const kafka::client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
+  if (needed || has_rate) dirs = co_await kafka->admin.DescribeLogDirs();
   snapshot->topology = TopologyOf(snapshot->cluster, topics, reassignments, {}, dirs);
   DiscountUploadedBytes(snapshot->observed.cluster.tiering, &snapshot->topology);
   snapshot->replication = ObserveReplication(snapshot->topology, dirs);

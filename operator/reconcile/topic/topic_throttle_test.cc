@@ -66,6 +66,12 @@ TEST(TopicThrottleTest, PreservesThrottleOfOtherTools) {
       << "the operator does not throttle the reassignments of others";
 }
 
+TEST(TopicThrottleTest, RemovesItsListsAfterTheRateHasGone) {
+  EXPECT_EQ(Plan(kIdle, {}, {{"t", "2147483647:0,0:1"}, {"u", "*"}}, {}),
+            "t leader.replication.throttled.replicas=-\n"
+            "t follower.replication.throttled.replicas=-\ncopy, throttled");
+}
+
 TEST(TopicThrottleTest, ChangesNothingWhileConfigIsUnknown) {
   Topology topology = TopologyText(kIdle).topology;
   TopicThrottle plan = PlanTopicThrottle(topology, {"t"});
