@@ -3636,7 +3636,7 @@ spec:
                   takeOverFrom:
                     description: The previous owner of the archive, which a restored
                       Cluster reports in the condition `ObjectStorageReady`. Set it
-                      only if that Cluster is gone for good. If omitted, the Cluster
+                      only if that Cluster will never run again. If omitted, the Cluster
                       does not change an archive that has another owner.
                     maxLength: 253
                     type: string

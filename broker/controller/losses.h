@@ -29,7 +29,8 @@ std::vector<kafka::Loss> LossesOfElections(const DecisionContext& context, const
 // stored form. Returns INVALID_CONFIG if there is no such loss.
 ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records);
 
-// Returns the records that add `points` to the losses with these ids, unless a loss is gone or has a point.
+// Returns the records that add `points` to the losses with these ids, except to those that no longer exist
+// or already have a point.
 RecordList RestorePointRecords(const MetadataImage& image,
                                const std::map<std::string, kafka::Loss::RestorePoint>& points);
 

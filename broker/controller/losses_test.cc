@@ -11,7 +11,7 @@
 namespace dohle::controller {
 namespace {
 
-// The parameter says whether the cluster has eligible leader replicas.
+// The parameter is true if the cluster has eligible leader replicas.
 class LossesTest : public ::testing::TestWithParam<bool> {
  protected:
   void SetUp() override {

@@ -208,7 +208,7 @@ TEST_F(ReassignmentsTest, NewReplicasNeverRaiseTheMinimumBeforeTheEnd) {
   EXPECT_EQ(EffectiveMinIsr(view()), 1);
   EXPECT_EQ(Alter(Request({{1, 3, 4}}, 0, "single")), kOk);
   EXPECT_EQ(EffectiveMinIsr(view()), 1);
-  // The leader goes on committing alone, so a replica that leaves the ISR must not stay eligible.
+  // The leader continues to commit alone, so a replica that leaves the ISR must not stay eligible.
   set_isr(Ids({1, 3}));
   set_isr(Ids({1}));
   EXPECT_TRUE(cluster.Partition("single").elr.empty());

@@ -17,7 +17,7 @@ inline constexpr int64_t kMaxTombstoneHoldMs = int64_t{7} * 24 * 3600 * 1000;
 // Runs one round of compaction on `partition`. The lane is free while records are read and written. `stop`
 // ends the round early, and `throttle` limits its disk traffic. `hash_key` should be random, and `now_ms` is
 // the time on the wall clock. Returns kFailedPrecondition while the replica is being repaired, rebuilt or
-// moved, and if a reader has begun to need the tombstones. The other errors are those of storage::LogCleaner.
+// moved, and if a new reader needs the tombstones. The other errors are those of storage::LogCleaner.
 //
 // Only records below `checkpointed` are compacted. It must not exceed the recovery point in the checkpoint
 // file.

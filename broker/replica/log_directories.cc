@@ -151,7 +151,7 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
 }
 
 env::Task<void> LogDirectories::RemoveExpiredSetAside() {
-  std::vector<std::pair<std::string, bool>> paths;  // The flag says whether the directory is almost full.
+  std::vector<std::pair<std::string, bool>> paths;  // The flag is true if the directory is almost full.
   env::LaneGuard in_lane = co_await lane_.Enter();
   for (const auto& directory : logs_.directories()) {
     if (!directory->offline()) paths.emplace_back(directory->path(), reserve(directory->id()).low());

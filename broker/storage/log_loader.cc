@@ -141,7 +141,7 @@ Status LogLoader::LoadCompactionState(const PartitionListing& listing, LogState&
     return OkStatus();
   }
   // The cleaner checkpoint suffices for a log of Apache Kafka. It lags behind an interrupted compaction, however,
-  // and says nothing about a log that was copied from a compacted one.
+  // and does not cover a log that was copied from a compacted one.
   Offset end = listing.has_compaction_state ? state.offsets.end() : *cleaned_to;
   if (manifest_ != nullptr)
     end = std::max(cleaned_to.value_or(Offset(0)), manifest_->high_watermark.value_or(end));

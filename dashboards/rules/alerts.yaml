@@ -85,7 +85,7 @@ groups:
             or max by (namespace, dohle_cluster) (last_over_time(dohle_losses[1h]))) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} losses of records that nobody has acknowledged."
+          summary: "{{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} unacknowledged losses of records."
           description: Records that may have been committed are no longer served. They may still be set aside or in the backup. Run dohle cluster losses.
           runbook: docs/runbooks/DohleRecordsLost.md
       # The last stable offset is the high watermark minus the lag. Together with `for`, the wait is five minutes

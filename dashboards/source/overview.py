@@ -257,7 +257,7 @@ def _losses():
         "Were records lost?",
         stat(
             "Unacknowledged losses",
-            "The losses of records that may have been committed. Each counts until somebody acknowledges it, "
+            "The losses of records that may have been committed. Each counts until it is acknowledged, "
             "as the runbook DohleRecordsLost describes.",
             styles.CRITICAL_IF_ANY,
             losses,

@@ -50,7 +50,8 @@ struct Loss {
   // -1 if the offsets are not used again.
   int32_t leader_epoch = -1;
   int32_t broker = -1;  // The broker that has found the loss, or -1 for the controller.
-  // The directory on `broker` that holds the records, or the key of their first object. It is empty if they are gone.
+  // The directory on `broker` that holds the records, or the key of their first object. It is empty if no copy
+  // was kept.
   std::string set_aside = {};
   int64_t time_ms = 0;  // The Unix time at which the loss was found.
 
@@ -77,7 +78,7 @@ struct Loss {
 // a loss that is already known. The receiver fills in `broker`, and `time_ms` if that is 0.
 using LossSink = std::function<void(Loss)>;
 
-// Returns true for the topic of the operator's probes, whose records nobody needs. It has no losses.
+// Returns true for the topic of the operator's probes. No application reads it, so its losses are not reported.
 constexpr bool HasDisposableRecords(std::string_view topic) { return topic == "__dohle_canary"; }
 
 // Returns the key under which the metadata stores `loss`. Repeated reports of one loss have the same key. It does not

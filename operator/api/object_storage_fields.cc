@@ -209,7 +209,7 @@ void DescribeStoreFields(FieldVisitor& v, ObjectStorage& s) {
       s.tier_by_default);
   v.Scalar({.name = "takeOverFrom",
             .doc = "The previous owner of the archive, which a restored Cluster reports in the condition "
-                   "`ObjectStorageReady`. Set it only if that Cluster is gone for good. If omitted, the "
+                   "`ObjectStorageReady`. Set it only if that Cluster will never run again. If omitted, the "
                    "Cluster does not change an archive that has another owner.",
             .max_length = 253},
            s.take_over_from);

@@ -48,7 +48,7 @@ def test_healing_restarts_a_hung_broker(world):
         )
         await_in_sync(world)
     check(
-        "the quorum has not heard from broker" in world.event("main", "RestartHungBroker"),
+        "the quorum has had no heartbeat from broker" in world.event("main", "RestartHungBroker"),
         "the event does not give the reason for the restart",
     )
     finish_stream(world, stream, "hung", 6)

@@ -159,7 +159,7 @@ env::Task<uint64_t> ObjectChecker::Examine(std::vector<UnusableObject> objects) 
   // All objects seem unusable if this node's keys are unreadable, or if the bucket has been replaced.
   const Status readable = co_await writer_.CheckOwnership();
   if (!readable.ok()) co_return bytes;
-  // An object that has gone out of use since it was queued may have been collected.
+  // The collector may have deleted an object that became unused after it was queued.
   const std::vector<StoredObject> in_use = co_await LookUp(std::move(failed));
   for (size_t i = 0; i < objects.size(); ++i) {
     const bool retired = objects[i].in_use() &&

@@ -77,7 +77,8 @@ class ObjectChecker {
   std::map<PackId, env::MonotonicTime> recent_;  // The suspects that are ignored until these times.
   env::MonotonicTime urgent_at_;
   std::vector<Sweep> sweeps_{{Sweep::Kind::kUnusable}, {Sweep::Kind::kInUse}, {Sweep::Kind::kRetired}};
-  // The cycle of kInUse continues after this id, and ends with this sequence. It has not begun while that is negative.
+  // The sweep kInUse continues after the object `cursor_`, and ends with the sequence `cycle_end_`. A negative
+  // sequence means that the sweep has not started.
   PackId cursor_{-1, 0};
   int64_t cycle_end_ = -1;
   bool first_cycle_ = true;

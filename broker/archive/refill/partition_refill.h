@@ -1,4 +1,4 @@
-// Brings one replica up to the copy in the bucket. The replica follows replica::kArchiveLeader meanwhile, so records
+// Appends the records that only the bucket has to one replica. The replica follows replica::kArchiveLeader, so records
 // are appended and set aside by the same rules as on any follower.
 //
 // If the log needed records, those after the end of the copy are lost, and so are their markers:

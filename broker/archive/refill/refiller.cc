@@ -208,7 +208,8 @@ struct Refiller::Driver {
         ToString(named->name), waiting > 1 ? ", like other partitions of this broker" : "", problem.message);
     if (needs_bucket) {
       problem.message += fmt::format(
-          " Only if the bucket is lost for good, give up all its records with `dohle cluster config unset "
+          " If the bucket is permanently lost, and only then, give up its records with `dohle cluster config "
+          "unset "
           "{}`.",
           kArchiveIdProperty);
     }

@@ -104,7 +104,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
   }
 
   DropPermit permit;
-  // The archived offsets of which Synchronize() does not tell the replica.
+  // Synchronize() does not report this range of archived offsets to the replica.
   std::atomic<int64_t> withheld_from{0};
   std::atomic<int64_t> withheld_end{0};
   std::atomic<bool> pass_requested{true};

@@ -209,7 +209,7 @@ std::optional<ShareStateJob> ShareStates::TakeCheck(std::string_view group_id) {
 void ShareStates::PlanRepair(const Call& call, ShareStateJob* job) {
   ShareGroup* group = core_.Find<ShareGroup>(job->group_id);
   if (group == nullptr || IsBusy(*group)) return core_.Respond(call.id, ShareJobResponse());
-  // An administrator may have deleted the states since the check has begun.
+  // An administrator may have deleted the states during the check.
   for (ShareStateJob::Topic& topic : job->topics) {
     std::erase_if(topic.partitions, [&](const ShareStateJob::Partition& partition) {
       return !group->IsInitialized({topic.id, partition.index});

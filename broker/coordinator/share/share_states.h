@@ -19,7 +19,7 @@ namespace dohle::coordinator {
 
 class ShareStates {
  public:
-  // All arguments must outlive this object. `topics` tells which topics are being restored, and may be null.
+  // All arguments must outlive this object. `topics` identifies the topics that are being restored, and may be null.
   ShareStates(ShardCore& core, ShareMembership& membership, const TopicLookup* topics)
       : core_(core), membership_(membership), topics_(topics) {}
 

@@ -29,7 +29,7 @@ struct ReplicationRules {
   bool check_verification_guard = true;
   // Consumers with read_committed read only below the last stable offset.
   bool read_below_last_stable_offset = true;
-  // Consumers with read_committed are told which transactions were aborted.
+  // Consumers with read_committed receive the list of aborted transactions.
   bool list_aborted_transactions = true;
   // A follower that may have missed a tombstone or a transaction marker rebuilds its log from the leader.
   bool rebuild_stale_followers = true;

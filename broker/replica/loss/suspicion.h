@@ -17,7 +17,7 @@ namespace dohle::replica {
 struct Suspicion {
   // The values are stored.
   enum class Kind : uint8_t {
-    kEmptied = 0,    // The log directory of the replica is gone, so its offsets are unknown.
+    kEmptied = 0,    // The log directory of the replica is missing, so its offsets are unknown.
     kShortened = 1,  // The log has lost its end, or `loss.set_aside` holds a part of it.
     kStrayLog = 2,   // `loss.set_aside` is a whole log that the metadata does not assign to this broker.
     kLost =

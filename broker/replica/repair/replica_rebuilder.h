@@ -4,7 +4,7 @@
 // A follower replaces its segments one after the other with the batches that its leader has for the same
 // offsets, and then derives its producer state again. All batches must come from one version of the leader's
 // log, so the rebuild starts again if the leader changes or removes a tombstone. The leader postpones such
-// removals meanwhile. A replica that leads cannot be rebuilt, so it hands over the leadership if it can.
+// removals during a rebuild. A leader cannot be rebuilt, so it hands over the leadership if it can.
 //
 // A rebuild never truncates the log, and needs free space for one segment. Each old segment stays until its
 // replacement is verified and synced, so a damaged leader can still be repaired from it. After an interruption,

@@ -63,7 +63,7 @@ struct RegistrationOptions {
   const replica::ReplicaSet* replicas = nullptr;
   // It completes the descriptions of the leaderless logs. May be null in tests.
   const replica::LossWatcher* losses = nullptr;
-  // The heartbeats ask for fencing while this monitor reports a problem, and they tell the monitor whether the
+  // The heartbeats ask for fencing while this monitor reports a problem, and they report to the monitor whether the
   // metadata is stale. May be null in tests.
   ProgressMonitor* progress = nullptr;
 };

@@ -111,7 +111,7 @@ class SharePartition {
   // next one combines all changes since then.
   std::optional<ShareState> TakeWrite(int64_t now_ms);
   // Reports the end of the write. After a failure, the members hold their acknowledged records again, unless the
-  // locks have ended meanwhile. The other changes are written again after a delay.
+  // locks have ended during the write. The other changes are written again after a delay.
   void OnWriteEnded(bool succeeded, int64_t now_ms);
 
   // Returns the time at which to call ExpireLocks() and TakeWrite(), or kNever. It may be earlier than necessary.

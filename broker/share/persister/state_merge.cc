@@ -34,8 +34,8 @@ std::vector<StateBatch> MergeBatches(std::vector<StateBatch> batches, Offset sta
   }
   std::ranges::sort(batches, {}, &StateBatch::first_offset);
 
-  // `position` sweeps over the offsets. The batches that have begun form a heap in [begin, heap_end), whose top is
-  // the winner. The batches from `next` on have not begun.
+  // `position` sweeps over the offsets. The batches that start at or before it form a heap in [begin, heap_end), whose
+  // top takes precedence. The batches from `next` on start after `position`.
   std::vector<StateBatch> merged;
   merged.reserve(batches.size());
   const auto begin = batches.begin();

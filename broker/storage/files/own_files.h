@@ -1,4 +1,4 @@
-// Distinguishes the files that a broker creates in the directory of a log from those that somebody else has
+// Distinguishes the files that a broker creates in the directory of a log from those that another program has
 // put there, such as an administrator's copy of a segment. The broker never deletes the latter.
 //
 // A file is recognized by its name. The files of Apache Kafka count too, because Dohle takes over its

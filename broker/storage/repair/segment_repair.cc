@@ -228,7 +228,7 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
   const std::string_view batch = FirstBatch(batches);
   if (!needs_offer_ || batch.empty() || !BatchCrcMatches(batch)) return false;
   const BatchHeader header = DecodeBatchHeader(batch.data());
-  // Records from the object store have empty batches in place of gaps, which ignore the ends of local segments.
+  // The object store fills each gap with an empty batch, which can extend beyond the end of a local segment.
   const bool is_empty = replaces_ && header.record_count == 0;
   const bool is_gap = is_empty && header.next_offset() > hole_->end_offset;
   if (is_empty && !is_gap && header.base_offset < next_offset_ && header.next_offset() > next_offset_) {

@@ -8,7 +8,7 @@ namespace dohle::storage {
 // Describes what depends on the removal of uploaded segments.
 enum class DropUrgency {
   kRoutine,
-  kDamagedSegment,  // Readers wait until a damaged segment is gone.
+  kDamagedSegment,  // Readers wait until a damaged segment has been dropped.
   kFullDisk,        // Producers are about to be refused.
 };
 

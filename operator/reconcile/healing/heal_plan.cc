@@ -87,7 +87,7 @@ class Planner {
 
   void Restart(const HealNode& broker) {
     std::string reason =
-        fmt::format("the quorum has not heard from {} for {}, although its Pod {} is running",
+        fmt::format("the quorum has had no heartbeat from {} for {}, although its Pod {} is running",
                     NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod);
     if (broker.hang_restarts > 0)
       reason += fmt::format(" (earlier restarts for this reason: {})", broker.hang_restarts);
@@ -120,12 +120,11 @@ class Planner {
     if (input_.topology == nullptr) {
       Block(step, "no broker answers, so the operator cannot check whether the node is still running", true);
     } else if (info != nullptr && !info->fenced) {
-      Block(
-          step,
-          fmt::format(
-              "the quorum still hears from {}, so Node {} has not stopped the Pod; check the Node's kubelet",
-              NodeName(broker), broker.node),
-          true);
+      Block(step,
+            fmt::format("the quorum still gets heartbeats from {}, so Node {} has not stopped the Pod; check "
+                        "the Node's kubelet",
+                        NodeName(broker), broker.node),
+            true);
     }
     Block(step, ForceDeleteBlocker(broker), false);
     if (input_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);

@@ -57,7 +57,7 @@ class KafkaAdminControl : public KafkaControl {
 //
 // The caller must fetch `reassignments` before `topics`. A reassignment that completes between the two
 // requests is then recognized and ignored if it removed a replica. One that only added replicas is reported
-// as in progress once more. In the opposite order, temporary replicas would look permanent. That can still
+// as still in progress. In the opposite order, temporary replicas would look permanent. That can still
 // happen for one observation if a reassignment starts between the two requests.
 Topology TopologyOf(const kafka::client::ClusterDescription& cluster,
                     const std::vector<kafka::client::TopicDescription>& topics,

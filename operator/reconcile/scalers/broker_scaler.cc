@@ -63,7 +63,7 @@ std::string ScaleInBlocker(const ClusterResource& cluster) {
 
 env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
   while (!stop->stopped()) {
-    // The loop below suspends, and the cache may change meanwhile.
+    // The loop below suspends, and the cache may change during a suspension.
     const auto evaluated = dependencies_.clusters.all();
     std::erase_if(clusters_, [this](const auto& entry) {
       return !entry.second.busy && dependencies_.clusters.Get(entry.first) == nullptr;

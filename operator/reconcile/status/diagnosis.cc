@@ -209,7 +209,7 @@ class ProblemFinder {
     // Kubernetes briefly marks healthy Nodes as not ready after the API server has stalled.
     Add({kReasonNodeDown,
          fmt::format("Node {} {} down, which affects {}. Start the machine or repair its kubelet. If you are "
-                     "sure that it is off for good, run `kubectl delete node {}`.",
+                     "sure that it will stay off, run `kubectl delete node {}`.",
                      fmt::join(down, " and Node "), down.size() == 1 ? "is" : "are", JoinWithAnd(affected),
                      fmt::join(down, " ")),
          /*transient=*/true});
@@ -275,9 +275,10 @@ class ProblemFinder {
                   "them.",
                   fmt::join(voters, ", "));
     Add({.reason = kReasonNoQuorum,
-         .message = fmt::format("The metadata quorum has no leader. {} If the data of a majority is gone for "
-                                "good, run `kubectl dohle recover-quorum {} -n {}`.",
-                                evidence, s_.cluster->meta.name.name, s_.cluster->meta.name.ns),
+         .message =
+             fmt::format("The metadata quorum has no leader. {} If the data of a majority is permanently "
+                         "lost, run `kubectl dohle recover-quorum {} -n {}`.",
+                         evidence, s_.cluster->meta.name.name, s_.cluster->meta.name.ns),
          .transient = true,
          .stops_writes = lacks_majority || !s_.in_grace_period});
   }

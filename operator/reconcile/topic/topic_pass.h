@@ -39,7 +39,7 @@ struct TopicInputs {
   std::function<bool(const k8s::ObjectName& name, const std::string& uid)> exists;
   // The pending deletions of all clusters. Without a store, a topic that needs a grace period is left behind.
   DeletionStore* deletions = nullptr;
-  std::vector<PendingDeletionRef> pending;  // Those that were made through this address.
+  std::vector<PendingDeletionRef> pending;  // The pending deletions that were requested through this address.
   // Returns true if a deleted Topic of this cluster is waiting for the removal of its finalizer right now.
   std::function<bool()> deletion_waiting;
   // Returns an error if the namespace has no quota left for another topic.

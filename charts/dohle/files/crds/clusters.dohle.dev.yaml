@@ -3342,7 +3342,7 @@ spec:
                       maxProperties: 16
                       type: object
                     takeOverFrom:
-                      description: The previous owner of the archive, which a restored Cluster reports in the condition `ObjectStorageReady`. Set it only if that Cluster is gone for good. If omitted, the Cluster does not change an archive that has another owner.
+                      description: The previous owner of the archive, which a restored Cluster reports in the condition `ObjectStorageReady`. Set it only if that Cluster will never run again. If omitted, the Cluster does not change an archive that has another owner.
                       maxLength: 253
                       type: string
                     tierByDefault:
