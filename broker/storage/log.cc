@@ -6,11 +6,9 @@
 
 #include "broker/storage/producers/producer_replay.h"
 #include "broker/storage/producers/producer_snapshot_format.h"
+#include "broker/storage/remote_boundary.h"
 #include "broker/storage/retention.h"
 #include "broker/storage/segment/leader_epoch_scan.h"
-#include "broker/storage/tiered/archived_range.h"
-#include "broker/storage/tiered/remote_prefix.h"
-#include "broker/storage/tiered/tier_state.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
@@ -44,7 +42,7 @@ StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
   std::unique_ptr<Log> log(new Log(std::move(state), options));
   log->RestoreKeysAndHistory(options);
   // A full disk must not keep the log offline. The manifest describes the remote records too.
-  Status updated = prefix_outdated ? log->UpdateStoredPrefix() : OkStatus();
+  Status updated = prefix_outdated ? log->boundary().UpdateStoredPrefix() : OkStatus();
   if (env::IsDeviceFailure(updated)) return updated;
   // Otherwise, the estimate would rise with every start.
   if (compaction_estimated) updated = log->StoreCompaction(log->compaction_);
@@ -118,7 +116,8 @@ Status Log::ForgetRestoredProducers() {
   if (snapshots_.latest() != log_end_offset()) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(const std::string snapshot, EncodeProducerSnapshot(producers_));
   DOHLE_RETURN_IF_ERROR(snapshots_.Store(log_end_offset(), snapshot));
-  return has_remote_prefix() && local_start_offset() == log_end_offset() ? UpdateStoredPrefix() : OkStatus();
+  return has_remote_prefix() && local_start_offset() == log_end_offset() ? boundary().UpdateStoredPrefix()
+                                                                         : OkStatus();
 }
 
 std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const {
@@ -461,7 +460,7 @@ Status Log::RestartAfter(const RemotePrefix& prefix) {
   Status stored = snapshots_.RemoveAll();
   // The prefix is durable before its segment exists, because that segment alone would suggest a higher log
   // start offset.
-  if (stored.ok() && !prefix.empty()) stored = StorePrefix(prefix);
+  if (stored.ok() && !prefix.empty()) stored = boundary().StorePrefix(prefix);
   if (stored.ok()) stored = snapshots_.LoadLatest(prefix.start_offset, prefix.end_offset, producers_);
   if (!stored.ok()) producers_.Clear();
   const Offset offset = stored.ok() ? prefix.end_offset : prefix.start_offset;
@@ -476,10 +475,8 @@ Status Log::RestartAfter(const RemotePrefix& prefix) {
   keys_.Add(prefix.start_offset, offset, std::nullopt);
   history_ = {kafka::ArrivalTimes(offset.value()), {}};
   epochs_.Replace(JoinEpochs(prefix.epochs, offset, {}));
-  if (tier_ != nullptr) {
-    tier_->archived_end.reset();
-    if (!has_remote_prefix()) stored.Update(UpdateStoredPrefix());
-  }
+  if (tier_ != nullptr) tier_->archived_end.reset();
+  if (tier_ != nullptr && !has_remote_prefix()) stored.Update(boundary().UpdateStoredPrefix());
   DOHLE_RETURN_IF_ERROR(stored);
   truncation_unfinished_ = false;
   DOHLE_RETURN_IF_ERROR(CreateFiles());
@@ -501,7 +498,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
   epochs_.Truncate(offset, std::nullopt);
   producers_.OnHighWatermark(offset);
   // The next start removes a description that is left over.
-  if (ends_prefix) UpdateStoredPrefix().IgnoreError();
+  if (ends_prefix) boundary().UpdateStoredPrefix().IgnoreError();
   return OkStatus();
 }
 
@@ -578,107 +575,26 @@ bool Log::archive_is_known() const { return tier_ != nullptr && tier_->archived_
 
 Offset Log::archived_end() const { return archive_is_known() ? *tier_->archived_end : kNoOffset; }
 
+RemoteBoundary Log::boundary() { return {*directory_, segments_, epochs_, snapshots_, offsets_, tier()}; }
+
 void Log::RecordArchived(const ArchivedRange& archived) {
-  if (!config_->remote_storage_enable) return;
-  TierState& state = tier();
-  state.archived_end = kNoOffset;
-  if (archived.start_offset >= archived.end_offset || archived.start_offset > local_start_offset()) return;
-  // The first epochs are unknown only if several files were lost.
-  const EpochStart first = epochs().entries().empty() ? EpochStart{LeaderEpoch(INT32_MAX), log_end_offset()}
-                                                      : epochs().entries().front();
-  const std::vector<EpochStart> lost = EpochsBetween(archived.epochs, log_start_offset(), first.start_offset);
-  if (!lost.empty() && lost.back().epoch <= first.epoch && first.start_offset <= archived.end_offset)
-    epochs_.Replace(JoinEpochs(lost, first.start_offset, epochs()));
-  state.archived_end = AgreedEnd(archived, epochs().entries(), log_start_offset(), log_end_offset());
-  state.archived_timestamp_ms = archived.max_timestamp_ms;
-  if (archived_end() >= local_start_offset())
-    state.remote_timestamp_ms = std::min(state.remote_timestamp_ms, archived.max_timestamp_ms);
+  if (config_->remote_storage_enable) boundary().RecordArchived(archived);
 }
 
 StatusOr<RemotePrefix> Log::PrefixBelow(Offset offset) {
-  RemotePrefix prefix{log_start_offset(), offset};
-  if (prefix.empty()) return prefix;
-  DOHLE_RETURN_IF_ERROR(FinishTruncation());
-  if (offset <= archived_end()) prefix.max_timestamp_ms = tier().archived_timestamp_ms;
-  if (offset == local_start_offset()) prefix.max_timestamp_ms = tier().remote_timestamp_ms;
-  prefix.epochs = EpochsBetween(epochs().entries(), log_start_offset(), offset);
-  DOHLE_ASSIGN_OR_RETURN(prefix.producer_snapshot, ProducerSnapshotAt(segments_, offset, snapshots_));
-  return prefix;
-}
-
-Status Log::StorePrefix(const RemotePrefix& prefix) {
-  TierState& state = tier();
-  directory_->MarkFirstSegment(prefix.start_offset);
-  DOHLE_RETURN_IF_ERROR(
-      file_system().Open(directory_->PathOf(kTieredMarkerFile), env::OpenMode::kCreate).status());
-  DOHLE_RETURN_IF_ERROR(
-      file_system().WriteFileAtomically(directory_->PathOf(kRemotePrefixFile), EncodeRemotePrefix(prefix)));
-  state.remote_timestamp_ms = prefix.max_timestamp_ms;
-  return snapshots_.Store(prefix.end_offset, prefix.producer_snapshot);
-}
-
-Status Log::UpdateStoredPrefix() {
-  DOHLE_ASSIGN_OR_RETURN(const RemotePrefix prefix, PrefixBelow(local_start_offset()));
-  if (!prefix.empty()) return StorePrefix(prefix);
-  directory_->MarkFirstSegment(segments_.at(0).base_offset());
-  DOHLE_RETURN_IF_ERROR(file_system().Remove(directory_->PathOf(kRemotePrefixFile)));
-  return file_system().Remove(directory_->PathOf(kTieredMarkerFile));
+  if (offset > log_start_offset()) DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  return boundary().PrefixBelow(offset);
 }
 
 Status Log::DropSegmentsBelow(Offset offset) {
-  const Offset end = segments_.at(segments_.IndexOf(offset)).base_offset();
-  if (end <= local_start_offset()) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const RemotePrefix prefix, PrefixBelow(end));
-  // A crash can make each of these segments the first one, which needs a durable snapshot.
-  for (size_t i = 1; i <= segments_.IndexOf(end); ++i) {
-    const SegmentPlace& place = segments_.at(i).place();
-    DOHLE_ASSIGN_OR_RETURN(const std::string snapshot,
-                           ProducerSnapshotAt(segments_, place.base_offset, snapshots_));
-    DOHLE_RETURN_IF_ERROR(snapshots_.Store(place.base_offset, snapshot));
-    if (snapshot.empty() || place.base_offset < recovery_point()) continue;
-    DOHLE_ASSIGN_OR_RETURN(const auto file,
-                           file_system().Open(place.Path(kSnapshotSuffix), env::OpenMode::kReadWrite));
-    DOHLE_RETURN_IF_ERROR(file->Sync());
-  }
-  DOHLE_RETURN_IF_ERROR(StorePrefix(prefix));
-  log::Info("storage", "Dropping the local segments of {} below offset {}, which are in the object store.",
-            ToString(partition()), end.value());
-  while (segments_.at(0).base_offset() < end) {
-    DOHLE_RETURN_IF_ERROR(segments_.Delete(0));
-    const Offset first = segments_.at(0).base_offset();
-    offsets_.SetStarts(log_start_offset(), std::max(first, local_start_offset()));
-    segments_.ClearUndecided(Offset(0), first + 1);
-  }
-  // The recovery point must not pass unsynced segments that a power failure could bring back.
-  if (recovery_point() < end) DOHLE_RETURN_IF_ERROR(directory_->Sync());
-  offsets_.OnFlush(end, 0);
-  return snapshots_.RemoveBelow(end);
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  return boundary().DropSegmentsBelow(offset);
 }
 
 Status Log::Prepend(const Segment& copy, std::string_view producer_snapshot, int64_t now_ms) {
-  const Offset base = copy.base_offset();
-  DOHLE_CHECK(has_remote_prefix() && base < local_start_offset() && !copy.has_unsynced_files());
   DOHLE_RETURN_IF_ERROR(CreateFiles());
-  DOHLE_RETURN_IF_ERROR(snapshots_.Store(base, producer_snapshot));
-  // The log file comes last, because a start removes indexes that have no log file.
-  const SegmentPlace place = directory_->PlaceOf(base);
-  for (const std::string_view suffix :
-       {kTransactionIndexSuffix, kIndexSuffix, kTimeIndexSuffix, kLogSuffix}) {
-    if (suffix != kTransactionIndexSuffix || copy.maybe_has_transaction_index())
-      DOHLE_RETURN_IF_ERROR(file_system().Rename(copy.place().Path(suffix), place.Path(suffix)));
-  }
-  Status opened = directory_->Sync();
-  if (opened.ok()) opened = segments_.Open(base, copy.maybe_has_transaction_index(), now_ms);
-  if (!opened.ok()) {
-    place.RemoveFiles();
-    return opened;
-  }
-  offsets_.SetStarts(log_start_offset(), std::max(base, log_start_offset()));
-  segments_.recent().Clear();
-  segments_.at(0).set_first_batch_crc(copy.Inventory().first_batch_crc);
-  // Without the digest, the next start verifies the index against the batches.
-  (void)segments_.at(0).LoadTransactionIndexDigest();
-  return UpdateStoredPrefix();
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  return boundary().Prepend(copy, producer_snapshot, now_ms);
 }
 
 Status Log::InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms) {
@@ -773,7 +689,7 @@ Status Log::CopyMetadataFrom(const Log& source) {
   epochs_.CopyFrom(source.epochs_);
   if (source.tier_ != nullptr) {
     tier() = *source.tier_;
-    DOHLE_RETURN_IF_ERROR(UpdateStoredPrefix());
+    DOHLE_RETURN_IF_ERROR(boundary().UpdateStoredPrefix());
   }
   DOHLE_RETURN_IF_ERROR(snapshots_.Take(source.producers_));
   directory_->MarkChanged();

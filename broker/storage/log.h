@@ -8,7 +8,8 @@
 //   LeaderEpochStore       holds the leader epochs and their checkpoint.
 //   ProducerStates         detects duplicates and tracks transactions.
 //   ProducerSnapshotFiles  stores the producer state.
-// log_loader.h builds these parts from the files. log_reader.h, timestamp_search.h and retention.h read them.
+// log_loader.h builds these parts from the files. log_reader.h, timestamp_search.h and retention.h read them, and
+// remote_boundary.h changes them for tiered topics.
 //
 // A Log is not thread-safe. It belongs to the lane of its partition, so it may be used from any thread, but
 // by one caller at a time. All methods are synchronous:
@@ -39,6 +40,7 @@
 namespace dohle::storage {
 
 struct ArchivedRange;
+class RemoteBoundary;
 struct RemotePrefix;
 struct TierState;
 
@@ -323,10 +325,7 @@ class Log {
   Status PrepareSegmentsForFlush(FlushBy by, FlushPlan& plan);
   Status Execute(const StatusOr<FlushPlan>& plan, int64_t now_ms);
   void RemoveStraySnapshots();
-  // Durably writes the files that describe `prefix`, which must not be empty.
-  Status StorePrefix(const RemotePrefix& prefix);
-  // Makes those files describe the current remote records, or removes the description if there are none.
-  Status UpdateStoredPrefix();
+  RemoteBoundary boundary();
 
   const std::unique_ptr<PartitionDirectory> directory_;
   SegmentList segments_;
