@@ -85,21 +85,6 @@ bool IsOnBehalfOfClient(kafka::ApiKey key) {
   return key == kafka::ApiKey::kEnvelope || key == kafka::ApiKey::kCreateTopics;
 }
 
-// Counts one waiting request for as long as it exists.
-class WaitingRequest {
- public:
-  explicit WaitingRequest(std::shared_ptr<std::atomic<int>> count)
-      : count_(std::move(count)), position_(++*count_) {}
-  WaitingRequest(const WaitingRequest&) = delete;
-  ~WaitingRequest() { --*count_; }
-
-  bool admitted() const { return position_ <= kMaxWaitingClientRequests; }
-
- private:
-  const std::shared_ptr<std::atomic<int>> count_;
-  const int position_;
-};
-
 bool IsTransient(const Status& status) {
   // A controller may reject a login while a password is being changed. The transport logs that error.
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnauthenticated(status);
@@ -148,8 +133,11 @@ template <typename Response, typename Request>
 env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Request& request,
                                                                        absl::Duration timeout,
                                                                        absl::Duration attempt_timeout) {
-  std::optional<WaitingRequest> waiting;
-  if (IsOnBehalfOfClient(Request::kApiKey) && !waiting.emplace(waiting_client_requests_).admitted()) {
+  const std::shared_ptr<ClientBudget> budget = waiting_client_requests_;
+  ClientCharge waiting;
+  std::string_view address;
+  if constexpr (std::is_same_v<Request, kafka::EnvelopeRequest>) address = request.client_host_address.view();
+  if (IsOnBehalfOfClient(Request::kApiKey) && !waiting.TrySet(*budget, address, 1)) {
     co_return MakeStatus(StatusCode::kResourceExhausted,
                          "Too many requests are waiting for the active controller. Try again later.");
   }

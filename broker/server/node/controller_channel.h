@@ -20,6 +20,7 @@
 
 #include "absl/time/time.h"
 #include "broker/metadata/metadata_log.h"
+#include "lib/base/client_budget.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
@@ -33,7 +34,8 @@ class Controller;
 
 namespace dohle::server {
 
-// The largest number of requests on behalf of clients that may wait for the active controller.
+// The largest number of requests on behalf of clients that may wait for the active controller. One address may have
+// 7/8 of them.
 inline constexpr int kMaxWaitingClientRequests = 1000;
 
 struct ControllerChannelOptions {
@@ -71,7 +73,7 @@ class ControllerChannel : public metadata::QuorumListener {
   //  - kCancelled if the channel has been stopped,
   //  - kAborted if the request is an EnvelopeRequest and this node is the active controller,
   //  - kResourceExhausted, without waiting, if the request is on behalf of a client and
-  //    kMaxWaitingClientRequests such requests are already waiting.
+  //    kMaxWaitingClientRequests such requests, or its address's share of them, are already waiting.
   //
   // If this node is the active controller, the function can also return any error of the local controller.
   //
@@ -117,8 +119,9 @@ class ControllerChannel : public metadata::QuorumListener {
   metadata::QuorumLeader leader_;
   kafka::client::NodeClient node_link_;    // Carries this node's own requests.
   kafka::client::NodeClient client_link_;  // Carries requests on behalf of clients.
-  // Each waiting client request shares this counter, because it may be destroyed after the channel.
-  const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
+  // Each waiting client request shares this budget, because it may be destroyed after the channel.
+  const std::shared_ptr<ClientBudget> waiting_client_requests_ = std::make_shared<ClientBudget>(
+      size_t{kMaxWaitingClientRequests}, size_t{kMaxWaitingClientRequests / 8 * 7});
   std::atomic<int> data_path_tasks_{0};
   // True if a wait in RunForDataPath() has timed out since the controller's last response.
   std::atomic<bool> unresponsive_{false};

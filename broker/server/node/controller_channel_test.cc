@@ -197,8 +197,9 @@ TEST_F(ControllerChannelTest, StopCancelsWaitingCalls) {
   EXPECT_TRUE(absl::IsCancelled(result->status())) << result->status();
 }
 
-env::Task<void> ForwardEmptyEnvelope(ControllerChannel* channel, int* refused) {
-  const kafka::EnvelopeRequest request;
+env::Task<void> ForwardEmptyEnvelope(ControllerChannel* channel, int* refused, std::string address = "") {
+  kafka::EnvelopeRequest request;
+  request.client_host_address = kafka::Text(std::move(address));
   const auto reply = co_await channel->Call<kafka::EnvelopeResponse>(request, absl::Seconds(5));
   if (absl::IsResourceExhausted(reply.status())) ++*refused;
 }
@@ -226,6 +227,16 @@ TEST_F(ControllerChannelTest, BoundsTheNumberOfWaitingClientRequests) {
     world_.RunFor(absl::Seconds(10));
     EXPECT_EQ(refused, 3 * round);
   }
+}
+
+TEST_F(ControllerChannelTest, OneAddressCannotTakeAllPlacesOfWaitingRequests) {
+  int refused = 0, others_refused = 0;
+  for (int i = 0; i < kMaxWaitingClientRequests; ++i)
+    env::Spawn(executor(), ForwardEmptyEnvelope(channel_.get(), &refused, "aaaa"));
+  env::Spawn(executor(), ForwardEmptyEnvelope(channel_.get(), &others_refused, "bbbb"));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(refused, kMaxWaitingClientRequests / 8);
+  EXPECT_EQ(others_refused, 0);
 }
 
 class AlterPartitionSenderTest : public ControllerChannelTest {
