@@ -5,5 +5,5 @@ dohle_library(broker_share_fetch
   DEPS broker_fetch broker_share_delivery broker_share_persister)
 
 dohle_test(broker_share_fetch_test
-  SRCS fetched_batches_test.cc share_sessions_test.cc waiting_fetches_test.cc
+  SRCS fetched_batches_test.cc share_metrics_test.cc share_sessions_test.cc waiting_fetches_test.cc
   DEPS broker_share_fetch env_sim)

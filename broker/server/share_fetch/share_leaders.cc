@@ -28,7 +28,8 @@ std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
   }
   if (stopped_ || DeliveryBytesFor(context_, *client) >= context_.max_memory_bytes) return nullptr;
   const auto leader = std::make_shared<ShareLeader>(
-      context_, key, partition, settings, metrics_.SeriesOf(group_id, partition->name().topic), client);
+      context_, key, partition, settings,
+      metrics_.SeriesOf(group_id, partition->name().topic, std::to_string(client->address_hash)), client);
   auto subscription = std::make_shared<ShareSubscription>(leader, member, *leader->Attach());
   leaders_[std::move(key)] = leader;
   env::Task<void> run = RunLeader(leader, running_.Take());

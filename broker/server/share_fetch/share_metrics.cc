@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "broker/server/metrics/catalogue.h"
 
@@ -39,32 +40,34 @@ void DeliverySeries::Add(const DeliveryCounts& counts) {
   }
 }
 
-std::shared_ptr<DeliverySeries> ShareMetrics::SeriesOf(const std::string& group, const std::string& topic) {
+std::shared_ptr<DeliverySeries> ShareMetrics::SeriesOf(const std::string& group, const std::string& topic,
+                                                       const std::string& client) {
   const std::lock_guard lock(mutex_);
-  Table::key_type key;
-  if (group.size() <= kMaxGroupLabelBytes) key = {group, topic};
-  if (series_.size() >= kMaxSeries && !series_.contains(key)) {
-    const auto unused =
-        std::ranges::find_if(series_, [](const auto& entry) { return entry.second.use_count() == 1; });
-    if (unused != series_.end()) {
-      series_.erase(unused);
-    } else {
-      key = {};
-    }
-  }
-  std::shared_ptr<DeliverySeries>& series = series_[key];
-  if (series == nullptr) series = std::make_shared<DeliverySeries>();
-  return series;
+  if (group.size() > kMaxGroupLabelBytes) return series_[Key()].series;
+  const auto [entry, created] = series_.try_emplace(Key(group, topic));
+  std::shared_ptr<DeliverySeries> series = entry->second.series;
+  ClientCharge& place = entry->second.place;
+  if (!created || place.TrySet(places_, client, 1)) return series;
+  // Below the total limit, only a series of the same client makes room.
+  const bool is_full = places_.used() >= kMaxSeries;
+  const auto unused = std::ranges::find_if(series_, [&](const auto& other) {
+    return other.second.series.use_count() == 1 && other.second.place.amount() > 0 &&
+           (is_full || other.second.place.client() == client);
+  });
+  if (unused != series_.end()) series_.erase(unused);
+  if (place.TrySet(places_, client, 1)) return series;
+  series_.erase(entry);
+  return series_[Key()].series;
 }
 
 void ShareMetrics::Write(const metadata::MetadataImage& image, metrics::Exposition& out) {
-  Table all;
+  std::vector<std::pair<Key, std::shared_ptr<DeliverySeries>>> all;
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(series_, [&image](const auto& entry) {
-      return entry.second.use_count() == 1 && image.topics.Find(entry.first.second) == nullptr;
+      return entry.second.series.use_count() == 1 && image.topics.Find(entry.first.second) == nullptr;
     });
-    all = series_;
+    for (const auto& [key, entry] : series_) all.emplace_back(key, entry.series);
   }
   for (size_t i = 0; i < std::size(kDeliveryCounters); ++i) {
     const DeliveryCounter& counter = kDeliveryCounters[i];

@@ -12,6 +12,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/share/delivery/share_partition.h"
+#include "lib/base/client_budget.h"
 #include "lib/base/metrics.h"
 
 namespace dohle::server {
@@ -25,19 +26,25 @@ struct DeliverySeries {
 
 class ShareMetrics {
  public:
-  // Further pairs of group and topic share one series, whose labels are empty.
+  // Further pairs of group and topic share one series, whose labels are empty. One client may create 7/8 of them.
   static constexpr size_t kMaxSeries = 1000;
 
   // Returns the series of a group in a topic. A series that no caller holds can be removed to make room.
-  std::shared_ptr<DeliverySeries> SeriesOf(const std::string& group, const std::string& topic);
+  std::shared_ptr<DeliverySeries> SeriesOf(const std::string& group, const std::string& topic,
+                                           const std::string& client);
   // Writes all series, and removes the unused ones whose topic is missing from `image`.
   void Write(const metadata::MetadataImage& image, metrics::Exposition& out);
 
  private:
-  using Table = std::map<std::pair<std::string, std::string>, std::shared_ptr<DeliverySeries>>;
+  using Key = std::pair<std::string, std::string>;
+  struct Entry {
+    const std::shared_ptr<DeliverySeries> series = std::make_shared<DeliverySeries>();
+    ClientCharge place;
+  };
 
   std::mutex mutex_;
-  Table series_;
+  ClientBudget places_{kMaxSeries, kMaxSeries / 8 * 7};
+  std::map<Key, Entry> series_;
 };
 
 }  // namespace dohle::server
