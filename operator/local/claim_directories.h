@@ -1,9 +1,10 @@
-// The volume controller of local mode. It binds each PersistentVolumeClaim to the directory
-// DATA/volumes/NAMESPACE/CLAIM. The class is not thread-safe and must be used on one executor.
+// The volume controller of local mode. It gives each PersistentVolumeClaim a PersistentVolume, whose data is in the
+// directory DATA/volumes/NAMESPACE/CLAIM. The class is not thread-safe and must be used on one executor.
 //
-// As in Kubernetes, the finalizer kubernetes.io/pvc-protection keeps a deleted claim alive while a Pod uses
-// it. The directory is removed before the claim, so that a new claim with the same name does not see the old
-// data. If the removal fails, the class logs a warning, keeps the claim and retries.
+// As in Kubernetes, a deleted claim stays while a Pod uses it or while it has a finalizer. Its directory then moves
+// to DATA/released/VOLUME, so that a new claim with the same name starts empty. A claim that names the volume gets
+// that directory back. It is erased when the volume is deleted, or if the reclaim policy is not Retain. After a
+// failure, the class logs a warning and retries.
 #pragma once
 
 #include <functional>
@@ -26,7 +27,7 @@ class ClaimDirectories {
   ClaimDirectories(env::Env& env, env::Executor& executor, k8s::Client& client, std::string data_directory,
                    InUse in_use);
 
-  // Watches the claims until Stop(). Call it only once, on `executor`. The task starts other coroutines
+  // Watches the claims and the volumes until Stop(). Call it only once, on `executor`. The task starts other coroutines
   // that refer to this object and may outlast the task, so the caller must stop the executor before it
   // destroys this object.
   env::Task<void> Run();
@@ -39,11 +40,16 @@ class ClaimDirectories {
   env::Task<Status> TryBind(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   // Marks a claim whose StorageClass does not exist as Pending, and checks it again later.
   env::Task<void> AwaitClass(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
-  env::Task<void> Release(k8s::ObjectName name, std::string uid);
-  // Removes the directory of a claim that has disappeared. That is necessary if the claim was deleted before
-  // it got its finalizer, or if the finalizer was removed by hand.
-  env::Task<void> Forget(k8s::ObjectName name);
-  env::Task<Status> RemoveDirectory(k8s::ObjectName name);
+  // Creates the volume of `claim` if it is missing, and updates its capacity and its phase.
+  env::Task<Status> WriteVolume(std::shared_ptr<const k8s::Json> claim, std::string phase);
+  // Moves the directory of `claim` away, and marks its volume as released.
+  env::Task<Status> Detach(std::shared_ptr<const k8s::Json> claim);
+  env::Task<void> Release(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
+  // Detaches a claim that has disappeared. That is necessary if the claim was deleted before it got its
+  // finalizer, or if the finalizer was removed by hand.
+  env::Task<void> Forget(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
+  // Erases the released volume `name` for as long as it is not to be retained.
+  env::Task<void> Reclaim(k8s::ObjectName name);
   // Waits until no Pod uses the claim. Returns true if Stop() was called in the meantime.
   env::Task<bool> WaitUntilFree(k8s::ObjectName name);
 
@@ -52,8 +58,11 @@ class ClaimDirectories {
   k8s::Client& client_;
   const std::string data_directory_;
   const InUse in_use_;
-  std::set<std::string> releasing_;  // The uids of the claims for which Release() is running.
+  std::set<std::string> releasing_;       // The uids of the claims for which Release() is running.
+  std::set<k8s::ObjectName> reclaiming_;  // The volumes for which Reclaim() is running.
+  ObjectFollower::Objects last_seen_;     // The claims, as they were before the current change.
   ObjectFollower follower_;
+  ObjectFollower volumes_;
   env::StopSignal stop_;
 };
 

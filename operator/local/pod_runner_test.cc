@@ -250,11 +250,11 @@ TEST_F(PodRunnerTest, AClaimInUseKeepsItsData) {
   EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
 }
 
-TEST_F(PodRunnerTest, KeepsClaimUntilItsDirectoryIsRemoved) {
+TEST_F(PodRunnerTest, KeepsClaimUntilItsDirectoryIsMovedAway) {
   const ObjectName claim{"default", "claim"};
   AddClaim();
   world().RunFor(absl::Seconds(2));
-  const int fault = node().disk().AddFault({.pattern = "/data/volumes/*", .op = env::DiskOp::kRemove});
+  const int fault = node().disk().AddFault({.pattern = "/data/volumes/*", .op = env::DiskOp::kRename});
   ASSERT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, claim, {})).ok());
   world().RunFor(absl::Seconds(30));
   EXPECT_TRUE(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).ok());
@@ -262,6 +262,48 @@ TEST_F(PodRunnerTest, KeepsClaimUntilItsDirectoryIsRemoved) {
   world().RunFor(absl::Seconds(30));
   EXPECT_TRUE(absl::IsNotFound(Do(store().Get(k8s::kPersistentVolumeClaims, claim)).status()));
   EXPECT_FALSE(node().env().file_system.Exists("/data/volumes/default/claim"));
+}
+
+TEST_F(PodRunnerTest, AFinalizerAndThenTheReclaimPolicyKeepTheData) {
+  const ObjectName name{"default", "claim"};
+  const std::string file = "/data/volumes/default/claim/x";
+  env::FileSystem& files = node().env().file_system;
+  const auto patch = [&](const k8s::Resource& kind, const ObjectName& object, const char* text) {
+    EXPECT_TRUE(Do(store().MergePatch(kind, object, k8s::ReadJson(text), k8s::Subresource::kNone)).ok());
+    world().RunFor(absl::Seconds(2));
+  };
+  const auto create = [&](const Json& claim) {
+    EXPECT_TRUE(Do(store().Create(k8s::kPersistentVolumeClaims, claim)).ok());
+    world().RunFor(absl::Seconds(2));
+  };
+  const auto remove = [&] {
+    EXPECT_TRUE(Do(store().Delete(k8s::kPersistentVolumeClaims, name, {})).ok());
+    world().RunFor(absl::Seconds(2));
+  };
+  Json claim = Claim();
+  claim["metadata"]["finalizers"] = Json::array({"x/y"});
+  create(claim);
+  ASSERT_TRUE(files.WriteFileAtomically(file, "data").ok());
+  const ObjectName volume{
+      "", k8s::FindString(Do(store().Get(k8s::kPersistentVolumeClaims, name)).value(), "spec.volumeName")};
+  remove();
+  EXPECT_TRUE(files.Exists(file));
+  patch(k8s::kPersistentVolumes, volume, R"({"spec": {"persistentVolumeReclaimPolicy": "Retain"}})");
+  patch(k8s::kPersistentVolumeClaims, name,
+        R"({"metadata": {"finalizers": ["kubernetes.io/pvc-protection"]}})");
+  create(Claim());
+  EXPECT_FALSE(files.Exists(file)) << "This claim has a new volume.";
+  remove();
+
+  claim = Claim();
+  claim["spec"]["volumeName"] = volume.name;
+  create(claim);
+  EXPECT_TRUE(files.Exists(file));
+  remove();
+  EXPECT_EQ(files.List("/data/released")->size(), 1U);
+  patch(k8s::kPersistentVolumes, volume, R"({"spec": {"persistentVolumeReclaimPolicy": "Delete"}})");
+  EXPECT_TRUE(files.List("/data/released")->empty());
+  EXPECT_TRUE(Do(store().List(k8s::kPersistentVolumes, {}))->items.empty());
 }
 
 TEST_F(PodRunnerTest, AnotherClaimOfTheSameNameIsEmpty) {

@@ -36,11 +36,20 @@ def _empty_volumes(world, *brokers):
         os.kill(pid, signal.SIGKILL)
 
 
-def _delete_with_claims(world, *pods):
+def _delete_with_claims(world, *pods, volumes=True):
     pids = [world.signal_node(signal.SIGSTOP, pod) for pod in pods]
     for pod in pods:
         for volume in world.get("Pod", pod)["spec"]["volumes"]:
             if claim := volume.get("persistentVolumeClaim"):
+                if volumes:
+                    bound = world.get("PersistentVolumeClaim", claim["claimName"])["spec"]["volumeName"]
+                    world.command("delete", "persistentvolume", bound)
+                    world.until(
+                        "PersistentVolume",
+                        bound,
+                        lambda v: "deletionTimestamp" in v["metadata"],
+                        "it is deleted",
+                    )
                 world.command("delete", "persistentvolumeclaim", claim["claimName"])
         world.command("delete", "pod", pod)
         world.until("Pod", pod, lambda found: "deletionTimestamp" in found["metadata"], "the Pod is deleted")
@@ -121,6 +130,23 @@ class TestDeletedClaims:
         world.kill()
         world.start_again()
         _await_recovered(world, [0, 1, 2])
+
+
+@pytest.mark.parametrize("brokers", [1, 3])
+def test_deleting_all_pods_and_claims_loses_no_volume(world, brokers):
+    _start(world, brokers=brokers)
+    volumes = {volume["metadata"]["name"] for volume in world.objects("PersistentVolume")}
+    claims = {claim["metadata"]["uid"] for claim in world.objects("PersistentVolumeClaim")}
+    _delete_with_claims(world, *(f"main-broker-{broker}" for broker in range(brokers)), volumes=False)
+
+    def reattached():
+        new = [c for c in world.objects("PersistentVolumeClaim") if c["metadata"]["uid"] not in claims]
+        policies = {v["spec"]["persistentVolumeReclaimPolicy"] for v in world.objects("PersistentVolume")}
+        return {c["spec"].get("volumeName") for c in new} == volumes and policies == {"Delete"}
+
+    eventually(reattached, "new claims have the old volumes", LONG)
+    await_in_sync(world)
+    world.await_records("orders", ORDERS)
 
 
 class TestOnlyVoter:

@@ -141,8 +141,6 @@ def test_only_broker_keeps_its_deleted_claim_until_others_join(world):
     before = _uids(world, CLAIM)
     world.command("delete", "persistentvolumeclaim", "data-main-0")
     _degraded(world, "ClaimDeleted")
-    _apply(world, {"dohle.dev/restart-0": _uids(world, "Pod")["main-broker-0"]}, brokers=1)
-    _blocked(world, "its volume must be replaced first")
     _apply(world)
     _replaced(world, CLAIM, "data-main-0", before)
     _intact(world)

@@ -63,8 +63,7 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
     if (const auto node = observed.observation.membership.replacement(role).checking)
       checking.push_back(*node);
   }
-  // Local mode has no PersistentVolumes that could be retained.
-  if (!observed.observation.local_mode) AddClaimFinalizers(observed.live, desired);
+  AddClaimFinalizers(observed.live, desired);
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
   steps = Concatenate(std::move(steps), PlanObjectStorage(input.cluster, observed.observation.object_storage,
