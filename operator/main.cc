@@ -9,11 +9,13 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "lib/base/screen_text.h"
 #include "lib/base/text_list.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/posix/private_files.h"
+#include "lib/env/posix/standard_streams.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
@@ -160,7 +162,7 @@ env::Task<void> ShowLines(const LocalMode* local, const Operator* dohle, env::St
   // There may be thousands of Topics, so they are compared only when their change counter has moved.
   std::optional<uint64_t> logged_topic_changes;
   while (!stop->stopped()) {
-    LogLines(cluster_lines.Update({dohle->clusters(), {}, local->errors()}));
+    LogLines(cluster_lines.Update({dohle->clusters(), {}, local->errors(), local->hints()}));
     if (const uint64_t changes = dohle->topic_changes(); changes != logged_topic_changes) {
       logged_topic_changes = changes;
       LogLines(topic_lines.Update({{}, dohle->topics(), {}}));
@@ -183,13 +185,18 @@ env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
 
 env::Task<void> ShowTable(env::BlockingPool* pool, const LocalMode* local, const Operator* dohle,
                           env::StopSignal* stop) {
+  std::string drawn;
   while (!stop->stopped()) {
-    const TableInput input = {dohle->clusters(), dohle->topics(), local->errors()};
-    // The escape sequences move the cursor to the top left corner and clear the screen.
-    std::string text =
-        "\x1b[H\x1b[2J" + StatusTable(input) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
-    const bool shown = co_await Show(pool, std::move(text));
-    if (!shown) co_return;
+    TableInput input = {dohle->clusters(), dohle->topics(), local->errors(), local->hints()};
+    input.hints.emplace_back("Press Ctrl-C to stop the brokers. Their data is kept.");
+    const env::TerminalSize size = env::StandardOutputTerminal().value_or(env::TerminalSize());
+    std::string frame = Repaint(StatusTable(input, size.columns, size.rows), size.columns);
+    // Drawing the same text again would undo a selection that the user is about to copy.
+    if (frame != drawn) {
+      drawn = frame;
+      const bool shown = co_await Show(pool, std::move(frame));
+      if (!shown) co_return;
+    }
     co_await stop->SleepFor(kTableInterval);
   }
   co_await Show(pool, fmt::format("{}\n", kStopping));
@@ -237,7 +244,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   options.directory = env::AbsolutePath(*command.local_directory);
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
-  const bool table = !command.plain && env::StandardOutputIsTerminal();
+  const bool table = !command.plain && env::StandardOutputTerminal().has_value();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;
   posix.Start();

@@ -9,6 +9,7 @@
 
 #include "cli/plugin/cluster_progress.h"
 #include "cli/plugin/plugin_text.h"
+#include "lib/base/screen_text.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::plugin {
@@ -17,37 +18,8 @@ namespace {
 using k8s::FindString;
 using k8s::Json;
 
-constexpr std::string_view kCursorHome = "\x1b[H";
-constexpr std::string_view kEraseLine = "\x1b[2K";
-constexpr std::string_view kEraseBelow = "\x1b[J";
 // A long reassignment changes its figures every second, which would flood a log.
 constexpr int kLoggedPercentStep = 5;
-
-// Returns the control sequences that draw `text` over the screen. Text that scrolls could not be drawn over
-// again, so long lines are wrapped here and the rows that do not fit are left out.
-std::string Frame(std::string_view text, Screen screen) {
-  std::vector<std::string_view> rows;
-  while (!text.empty()) {
-    size_t size = std::min(text.find('\n'), text.size());
-    if (size > screen.columns) {
-      const size_t space = text.rfind(' ', screen.columns);
-      size = space == std::string_view::npos || space == 0 ? screen.columns : space;
-    }
-    rows.push_back(text.substr(0, size));
-    text.remove_prefix(size);
-    if (text.starts_with('\n') || text.starts_with(' ')) text.remove_prefix(1);
-  }
-  const size_t room = std::max<size_t>(screen.rows, 2) - 1;  // The cursor needs the last row.
-  std::string hint;
-  if (rows.size() > room) {
-    hint = fmt::format("({} more lines do not fit.)", rows.size() - room + 1).substr(0, screen.columns);
-    rows.resize(room);
-    rows.back() = hint;
-  }
-  std::string frame(kCursorHome);
-  for (const std::string_view row : rows) frame += fmt::format("{}{}\n", kEraseLine, row);
-  return frame + std::string(kEraseBelow);
-}
 
 // Returns one line about each subject whose changes are logged, except for the progress.
 std::map<std::string, std::string> LinesOf(const Json& stored, const std::string& problem, int64_t now_ms) {
@@ -83,7 +55,9 @@ std::string WatchDisplay::Update(const Json& cluster, const std::string& problem
                                  std::optional<Screen> screen) {
   if (screen) {
     const std::string warning = problem.empty() ? "" : "Warning: " + problem + "\n\n";
-    const std::string frame = Frame(warning + StatusText(cluster, now_ms), *screen);
+    const size_t room = std::max<size_t>(screen->rows, 2) - 1;
+    const std::string frame =
+        Repaint(WrappedText(warning + StatusText(cluster, now_ms), screen->columns, room), screen->columns);
     return std::exchange(frame_, frame) == frame ? "" : frame;
   }
   const std::string changes = LogChanges(cluster, problem, now_ms);

@@ -5,7 +5,7 @@ dohle_library(base_log PROFILE plain
 
 dohle_library(base
   SRCS aligned_text.cc check.cc client_budget.cc crc32c.cc heap.cc java_text.cc metrics.cc metrics_cells.cc metrics_exposition.cc
-    shell_word.cc text_list.cc utf16.cc uuid.cc
+    screen_text.cc shell_word.cc text_list.cc utf16.cc uuid.cc
   DEPS absl::status absl::statusor absl::strings absl::flat_hash_map absl::flat_hash_set absl::any_invocable
        absl::time base_log PkgConfig::ISAL)
 

@@ -7,6 +7,8 @@
 
 #include "lib/base/aligned_text.h"
 #include "lib/base/byte_size_text.h"
+#include "lib/base/screen_text.h"
+#include "lib/base/text_list.h"
 
 namespace dohle {
 namespace {
@@ -63,6 +65,85 @@ std::string Bootstrap(const api::ClusterStatus& cluster) {
   return fmt::format("{}", fmt::join(servers, ","));
 }
 
+// Other clients choose the names of groups, and messages quote files and logs. A control character in them would
+// move the cursor.
+std::string WithoutControls(std::string text) {
+  std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  return text;
+}
+
+std::string Shortened(std::string_view text, size_t columns) {
+  if (text.size() <= columns || columns < 4) return std::string(text.substr(0, columns));
+  return fmt::format("{}...", text.substr(0, columns - 3));
+}
+
+std::string ClusterLines(const TableInput& input) {
+  std::vector<TextRow> rows = {{"CLUSTER", "PHASE", "BROKERS", "LEADERS", "BYTES", "BOOTSTRAP"}};
+  for (const auto& [name, status] : input.clusters) {
+    api::Observed<int64_t> leaders, bytes;
+    if (!status.brokers.empty()) leaders = bytes = api::Observed<int64_t>(0);
+    for (const api::BrokerStatus& broker : status.brokers) {
+      leaders = leaders + broker.leaders;
+      bytes = bytes + broker.bytes;
+    }
+    const std::string bootstrap = Bootstrap(status);
+    rows.push_back({LoggedName(name.ns, name.name), api::PhaseName(status.phase),
+                    fmt::format("{}/{}", status.ready_replicas, status.replicas), leaders.Text(CountCell),
+                    bytes.Text(SizeCell), bootstrap.empty() ? "-" : bootstrap});
+  }
+  return AlignedText(rows);
+}
+
+// Returns the problems after an empty line, or an empty string if there are none.
+std::string ProblemLines(const TableInput& input) {
+  std::vector<std::string> problems = input.errors;
+  for (const auto& [name, status] : input.clusters) {
+    const std::string message = AttentionMessage(status.conditions);
+    if (!message.empty())
+      problems.push_back(fmt::format("Cluster {}: {}", LoggedName(name.ns, name.name), message));
+  }
+  // A Cluster that is down gives all of its Topics the same message.
+  std::map<std::string_view, std::pair<const TopicRow*, size_t>> first_and_others;
+  for (const TopicRow& topic : input.topics) {
+    if (topic.message.empty()) continue;
+    const auto [entry, is_first] = first_and_others.try_emplace(topic.message, &topic, 0);
+    if (!is_first) ++entry->second.second;
+  }
+  for (const auto& [message, topics] : first_and_others) {
+    problems.push_back(fmt::format("Topic {}{}: {}", LoggedName(topics.first->ns, topics.first->name),
+                                   topics.second == 0 ? "" : fmt::format(" and {} more", topics.second),
+                                   message));
+  }
+  std::string text = problems.empty() ? "" : "\n";
+  for (const std::string& problem : problems) text += WithoutControls(problem) + "\n";
+  return text;
+}
+
+// Returns at most `room` lines, the first of which is empty.
+std::string TopicLines(const std::vector<TopicRow>& topics, size_t columns, size_t room) {
+  if (topics.empty() || room < 3) return "";
+  std::vector<const TopicRow*> ordered;
+  for (const TopicRow& topic : topics) ordered.push_back(&topic);
+  std::stable_sort(ordered.begin(), ordered.end(),
+                   [](const TopicRow* a, const TopicRow* b) { return TrafficRank(a) > TrafficRank(b); });
+  if (ordered.size() > room - 2) ordered.resize(room - 3);
+  // One long name must not push the figures of all Topics off the screen.
+  const size_t name_columns = std::max<size_t>(columns * 3 / 10, 8);
+  std::vector<TextRow> rows = {{"TOPIC", "READY", "PARTITIONS", "BYTES", "IN", "OUT", "LARGEST LAG"}};
+  for (const TopicRow* topic : ordered) {
+    rows.push_back({Shortened(LoggedName(topic->ns, topic->name), name_columns), topic->ready.Text(ReadyCell),
+                    topic->partitions > 0 ? CountCell(topic->partitions) : std::string(api::kUnknown),
+                    topic->bytes.Text(SizeCell), topic->bytes_in_per_second.Text(RateCell),
+                    topic->bytes_out_per_second.Text(RateCell), WithoutControls(Lag(*topic))});
+  }
+  std::string table = AlignedText(rows);
+  if (ordered.size() < topics.size())
+    table += fmt::format("... and {} more topics\n", topics.size() - ordered.size());
+  std::string text = "\n";
+  for (const std::string_view line : NonEmptyParts(table, '\n')) text += Shortened(line, columns) + "\n";
+  return text;
+}
+
 }  // namespace
 
 TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
@@ -76,38 +157,21 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   return row;
 }
 
-std::string StatusTable(const TableInput& input) {
-  std::vector<TextRow> clusters = {{"CLUSTER", "PHASE", "BROKERS", "LEADERS", "BYTES", "BOOTSTRAP", ""}};
-  for (const auto& [name, status] : input.clusters) {
-    api::Observed<int64_t> leaders, bytes;
-    if (!status.brokers.empty()) leaders = bytes = api::Observed<int64_t>(0);
-    for (const api::BrokerStatus& broker : status.brokers) {
-      leaders = leaders + broker.leaders;
-      bytes = bytes + broker.bytes;
-    }
-    clusters.push_back({name.name, api::PhaseName(status.phase),
-                        fmt::format("{}/{}", status.ready_replicas, status.replicas), leaders.Text(CountCell),
-                        bytes.Text(SizeCell), Bootstrap(status), AttentionMessage(status.conditions)});
+std::string StatusTable(const TableInput& input, size_t columns, size_t rows) {
+  size_t room = std::max<size_t>(rows, 2) - 1;
+  size_t hint_rows = 1;
+  for (const std::string& hint : input.hints) hint_rows += ScreenRows(hint, columns);
+  const std::string head =
+      WrappedText(ClusterLines(input) + ProblemLines(input), columns, room - std::min(hint_rows, room / 3));
+  room -= ScreenRows(head, columns);
+  std::string hints;
+  for (const std::string& hint : input.hints) {
+    const std::string lines = (hints.empty() ? "\n" : "") + WithoutControls(hint) + "\n";
+    if (ScreenRows(lines, columns) > room) continue;
+    room -= ScreenRows(lines, columns);
+    hints += lines;
   }
-  std::vector<const TopicRow*> ordered;
-  for (const TopicRow& topic : input.topics) ordered.push_back(&topic);
-  std::stable_sort(ordered.begin(), ordered.end(),
-                   [](const TopicRow* a, const TopicRow* b) { return TrafficRank(a) > TrafficRank(b); });
-  std::vector<TextRow> topics = {{"TOPIC", "READY", "PARTITIONS", "BYTES", "IN", "OUT", "LARGEST LAG", ""}};
-  for (size_t i = 0; i < ordered.size() && i < kMaxTableTopics; ++i) {
-    const TopicRow& topic = *ordered[i];
-    topics.push_back({topic.name, topic.ready.Text(ReadyCell),
-                      topic.partitions > 0 ? CountCell(topic.partitions) : std::string(api::kUnknown),
-                      topic.bytes.Text(SizeCell), topic.bytes_in_per_second.Text(RateCell),
-                      topic.bytes_out_per_second.Text(RateCell), Lag(topic), topic.message});
-  }
-  std::string text = AlignedText(clusters) + "\n" + AlignedText(topics);
-  if (ordered.size() > kMaxTableTopics) {
-    text += fmt::format("... and {} more topics\n", ordered.size() - kMaxTableTopics);
-  }
-  if (!input.errors.empty()) text += "\n";
-  for (const std::string& error : input.errors) text += error + "\n";
-  return text;
+  return head + TopicLines(input.topics, columns, room) + hints;
 }
 
 std::vector<std::string> ChangedLines::Update(const TableInput& input) {
@@ -121,6 +185,7 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
       lines.push_back(text.empty() ? what : what + " is " + text);
   };
   for (const std::string& error : input.errors) add(error, "");
+  for (const std::string& hint : input.hints) add(hint, "");
   for (const auto& [name, status] : input.clusters) {
     const std::string message = AttentionMessage(status.conditions);
     const std::string bootstrap = Bootstrap(status);

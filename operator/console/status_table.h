@@ -31,17 +31,18 @@ struct TableInput {
   std::vector<TopicRow> topics;  // Sorted by namespace and name.
   // Errors in manifests, as "FILE:LINE: FIELD: message", and other problems of local mode.
   std::vector<std::string> errors;
+  // Commands and links for the user. They are never broken or cut, so that they can be copied.
+  std::vector<std::string> hints = {};
 };
 
-// The table shows at most this many topics, starting with those that have the most traffic.
-inline constexpr size_t kMaxTableTopics = 30;
-// Returns a table of the Clusters, a table of the Topics, and the errors, as lines of text.
-std::string StatusTable(const TableInput& input);
+// Returns lines of text that fit a terminal of the given positive size, and leave its last row free. The Clusters
+// and all problems come first. The Topics with the most traffic fill the room that the hints leave.
+std::string StatusTable(const TableInput& input, size_t columns, size_t rows);
 
 // Turns successive states into log lines that report only the changes. The class is not thread-safe.
 class ChangedLines {
  public:
-  // Returns one line for each new error and for each resource whose description has changed since the
+  // Returns one line for each new error or hint, and for each resource whose description has changed since the
   // previous call, followed by one line for each resource that has disappeared. Resources are identified by
   // their kind, namespace and name.
   std::vector<std::string> Update(const TableInput& input);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/byte_size_text.h"
+#include "lib/base/screen_text.h"
 
 namespace dohle {
 namespace {
@@ -66,20 +67,20 @@ TEST(StatusTable, AlignsItsColumns) {
   api::TopicStatus behind = Topic(0);
   behind.largest_lag = api::TopicLag{"readers", 600, 12.4};
   Set(input, "a", behind);
-  EXPECT_EQ(StatusTable(input),
-            "CLUSTER     PHASE  BROKERS  LEADERS  BYTES    BOOTSTRAP       \n"
-            "quickstart  Ready  1/1      9        1.5 KiB  localhost:9092  \n"
+  EXPECT_EQ(StatusTable(input, 80, 24),
+            "CLUSTER     PHASE  BROKERS  LEADERS  BYTES    BOOTSTRAP\n"
+            "quickstart  Ready  1/1      9        1.5 KiB  localhost:9092\n"
             "\n"
-            "TOPIC   READY  PARTITIONS  BYTES    IN       OUT    LARGEST LAG                  \n"
-            "orders  yes    3           2.0 KiB  100 B/s  0 B/s  -                            \n"
-            "a       yes    3           2.0 KiB  0 B/s    0 B/s  600 records, 12 s (readers)  \n");
+            "TOPIC   READY  PARTITIONS  BYTES    IN       OUT    LARGEST LAG\n"
+            "orders  yes    3           2.0 KiB  100 B/s  0 B/s  -\n"
+            "a       yes    3           2.0 KiB  0 B/s    0 B/s  600 records, 12 s (readers)\n");
 }
 
 TEST(StatusTable, ShowsUnobservedValuesAsUnknown) {
   TableInput input;
   (input.clusters[{"default", "main"}] = Cluster()).brokers.emplace_back();
   Set(input, "orders", {});
-  const std::string table = StatusTable(input);
+  const std::string table = StatusTable(input, 80, 24);
   EXPECT_NE(table.find("1/1      Unknown  Unknown"), std::string::npos) << table;
   EXPECT_NE(table.find("orders  Unknown  Unknown     Unknown  Unknown  Unknown  Unknown"), std::string::npos)
       << table;
@@ -94,7 +95,7 @@ TEST(StatusTable, ShowsProblems) {
   broken.conditions = {Condition("Ready", "False", "it is in use")};
   Set(input, "orders", broken);
   input.errors = {"a.yaml:3: spec.partitions: too few"};
-  const std::string table = StatusTable(input);
+  const std::string table = StatusTable(input, 80, 24);
   EXPECT_THAT(table, HasSubstr("a broker is silent"));
   EXPECT_THAT(table, HasSubstr("it is in use"));
   EXPECT_THAT(table, HasSubstr("\na.yaml:3: spec.partitions: too few\n"));
@@ -102,13 +103,35 @@ TEST(StatusTable, ShowsProblems) {
 
 TEST(StatusTable, ShowsTheBusiestOfManyTopics) {
   TableInput input;
-  for (size_t i = 0; i < kMaxTableTopics + 5; ++i) {
+  for (size_t i = 0; i < 22; ++i) {
     Set(input, "t" + std::to_string(100 + i), Topic(static_cast<double>(i)));
   }
-  const std::string table = StatusTable(input);
-  EXPECT_THAT(table, Not(HasSubstr("t104")));
-  EXPECT_THAT(table, HasSubstr("t105"));
-  EXPECT_THAT(table, HasSubstr("... and 5 more topics\n"));
+  const std::string table = StatusTable(input, 80, 24);
+  EXPECT_THAT(table, Not(HasSubstr("t102")));
+  EXPECT_THAT(table, HasSubstr("t103"));
+  EXPECT_THAT(table, HasSubstr("... and 3 more topics\n"));
+}
+
+TEST(StatusTable, FitsEveryTerminal) {
+  TableInput input;
+  input.clusters[{"default", "quickstart"}] = Cluster();
+  const std::string link = "Open http://127.0.0.1/" + std::string(90, 'x');
+  input.hints = {link, "Press Ctrl-C."};
+  for (int count = 0; count < 40; ++count) {
+    api::TopicStatus topic = Topic(0);
+    topic.largest_lag = api::TopicLag{"a\n\x1b[2J" + std::string(200, 'g'), 1, 1};
+    Set(input, std::string(200, 't') + std::to_string(count), topic);
+    if (count % 4 == 3) input.errors.push_back("a.yaml:1: " + std::string(100, 'e'));
+    for (const size_t columns : {1, 20, 80, 200}) {
+      for (const size_t rows : {2, 3, 5, 10, 24, 60})
+        ASSERT_LT(ScreenRows(StatusTable(input, columns, rows), columns), rows) << columns << " " << count;
+    }
+    const std::string table = StatusTable(input, 80, 24);
+    EXPECT_THAT(table, HasSubstr("\nquickstart "));
+    EXPECT_THAT(table, HasSubstr("\n" + link + "\n"));
+    EXPECT_THAT(table, Not(HasSubstr("\x1b")));
+    EXPECT_EQ(table.find("a.yaml:1:") != std::string::npos, !input.errors.empty());
+  }
 }
 
 TEST(ChangedLines, DistinguishesNamespaces) {

@@ -95,8 +95,11 @@ std::vector<std::string> LocalMode::errors() const {
   if (manifests_ == nullptr) return all;  // Start() creates all components together.
   for (const local::ManifestError& error : manifests_->errors()) all.push_back(ToString(error));
   all.insert(all.end(), proxy_->errors().begin(), proxy_->errors().end());
-  for (const std::string& hint : client_configs_->hints()) all.push_back(hint);
   return all;
+}
+
+std::vector<std::string> LocalMode::hints() const {
+  return client_configs_ == nullptr ? std::vector<std::string>() : client_configs_->hints();
 }
 
 std::string HttpAddressFile(const std::string& data_directory) {

@@ -55,9 +55,10 @@ class LocalMode {
   // may still refer to this object, so the caller must stop the executor before destroying it.
   env::Task<void> Stop();
 
-  // Returns the current errors in the manifests, followed by those of the proxy, and by a line for each secured
-  // listener with a command that connects to it.
+  // Returns the current errors in the manifests, followed by those of the proxy.
   std::vector<std::string> errors() const;
+  // Returns lines with commands and links that the user may try.
+  std::vector<std::string> hints() const;
 
  private:
   env::Env& env_;

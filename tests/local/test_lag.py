@@ -9,6 +9,7 @@ import pathlib
 import pty
 import re
 import signal
+import termios
 import threading
 import time
 
@@ -36,6 +37,7 @@ class Terminal:
 
     def __init__(self):
         self._master, self._slave = pty.openpty()
+        termios.tcsetwinsize(self._slave, (24, 120))
         self.path = os.ttyname(self._slave)
         self._text = ""
         threading.Thread(target=self._read, daemon=True).start()
@@ -50,7 +52,7 @@ class Terminal:
 
     def row(self, name):
         """Returns the latest complete row of a Topic."""
-        rows = re.findall(rf"^{name} +(?:yes|no) .*\n", self._text, re.MULTILINE)
+        rows = re.findall(rf"^\x1b\[2K({name} +(?:yes|no) .*\n)", self._text, re.MULTILINE)
         check(rows, f"the table has no row for {name}")
         return rows[-1]
 
@@ -116,7 +118,9 @@ class Run:
         world = self.world
         command = [executable(), "--local", world.directory, "--metrics-port", self.operator.split(":")[1]]
         self.operator_starts.append(time.time())
-        world.operator = Child(["sh", "-c", f'exec "$@" > {self.terminal.path}', "sh", *command], world.log)
+        world.operator = Child(
+            ["sh", "-c", f'TERM=xterm exec "$@" > {self.terminal.path}', "sh", *command], world.log
+        )
         eventually(
             lambda: by_labels(scrape(self.operator), "dohle_cluster_brokers_ready").get(()) == self.brokers,
             "the brokers are ready",
