@@ -16,6 +16,8 @@ constexpr Flag kCommonFlags[] = {
     {"-b,--bootstrap-server", "HOST:PORT",
      "Connects to these brokers, which are separated by commas. The default is bootstrap.servers in the "
      "properties, $DOHLE_BOOTSTRAP_SERVER or localhost:9092."},
+    {"--controllers", "",
+     "Treats those addresses as controllers. Only a few commands, such as `cluster quorum`, then work."},
     {"--command-config", "FILE",
      "Reads bootstrap.servers, security.protocol, ssl.* and sasl.* from the properties of a Java client. The "
      "default is $DOHLE_COMMAND_CONFIG."},

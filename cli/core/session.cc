@@ -65,6 +65,7 @@ Status Session::MakeFirstContact() {
   options.connection.client_id = "dohle";
   options.connection.connect_timeout = std::min(options.connection.connect_timeout, options_.timeout);
   options.connection.request_timeout = options_.timeout;
+  options.controllers = access.controllers;
   options.max_backoff = kSessionBackoff.max;
   client_ = std::make_unique<kafka::client::ClusterClient>(*access.transport, *env_.executors[0],
                                                            access.bootstrap, options);

@@ -30,6 +30,7 @@ struct Access {
   env::Transport* tls = nullptr;        // Also performs the TLS handshake. It is null without TLS.
   env::Transport* transport = nullptr;  // Performs all configured steps, including the login.
   std::string sasl_mechanism;           // It is empty without SASL.
+  bool controllers = false;  // True if `bootstrap` has the addresses of controllers instead of brokers.
 };
 
 // The resources of a Cluster, such as the Cluster itself, its Topics and its events.

@@ -50,8 +50,12 @@ class DirectTarget : public Target {
       started_ = true;
       DOHLE_RETURN_IF_ERROR(env::RunAndWait(*env_.executors[0], security_.Start()));
     }
-    access_ = Access{std::move(bootstrap), &env_.transport, security_.tls(), &security_.transport(),
-                     security_.sasl_mechanism()};
+    access_ = Access{std::move(bootstrap),
+                     &env_.transport,
+                     security_.tls(),
+                     &security_.transport(),
+                     security_.sasl_mechanism(),
+                     invocation_.Has("--controllers")};
     return *access_;
   }
 

@@ -15,6 +15,11 @@ ScriptRules Extended(ScriptRules rules, const ScriptRules& more) {
   return rules;
 }
 
+bool AcceptsControllers(std::string_view script) {
+  return script == "kafka-metadata-quorum" || script == "kafka-cluster" || script == "kafka-acls" ||
+         script == "kafka-configs";
+}
+
 std::vector<ScriptForm> TopicAndClusterForms() {
   constexpr ScriptRule kPartitions{"--partitions=", "--partitions"};
   return {
@@ -147,6 +152,8 @@ std::vector<ScriptForm> ScriptForms() {
       form.rules = Extended(form.rules, {{"--bootstrap-server=", "-b"},
                                          {"--command-config=", "--command-config"},
                                          {"--command-property=", "-X"}});
+      if (AcceptsControllers(form.script))
+        form.rules.push_back({"--bootstrap-controller=", "--controllers -b"});
       forms.push_back(std::move(form));
     }
   }

@@ -62,7 +62,8 @@ ScriptWords JoinFlagsWithValues(const std::vector<ScriptForm>& forms, const Scri
     }
     if (lacks_value && patterns.find(' ' + word + '=') != std::string::npos) word += '=' + words[++i];
     // Java resolves an empty host name to the loopback address.
-    if (word.starts_with("--bootstrap-server=:")) word.insert(word.find(':'), "127.0.0.1");
+    if (word.starts_with("--bootstrap-server=:") || word.starts_with("--bootstrap-controller=:"))
+      word.insert(word.find(':'), "127.0.0.1");
   }
   return joined;
 }

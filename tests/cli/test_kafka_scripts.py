@@ -70,6 +70,18 @@ def test_health_checks(script, cluster):
     assert re.search(r'CurrentVoters: +\[(\{"id": \d\}(, )?){3}\]', status)
 
 
+def test_bootstrap_controller(script, dohle, cluster):
+    """Two of the three controllers are not active."""
+    for node in cluster.controllers():
+        through = f"--bootstrap-controller {node.controller_address}"
+        assert dohle.shell(f"./kafka-cluster cluster-id {through}").out == script("kafka-cluster cluster-id")
+        assert re.search(
+            r"LeaderId: +[123]", dohle.shell(f"./kafka-metadata-quorum {through} describe --status").out
+        )
+    dohle.shell(f"./kafka-acls {through} --list")
+    dohle.shell(f"./kafka-cluster cluster-id --bootstrap-controller {cluster.bootstrap}", code=1)
+
+
 def test_rarer_spellings(script, dohle, cluster, new_topic):
     topic, port = new_topic(1), cluster.brokers()[0].port
     assert topic in dohle.shell(f"./kafka-topics -list -bootstrap-server :{port}").out

@@ -5,6 +5,8 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -31,14 +33,16 @@ StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   return env::Endpoint{std::string(host), static_cast<uint16_t>(port)};
 }
 
-ClusterView ViewOf(const MetadataResponse& response) {
+// `id` is the field with the id of a node, whose name depends on the response.
+template <typename Response, typename Node>
+ClusterView ViewOf(const Response& response, std::string_view cluster_id, int32_t Node::* id) {
   ClusterView view;
-  if (response.cluster_id) view.cluster_id = std::string(*response.cluster_id);
+  view.cluster_id = cluster_id;
   view.controller = NodeId(response.controller_id);
   for (const auto& broker : response.brokers) {
     if (broker.port <= 0 || broker.port > 65535) continue;
     view.brokers.push_back(
-        {NodeId(broker.node_id), {std::string(broker.host), static_cast<uint16_t>(broker.port)}});
+        {NodeId(broker.*id), {std::string(broker.host), static_cast<uint16_t>(broker.port)}});
   }
   return view;
 }
@@ -89,7 +93,8 @@ env::Task<StatusOr<RawResponse>> ClusterClient::CallRaw(Route route, AnyRequest 
 }
 
 env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route) {
-  if (route.kind == Route::Kind::kAny) co_return AllLinks();
+  if (route.kind == Route::Kind::kReachable || (route.kind == Route::Kind::kAny && !options_.controllers))
+    co_return AllLinks();
   if (route.kind == Route::Kind::kCoordinator) {
     std::vector<std::string> groups = {std::move(route.group)};
     const std::vector<StatusOr<NodeId>> found = co_await FindCoordinators(std::move(groups));
@@ -140,12 +145,29 @@ const BrokerAddress* ClusterClient::FindBroker(NodeId id) const {
   return found == view_.brokers.end() ? nullptr : &*found;
 }
 
+// The view stays stale, so that each request finds the controller that is active at that time.
+env::Task<StatusOr<ClusterView>> ClusterClient::RefreshControllers() {
+  constexpr int8_t kControllerEndpoints = 2;
+  constexpr VersionRange kWithEndpointType{1, 2};
+  DescribeClusterRequest request;
+  request.endpoint_type = kControllerEndpoints;
+  auto result =
+      co_await Call<DescribeClusterResponse>(Route::Reachable(), std::move(request), kWithEndpointType);
+  if (!result.ok()) co_return result.status();
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result->message));
+  view_ = ViewOf(result->message, result->message.cluster_id.view(),
+                 &DescribeClusterResponse::DescribeClusterBroker::broker_id);
+  co_return view_;
+}
+
 env::Task<StatusOr<ClusterView>> ClusterClient::RefreshView() {
+  if (options_.controllers) co_return co_await RefreshControllers();
   MetadataRequest request;  // An empty topic list requests only the brokers.
   request.allow_auto_topic_creation = false;
   auto result = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
   if (!result.ok()) co_return result.status();
-  view_ = ViewOf(result->message);
+  view_ = ViewOf(result->message, client::View(result->message.cluster_id),
+                 &MetadataResponse::MetadataResponseBroker::node_id);
   view_stale_at_ = executor_.clock().Now() + kMaxViewAge;
   co_return view_;
 }

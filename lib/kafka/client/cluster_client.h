@@ -41,13 +41,18 @@ struct ClusterClientOptions {
   size_t max_in_flight = 5;
   // The maximum backoff between connection attempts.
   absl::Duration max_backoff = absl::Seconds(5);
+  // If true, the bootstrap addresses are those of controllers (KIP-919). The view then lists the controllers as its
+  // brokers, and Route::Any() prefers the active controller, because controllers forward nothing.
+  bool controllers = false;
 };
 
 // Selects the broker that receives a request.
 struct Route {
-  enum class Kind { kAny, kController, kBroker, kCoordinator };
+  enum class Kind { kAny, kController, kBroker, kCoordinator, kReachable };
 
   static Route Any() { return {}; }
+  // Selects any node that accepts a connection, and never needs the view.
+  static Route Reachable() { return {.kind = Kind::kReachable}; }
   // Prefers the broker that the metadata names as the controller, and falls back to any other broker. With
   // KRaft, every broker forwards such requests to the active controller.
   static Route Controller() { return {.kind = Kind::kController}; }
@@ -117,6 +122,7 @@ class ClusterClient {
   Links AllLinks();
   NodeClient* LinkTo(const env::Endpoint& endpoint);
   const BrokerAddress* FindBroker(NodeId id) const;
+  env::Task<StatusOr<ClusterView>> RefreshControllers();
   env::Task<Status> FindCoordinatorsOf(std::vector<std::string> groups);
 
   env::Transport& transport_;
