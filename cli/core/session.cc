@@ -108,16 +108,21 @@ Status Session::WriteResult(std::string_view text) {
 }
 
 Status Session::Print(const Table& table) {
-  if (options_.format) return Print(Report{.fields = {}, .tables = {{"", table}}});
+  if (options_.format || captured_ != nullptr) return Print(Report{.fields = {}, .tables = {{"", table}}});
   return WriteResult(Render(table, options_.json));
 }
 
 Status Session::Print(const Report& report) {
+  if (captured_ != nullptr) {
+    *captured_ = report;
+    return OkStatus();
+  }
   return WriteResult(options_.format ? options_.format(report) : Render(report, options_.json));
 }
 
 Status Session::Done(std::string_view sentence, const Report& report) {
-  return options_.json || options_.format ? Print(report) : WriteResult(PrintableLines(sentence));
+  return options_.json || options_.format || captured_ != nullptr ? Print(report)
+                                                                  : WriteResult(PrintableLines(sentence));
 }
 
 Status Session::Redraw(const Report& report) {
@@ -126,6 +131,16 @@ Status Session::Redraw(const Report& report) {
   constexpr char kClearScreen[] = "\x1b[H\x1b[J";
   const std::optional<Terminal::Size> size = terminal_.OutputSize();
   return terminal_.Write(size ? kClearScreen + FitToScreen(text, *size) : text + '\n');
+}
+
+StatusOr<Report> Session::Capture(const CommandSpec& command, const Invocation& invocation) {
+  DOHLE_CHECK(captured_ == nullptr);
+  Report report;
+  captured_ = &report;
+  const Status status = command.run(invocation, *this);
+  captured_ = nullptr;
+  DOHLE_RETURN_IF_ERROR(status);
+  return report;
 }
 
 void Session::Note(std::string_view sentence) { terminal_.WriteError(PrintableLines(sentence)); }

@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/core/command_spec.h"
 #include "cli/core/report.h"
 #include "cli/core/target.h"
 #include "cli/core/terminal.h"
@@ -82,6 +83,9 @@ class Session {
   Status Done(std::string_view sentence, const Report& report);
   // Prints the next state of a watch. On a terminal, it replaces the previous state.
   Status Redraw(const Report& report);
+  // Runs another command as a step of the current one, and returns its result instead of printing it. A Table
+  // becomes a report whose only table has no name.
+  StatusOr<Report> Capture(const CommandSpec& command, const Invocation& invocation);
   // Writes a line to standard error, with its control characters escaped.
   void Note(std::string_view sentence);
 
@@ -102,6 +106,7 @@ class Session {
   Target& target_;
   const SessionOptions options_;
   std::optional<StatusOr<Access>> access_;
+  Report* captured_ = nullptr;  // It is set during Capture().
   Status first_contact_;
   std::unique_ptr<kafka::client::ClusterClient> client_;
 };

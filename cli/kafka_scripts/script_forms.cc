@@ -1,6 +1,7 @@
 #include "cli/kafka_scripts/script_forms.h"
 
 #include "cli/kafka_scripts/script_output.h"
+#include "cli/kafka_scripts/script_steps.h"
 
 namespace dohle::cli {
 namespace {
@@ -15,13 +16,20 @@ ScriptRules Extended(ScriptRules rules, const ScriptRules& more) {
   return rules;
 }
 
+template <Status (*kRun)(const Invocation&, Session&)>
+const CommandSpec* Steps() {
+  static const CommandSpec kCommand{.run = kRun};
+  return &kCommand;
+}
+
 bool AcceptsControllers(std::string_view script) {
   return script == "kafka-metadata-quorum" || script == "kafka-cluster" || script == "kafka-acls" ||
-         script == "kafka-configs";
+         script == "kafka-configs" || script == "kafka-features";
 }
 
 std::vector<ScriptForm> TopicAndClusterForms() {
   constexpr ScriptRule kPartitions{"--partitions=", "--partitions"};
+  const CommandSpec* change_features = Steps<ChangeFeaturesScript>();
   return {
       {"kafka-topics", "--list --exclude-internal", "topic list", "", {}, FormatNames},
       {"kafka-topics", "--list", "topic list", "--internal", {}, FormatNames},
@@ -55,6 +63,28 @@ std::vector<ScriptForm> TopicAndClusterForms() {
        FormatClusterId},
       {"kafka-metadata-quorum", "describe --status", "cluster quorum", "", {}, FormatQuorumStatus},
       {"kafka-metadata-quorum", "describe --replication", "cluster quorum"},
+      {"kafka-features", "describe", "cluster features", "", {}, nullptr, Steps<DescribeFeaturesScript>()},
+      {"kafka-features",
+       "upgrade",
+       "cluster set-feature",
+       "",
+       {{"upgrade --feature= --metadata= --release-version=", "="}},
+       nullptr,
+       change_features},
+      {"kafka-features",
+       "downgrade",
+       "cluster set-feature",
+       "",
+       {{"--feature= --metadata=", "="}},
+       nullptr,
+       change_features},
+      {"kafka-features",
+       "disable",
+       "cluster set-feature",
+       "",
+       {{"disable --feature=", "="}},
+       nullptr,
+       change_features},
   };
 }
 

@@ -117,7 +117,8 @@ bool TranslateWord(const ScriptForm& form, const std::string& word, ScriptWords&
   for (const ScriptRule& rule : form.rules) {
     const std::string_view pattern = MatchingPattern(rule.patterns, word);
     if (pattern.empty()) continue;
-    if (rule.words.empty()) return true;
+    if (rule.words == "=") arguments.push_back(word);
+    if (rule.words.empty() || rule.words == "=") return true;
     const std::string value = word.substr(pattern.size()) + (pattern.ends_with("-ms=") ? "ms" : "");
     for (const std::string& element : rule.is_list ? ListElements(value) : ScriptWords{value}) {
       if (rule.words != "--") AppendWords(rule.words, flags);
@@ -208,7 +209,15 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
         word.substr(0, end), form->command);
   }
   translated.insert(translated.end(), arguments.begin(), arguments.end());
-  DOHLE_ASSIGN_OR_RETURN(CommandLine line, ParseCommandLine("dohle", subjects, translated));
+  DOHLE_ASSIGN_OR_RETURN(CommandLine line, ParseCommandLine("dohle", subjects, translated,
+                                                            /*count_arguments=*/form->steps == nullptr));
+  if (form->steps != nullptr) {
+    line.command = form->steps;
+    for (const std::string& word : line.invocation.arguments) {
+      const size_t equals = std::min(word.find('='), word.size());
+      line.invocation.flags[word.substr(0, equals)].push_back(word.substr(std::min(equals + 1, word.size())));
+    }
+  }
   line.options.format = form->format;
   for (const std::string& word : joined) {
     if (word.starts_with("password=")) line.secret = word.substr(word.find('=') + 1);

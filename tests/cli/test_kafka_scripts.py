@@ -78,6 +78,7 @@ def test_bootstrap_controller(script, dohle, cluster):
         assert re.search(
             r"LeaderId: +[123]", dohle.shell(f"./kafka-metadata-quorum {through} describe --status").out
         )
+    assert "Feature: metadata.version " in dohle.shell(f"./kafka-features {through} describe").out
     dohle.shell(f"./kafka-acls {through} --list")
     dohle.shell(f"./kafka-cluster cluster-id --bootstrap-controller {cluster.bootstrap}", code=1)
 

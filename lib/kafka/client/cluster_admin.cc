@@ -369,6 +369,7 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   std::map<std::string, FeatureDescription> features;
   for (const auto& feature : response->message.supported_features) {
     features[std::string(feature.name)].max_supported = feature.max_version;
+    features[std::string(feature.name)].min_supported = feature.min_version;
   }
   for (const auto& feature : response->message.finalized_features) {
     features[std::string(feature.name)].finalized = feature.max_version_level;
@@ -376,6 +377,7 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   std::vector<FeatureDescription> described;
   for (auto& [name, feature] : features) {
     feature.name = name;
+    feature.epoch = response->message.finalized_features_epoch;
     described.push_back(std::move(feature));
   }
   co_return described;

@@ -78,6 +78,8 @@ struct FeatureDescription {
   std::string name;           // For example, "metadata.version".
   int16_t finalized = 0;      // The level that is in effect in the cluster, or 0 if it is disabled.
   int16_t max_supported = 0;  // The highest level that the responding broker supports.
+  int16_t min_supported = 0;
+  int64_t epoch = -1;  // It grows when a level changes, and is the same for all features.
 };
 
 class ClusterAdmin {

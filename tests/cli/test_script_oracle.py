@@ -1,0 +1,78 @@
+"""Compares the tool, under the names of Kafka's scripts, with Apache's own tools on the same cluster."""
+
+import contextlib
+import re
+import shlex
+
+import pytest
+
+from harness.scenario import equal, eventually
+from interop import tools
+
+_CLASSES = {"kafka-features": tools.FEATURES}
+
+
+@pytest.fixture(scope="module")
+def java_tools():
+    """Returns a function that returns the Tools of a cluster, so that the module starts few JVMs."""
+    with contextlib.ExitStack() as stack:
+        started = {}
+
+        def of(cluster):
+            if cluster not in started:
+                started[cluster] = stack.enter_context(contextlib.closing(tools.Tools(cluster)))
+            return started[cluster]
+
+        yield of
+
+
+def _facts(text):
+    """Drops what the two tools may print differently: the order of lines and items, padding, and warnings."""
+    lines = re.sub(r"Epoch: \d+", "Epoch:", text).splitlines()
+    kept = (line for line in lines if line.strip() and not re.match(r"WARN|Warn|Consumer group '", line))
+    return sorted(sorted(line.replace(", ", " ").split()) for line in kept)
+
+
+@pytest.fixture
+def ours(dohle, cluster):
+    """Returns a function that runs a script's command line with the tool, and returns its standard output."""
+
+    def run(line, code=0):
+        script, words = line.split(" ", 1)
+        return dohle.shell(
+            f"exec -a {script} dohle --bootstrap-server {cluster.bootstrap} {words}", code=code
+        ).out
+
+    return run
+
+
+@pytest.fixture
+def compare(ours, cluster, java_tools):
+    """Returns a function that runs a command line with both tools. The line must be safe to repeat."""
+
+    def run(line, ok=True):
+        script, *words = shlex.split(line)
+
+        def agree():
+            printed = ours(line, code=0 if ok else 1)
+            theirs = java_tools(cluster).ask(_CLASSES[script], *words, ok=ok)
+            equal(_facts(theirs) if ok else [], _facts(printed), line)
+            return True
+
+        # The two tools may ask different brokers, of which one has not yet seen the latest change.
+        eventually(agree, f"both tools print the same for {line}", timeout_s=10)
+
+    return run
+
+
+def test_features(compare, ours):
+    compare("kafka-features describe")
+    compare("kafka-features upgrade --feature transaction.version=1", ok=False)
+    try:
+        compare("kafka-features downgrade --feature transaction.version=1")
+        compare("kafka-features downgrade --feature transaction.version=2", ok=False)
+        compare("kafka-features disable --feature transaction.version")
+        compare("kafka-features describe")
+    finally:
+        ours("kafka-features upgrade --release-version 4.3")
+    compare("kafka-features upgrade --feature transaction.version=2 --feature group.version=1")
