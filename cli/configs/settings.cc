@@ -24,6 +24,15 @@ using SettingsByName = std::map<std::string, Setting>;
 // The index is the protocol's ConfigSource.
 constexpr std::string_view kSettingSources[] = {"unknown", "topic",  "broker",       "cluster", "file",
                                                 "default", "logger", "subscription", "group"};
+constexpr std::string_view kKafkaSourceNames[] = {"UNKNOWN",
+                                                  "DYNAMIC_TOPIC_CONFIG",
+                                                  "DYNAMIC_BROKER_CONFIG",
+                                                  "DYNAMIC_DEFAULT_BROKER_CONFIG",
+                                                  "STATIC_BROKER_CONFIG",
+                                                  "DEFAULT_CONFIG",
+                                                  "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                                  "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                                  "DYNAMIC_GROUP_CONFIG"};
 
 std::string ResourceText(const ConfigResource& resource) {
   if (resource.kind == Kind::kLogger) return "the loggers of broker " + resource.name;
@@ -42,6 +51,7 @@ Route RouteFor(const ConfigResource& resource) {
 StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, const ConfigResource& resource,
                                        bool all) {
   kafka::DescribeConfigsRequest request;
+  request.include_synonyms = true;
   request.resources.push_back({static_cast<int8_t>(resource.kind), resource.name, std::nullopt});
   DOHLE_ASSIGN_OR_RETURN(const auto response,
                          session.Call<kafka::DescribeConfigsResponse>(route, std::move(request)));
@@ -54,6 +64,12 @@ StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, con
     if (!all && source != OwnSource(resource)) continue;
     Setting setting{std::string(config.name), std::nullopt, source, config.is_sensitive};
     if (config.value && !config.is_sensitive) setting.value = std::string(*config.value);
+    for (const auto& synonym : config.synonyms) {
+      const auto origin = static_cast<uint8_t>(synonym.source);
+      setting.synonyms.push_back(fmt::format(
+          "{}:{}={}", kKafkaSourceNames[origin < std::size(kKafkaSourceNames) ? origin : 0],
+          synonym.name.view(), synonym.value && !config.is_sensitive ? synonym.value->view() : "null"));
+    }
     settings.emplace(config.name.view(), std::move(setting));
   }
   return settings;

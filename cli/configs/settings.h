@@ -27,6 +27,9 @@ struct Setting {
   // Where the value is set: "topic", "group", "broker", "logger", "subscription", "cluster", "file", "default" or "unknown".
   std::string_view source;
   bool sensitive = false;
+  // The value at each source that has one, in the order of precedence and in the words of Apache Kafka's tools, such
+  // as "DEFAULT_CONFIG:log.cleaner.threads=1".
+  std::vector<std::string> synonyms = {};
 };
 
 struct SettingChange {

@@ -119,11 +119,50 @@ std::vector<ScriptForm> ConsoleForms() {
   };
 }
 
+// translation.cc has replaced flags such as --user with --entity-type and --entity-name.
+std::vector<ScriptForm> ConfigForms() {
+  constexpr ScriptRule kName{"--entity-name=", "--"};
+  std::vector<ScriptForm> forms = {
+      {"kafka-configs",
+       "--alter --entity-type=topics",
+       "topic alter",
+       "",
+       {kName, {"--add-config=", "--config", true}, {"--delete-config=", "--delete-config", true}}},
+      {"kafka-configs",
+       "--describe --entity-type=topics",
+       "topic describe",
+       "",
+       {kName, {"--all", "--all-configs"}},
+       FormatTopicSettings},
+      {"kafka-configs",
+       "--alter --entity-type=users password=",
+       "user set-password",
+       "",
+       {kName, {"mechanism=", "--mechanism"}, {"iterations=", "--iterations"}},
+       FormatPasswordChange},
+  };
+  constexpr std::pair<std::string_view, std::string_view> kWithSteps[] = {
+      {"--alter --entity-type=brokers", "cluster config set"},
+      {"--describe --entity-type=brokers", "cluster config list"},
+      {"--alter --entity-type=groups", "group config set"},
+      {"--describe --entity-type=groups", "group config list"},
+      {"--alter --entity-type=users", "quota set"},
+      {"--describe --entity-type=users", "user list"},
+      {"--alter --entity-type=clients", "quota set"},
+      {"--describe --entity-type=clients", "quota list"},
+      {"--alter --entity-type=ips", "quota set"},
+      {"--describe --entity-type=ips", "quota list"}};
+  for (const auto& [selectors, command] : kWithSteps) {
+    const bool alters = selectors.starts_with("--alter");
+    const ScriptRules rules = {{"--entity-type= --entity-name= --entity-default", "="},
+                               {alters ? "--add-config= --delete-config=" : "--all", "=", alters}};
+    forms.push_back({"kafka-configs", selectors, command, "", rules, nullptr,
+                     alters ? Steps<AlterConfigsScript>() : Steps<DescribeConfigsScript>()});
+  }
+  return forms;
+}
+
 std::vector<ScriptForm> AdministrationForms() {
-  constexpr ScriptRule kTopic{"--entity-name= --topic=", "--"};
-  const ScriptRules changes = {
-      kTopic, {"--add-config=", "--config", true}, {"--delete-config=", "--delete-config", true}};
-  const ScriptRules settings = {kTopic, {"--all", "--all-configs"}};
   const ScriptRules resources = {{"--topic=", "--topic"},
                                  {"--group=", "--group"},
                                  {"--cluster", "--cluster-resource"},
@@ -131,21 +170,6 @@ std::vector<ScriptForm> AdministrationForms() {
                                  {"--resource-pattern-type=", "--pattern"}};
   const ScriptRules acls = Extended(resources, {{"--operation=", "--operation"}, {"--force"}});
   return {
-      {"kafka-configs", "--alter --entity-type=topics", "topic alter", "", changes},
-      {"kafka-configs", "--alter --topic=", "topic alter", "", changes},
-      {"kafka-configs", "--describe --entity-type=topics", "topic describe", "", settings,
-       FormatTopicSettings},
-      {"kafka-configs", "--describe --topic=", "topic describe", "", settings, FormatTopicSettings},
-      {"kafka-configs",
-       "--alter --entity-type=brokers --add-config=",
-       "cluster config set",
-       "",
-       {{"--entity-default"}, {"--entity-name=", "--broker"}, {"--add-config=", "--", true}}},
-      {"kafka-configs",
-       "--alter --entity-type=users password=",
-       "user set-password",
-       "",
-       {{"--entity-name=", "--"}, {"mechanism=", "--mechanism"}, {"iterations=", "--iterations"}}},
       {"kafka-acls", "--list", "acl list", "", Extended(resources, {{"--principal=", "--principal"}})},
       {"kafka-acls", "--add --allow-principal=", "acl create", "",
        Extended(acls, {{"--allow-principal=", "--principal"},
@@ -177,7 +201,7 @@ std::vector<ScriptForm> AdministrationForms() {
 
 std::vector<ScriptForm> ScriptForms() {
   std::vector<ScriptForm> forms;
-  for (const auto declare : {TopicAndClusterForms, ConsoleForms, AdministrationForms}) {
+  for (const auto declare : {TopicAndClusterForms, ConsoleForms, ConfigForms, AdministrationForms}) {
     for (ScriptForm& form : declare()) {
       form.rules = Extended(form.rules, {{"--bootstrap-server=", "-b"},
                                          {"--command-config=", "--command-config"},

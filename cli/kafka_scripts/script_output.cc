@@ -7,16 +7,6 @@
 #include "lib/base/aligned_text.h"
 
 namespace dohle::cli {
-namespace {
-
-// Maps the name of a column or a field to its text.
-using NamedTexts = std::map<std::string_view, std::string>;
-
-NamedTexts FieldTexts(const Report& report) {
-  NamedTexts texts;
-  for (const auto& [name, cell] : report.fields) texts[name] = Printable(cell.text);
-  return texts;
-}
 
 std::vector<NamedTexts> RowTexts(const Report& report, std::string_view table_name) {
   std::vector<NamedTexts> rows;
@@ -32,6 +22,14 @@ std::vector<NamedTexts> RowTexts(const Report& report, std::string_view table_na
 
 void AppendListItem(std::string& list, std::string_view separator, std::string_view item) {
   list.append(list.empty() ? "" : separator).append(item);
+}
+
+namespace {
+
+NamedTexts FieldTexts(const Report& report) {
+  NamedTexts texts;
+  for (const auto& [name, cell] : report.fields) texts[name] = Printable(cell.text);
+  return texts;
 }
 
 std::string PartitionLine(NamedTexts& row) {
@@ -72,6 +70,11 @@ std::string FormatTopicSettings(const Report& report) {
   for (NamedTexts& row : RowTexts(report, "topics"))
     out += fmt::format("Configs for topic {} are:\n{}", row["topic"], settings[row["topic"]]);
   return out;
+}
+
+std::string FormatPasswordChange(const Report& report) {
+  return fmt::format("Completed updating config for user {}.\n",
+                     RowTexts(report, "credentials").front()["user"]);
 }
 
 std::string FormatApiVersions(const Report& report) {

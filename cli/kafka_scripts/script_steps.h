@@ -16,5 +16,7 @@ StatusOr<Report> RunStep(Session& session, const Subject& subject, std::string_v
 
 Status DescribeFeaturesScript(const Invocation& invocation, Session& session);
 Status ChangeFeaturesScript(const Invocation& invocation, Session& session);
+Status DescribeConfigsScript(const Invocation& invocation, Session& session);
+Status AlterConfigsScript(const Invocation& invocation, Session& session);
 
 }  // namespace dohle::cli

@@ -44,6 +44,29 @@ std::string_view MatchingPattern(std::string_view patterns, std::string_view wor
   return {};
 }
 
+// Replaces "--user a" with "--entity-type=users" and "--entity-name=a", and "--user-defaults" likewise.
+ScriptWords ExpandEntityFlags(const ScriptWords& words) {
+  ScriptWords expanded;
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string& word = words[i];
+    expanded.push_back(word);
+    for (const std::string type : {"topic", "broker", "group", "user", "client", "ip"}) {
+      const std::string flag = "--" + type;
+      std::string entity = "--entity-default";
+      if (word == flag && i + 1 < words.size()) {
+        entity = "--entity-name=" + words[++i];
+      } else if (word.starts_with(flag + '=')) {
+        entity = "--entity-name" + word.substr(flag.size());
+      } else if (word != flag + "-defaults") {
+        continue;
+      }
+      expanded.back() = "--entity-type=" + type + 's';
+      expanded.push_back(entity);
+    }
+  }
+  return expanded;
+}
+
 ScriptWords JoinFlagsWithValues(const std::vector<ScriptForm>& forms, const ScriptWords& words) {
   std::string patterns;
   for (const ScriptForm& form : forms) {
@@ -117,10 +140,13 @@ bool TranslateWord(const ScriptForm& form, const std::string& word, ScriptWords&
   for (const ScriptRule& rule : form.rules) {
     const std::string_view pattern = MatchingPattern(rule.patterns, word);
     if (pattern.empty()) continue;
-    if (rule.words == "=") arguments.push_back(word);
-    if (rule.words.empty() || rule.words == "=") return true;
+    if (rule.words.empty()) return true;
     const std::string value = word.substr(pattern.size()) + (pattern.ends_with("-ms=") ? "ms" : "");
     for (const std::string& element : rule.is_list ? ListElements(value) : ScriptWords{value}) {
+      if (rule.words == "=") {
+        arguments.push_back(std::string(pattern) + element);
+        continue;
+      }
       if (rule.words != "--") AppendWords(rule.words, flags);
       if (pattern.ends_with('=')) (rule.words == "--" ? arguments : flags).push_back(element);
     }
@@ -180,7 +206,8 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
   const std::vector<ScriptForm> forms = FormsOf(script);
   if (forms.empty())
     return absl::InvalidArgumentError("Dohle does not provide this script. See `dohle --help`.");
-  const ScriptWords joined = ExpandScramCredential(JoinFlagsWithValues(forms, words));
+  ScriptWords joined = JoinFlagsWithValues(forms, words);
+  if (forms[0].script == "kafka-configs") joined = ExpandScramCredential(ExpandEntityFlags(joined));
   for (const std::string& word : joined) {
     if (word == "--help" || word == "--version") return CommandLine{.version = word == "--version"};
   }

@@ -79,6 +79,7 @@ def test_bootstrap_controller(script, dohle, cluster):
             r"LeaderId: +[123]", dohle.shell(f"./kafka-metadata-quorum {through} describe --status").out
         )
     assert "Feature: metadata.version " in dohle.shell(f"./kafka-features {through} describe").out
+    dohle.shell(f"./kafka-configs {through} --describe --entity-type brokers --entity-default")
     dohle.shell(f"./kafka-acls {through} --list")
     dohle.shell(f"./kafka-cluster cluster-id --bootstrap-controller {cluster.bootstrap}", code=1)
 
@@ -167,7 +168,7 @@ def test_unsupported_flags_name_the_command(offline):
         "kafka-topics --list --delete": "topic list",
         "kafka-console-consumer --include a": "topic consume",
         "kafka-acls --add --allow-principal User:a --deny-principal User:b": "acl create",
-        "kafka-configs --alter --entity-type users --add-config a=b": "user set-password",
+        "kafka-configs --alter --user a --add-config SCRAM-SHA-256=x,a=b": "user set-password",
         "kafka-consumer-groups --reset-offsets": "group reset",
     }.items():
         assert f"`dohle {command}`" in offline.shell(f"./{line}", code=1).err, line

@@ -9,7 +9,7 @@ import pytest
 from harness.scenario import equal, eventually
 from interop import tools
 
-_CLASSES = {"kafka-features": tools.FEATURES}
+_CLASSES = {"kafka-features": tools.FEATURES, "kafka-configs": tools.CONFIG}
 
 
 @pytest.fixture(scope="module")
@@ -76,3 +76,40 @@ def test_features(compare, ours):
     finally:
         ours("kafka-features upgrade --release-version 4.3")
     compare("kafka-features upgrade --feature transaction.version=2 --feature group.version=1")
+
+
+def test_users_and_quotas(compare, ours, unique):
+    name = unique("limited")
+    both = f"--entity-type users --entity-type clients --entity-name {name} --entity-default"
+    owners = {
+        f"--user {name}": "producer_byte_rate=1024,consumer_byte_rate=20971520,request_percentage=12.5",
+        both: "producer_byte_rate=10000000",
+        f"--entity-type clients --entity-name {name}": "consumer_byte_rate=7",
+        "--ip 127.0.0.9": "connection_creation_rate=70",
+    }
+    compare(f"kafka-configs --alter --user {name} --add-config 'SCRAM-SHA-256=[password=secret]'")
+    for owner, quotas in owners.items():
+        compare(f"kafka-configs --alter {owner} --add-config {quotas}")
+        compare(f"kafka-configs --describe {owner}")
+    for entities in ("users", "clients", "users --entity-default", "users --entity-name nobody"):
+        compare(f"kafka-configs --describe --entity-type {entities}")
+    for owner, quotas in [*owners.items(), (f"--user {name}", "SCRAM-SHA-256")]:
+        remove = f"kafka-configs --alter {owner} --delete-config {re.sub('=[^,]*', '', quotas)}"
+        ours(remove)
+        compare(remove, ok=False)
+    compare("kafka-configs --alter --entity-type users --add-config producer_byte_rate=1", ok=False)
+
+
+def test_settings_of_brokers_and_groups(compare, unique):
+    group = f"--entity-type groups --entity-name {unique('workers')}"
+    for entity, key, value in (
+        ("--broker 1", "log.cleaner.backoff.ms", 14000),
+        ("--entity-type brokers --entity-default", "log.cleaner.backoff.ms", 13000),
+        (group, "share.auto.offset.reset", "earliest"),
+    ):
+        compare(f"kafka-configs --alter {entity} --add-config {key}={value}")
+        for described in (entity, f"{entity} --all", "--entity-type brokers"):
+            compare(f"kafka-configs --describe {described}")
+        compare(f"kafka-configs --alter {entity} --delete-config {key}")
+    for missing in ("--broker 7", "--group missing"):
+        compare(f"kafka-configs --describe {missing}")
