@@ -133,14 +133,12 @@ Status Session::Redraw(const Report& report) {
   return terminal_.Write(size ? kClearScreen + FitToScreen(text, *size) : text + '\n');
 }
 
-StatusOr<Report> Session::Capture(const CommandSpec& command, const Invocation& invocation) {
+Status Session::Capture(const CommandSpec& command, const Invocation& invocation, Report& report) {
   DOHLE_CHECK(captured_ == nullptr);
-  Report report;
   captured_ = &report;
   const Status status = command.run(invocation, *this);
   captured_ = nullptr;
-  DOHLE_RETURN_IF_ERROR(status);
-  return report;
+  return status;
 }
 
 void Session::Note(std::string_view sentence) { terminal_.WriteError(PrintableLines(sentence)); }

@@ -83,9 +83,9 @@ class Session {
   Status Done(std::string_view sentence, const Report& report);
   // Prints the next state of a watch. On a terminal, it replaces the previous state.
   Status Redraw(const Report& report);
-  // Runs another command as a step of the current one, and returns its result instead of printing it. A Table
+  // Runs another command as a step of the current one, and stores its result instead of printing it. A Table
   // becomes a report whose only table has no name.
-  StatusOr<Report> Capture(const CommandSpec& command, const Invocation& invocation);
+  Status Capture(const CommandSpec& command, const Invocation& invocation, Report& report);
   // Writes a line to standard error, with its control characters escaped.
   void Note(std::string_view sentence);
 

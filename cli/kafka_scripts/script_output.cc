@@ -110,11 +110,16 @@ std::string FormatQuorumStatus(const Report& report) {
 
 std::string FormatGroupOffsets(const Report& report) {
   const std::string group = FieldTexts(report)["group"];
-  std::vector<TextRow> lines = {
-      {"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID"}};
-  for (NamedTexts& row : RowTexts(report, "partitions"))
+  std::vector<TextRow> lines = {{"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG",
+                                 "CONSUMER-ID", "HOST", "CLIENT-ID"}};
+  std::map<std::string, TextRow> members;
+  for (NamedTexts& row : RowTexts(report, "members"))
+    members[row["member_id"]] = {'/' + row["host"], row["client_id"]};
+  for (NamedTexts& row : RowTexts(report, "partitions")) {
+    const TextRow member = members.contains(row["members"]) ? members[row["members"]] : TextRow(2, "-");
     lines.push_back({group, row["topic"], row["partition"], row["committed_offset"], row["end_offset"],
-                     row["lag"], row["members"]});
+                     row["lag"], row["members"], member[0], member[1]});
+  }
   return '\n' + AlignedText(lines);
 }
 

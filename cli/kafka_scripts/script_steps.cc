@@ -5,11 +5,15 @@
 namespace dohle::cli {
 
 StatusOr<Report> RunStep(Session& session, const Subject& subject, std::string_view name,
-                         const Invocation& invocation) {
+                         const Invocation& invocation, Report* partial) {
   const auto command = std::find_if(subject.commands.begin(), subject.commands.end(),
                                     [&](const CommandSpec& each) { return each.name == name; });
   DOHLE_CHECK(command != subject.commands.end());
-  return session.Capture(*command, invocation);
+  Report report;
+  const Status status = session.Capture(*command, invocation, report);
+  if (partial != nullptr) *partial = report;
+  DOHLE_RETURN_IF_ERROR(status);
+  return report;
 }
 
 }  // namespace dohle::cli

@@ -10,13 +10,16 @@
 
 namespace dohle::cli {
 
-// Runs the command `name` of `subject`, which must exist, and returns its result.
+// Runs the command `name` of `subject`, which must exist, and returns its result. If `partial` is set, it also
+// receives the result of a command that fails after it has printed one.
 StatusOr<Report> RunStep(Session& session, const Subject& subject, std::string_view name,
-                         const Invocation& invocation);
+                         const Invocation& invocation, Report* partial = nullptr);
 
 Status DescribeFeaturesScript(const Invocation& invocation, Session& session);
 Status ChangeFeaturesScript(const Invocation& invocation, Session& session);
 Status DescribeConfigsScript(const Invocation& invocation, Session& session);
 Status AlterConfigsScript(const Invocation& invocation, Session& session);
+Status DescribeGroupsScript(const Invocation& invocation, Session& session);
+Status ResetOffsetsScript(const Invocation& invocation, Session& session);
 
 }  // namespace dohle::cli

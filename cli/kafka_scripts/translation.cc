@@ -24,7 +24,7 @@ constexpr std::pair<std::string_view, std::string_view> kOtherCommands[] = {
     {"kafka-configs",
      "`dohle user set-password`, `dohle quota`, `dohle group config` or `dohle cluster config`"},
     {"kafka-acls", "`dohle acl delete`"},
-    {"kafka-consumer-groups", "`dohle group reset` or `dohle group delete`"},
+    {"kafka-consumer-groups", "`dohle group`"},
     {"kafka-share-groups", "`dohle group reset` or `dohle group delete`"},
     {"kafka-cluster", "`dohle cluster`"},
     {"kafka-metadata-quorum", "`dohle cluster`"}};

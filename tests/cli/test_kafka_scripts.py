@@ -123,7 +123,7 @@ def test_records_and_groups(script, cluster, new_topic, unique):
     assert script(f"{consume} --partition 0 --offset 0 --max-messages 1 {keys}") == "Offset:0%a%1\n"
     assert group in script("kafka-consumer-groups --list").splitlines()
     lag = script(f"kafka-consumer-groups --describe --group {group}").splitlines()[2]
-    assert lag.split() == [group, topic, "0", "1", "2", "1", "-"]
+    assert lag.split() == [group, topic, "0", "1", "2", "1", "-", "-", "-"]
     script(f"kafka-consumer-groups --delete --group {group}")
     assert group not in script("kafka-consumer-groups --list").splitlines()
 
@@ -169,7 +169,7 @@ def test_unsupported_flags_name_the_command(offline):
         "kafka-console-consumer --include a": "topic consume",
         "kafka-acls --add --allow-principal User:a --deny-principal User:b": "acl create",
         "kafka-configs --alter --user a --add-config SCRAM-SHA-256=x,a=b": "user set-password",
-        "kafka-consumer-groups --reset-offsets": "group reset",
+        "kafka-consumer-groups --reset-offsets --verbose": "group reset",
     }.items():
         assert f"`dohle {command}`" in offline.shell(f"./{line}", code=1).err, line
 

@@ -9,7 +9,13 @@ import pytest
 from harness.scenario import equal, eventually
 from interop import tools
 
-_CLASSES = {"kafka-features": tools.FEATURES, "kafka-configs": tools.CONFIG}
+from .librdkafka import librdkafka
+
+_CLASSES = {
+    "kafka-features": tools.FEATURES,
+    "kafka-configs": tools.CONFIG,
+    "kafka-consumer-groups": tools.GROUP,
+}
 
 
 @pytest.fixture(scope="module")
@@ -113,3 +119,32 @@ def test_settings_of_brokers_and_groups(compare, unique):
         compare(f"kafka-configs --alter {entity} --delete-config {key}")
     for missing in ("--broker 7", "--group missing"):
         compare(f"kafka-configs --describe {missing}")
+
+
+def test_offsets_of_groups(compare, ours, cluster, new_topic, unique, tmp_path):
+    topic, group, other = new_topic(2), unique("group"), unique("group")
+    reset = f"kafka-consumer-groups --reset-offsets --group {group}"
+    (tmp_path / "plan.csv").write_text(f"{topic},0,2\n{topic},1,99\n")
+    with librdkafka(cluster, tmp_path) as client:
+        client("produce", topic, [5, 5])
+        ours(f"{reset} --topic {topic}:0 --to-offset 3 --execute")
+        for words in (
+            "--all-topics --shift-by -1",
+            "--all-topics --to-current --export --dry-run",
+            f"--topic {topic} --to-datetime 2020-01-01T00:00:00.000 --dry-run",
+            f"--topic {topic} --by-duration PT1H --dry-run",
+            f"--topic {topic} --group {other} --to-earliest --export --dry-run",
+            f"--from-file {tmp_path}/plan.csv --dry-run",
+        ):
+            compare(f"{reset} {words}")
+        compare(f"{reset} --to-earliest --execute", ok=False)
+        ours(f"{reset} --topic {topic} --topic zero --to-earliest --execute", code=1)
+        equal(3, cluster.state.committed_offset(group, topic, 0), "the offset after the dry runs")
+        compare(f"{reset} --topic {topic} --to-latest --execute")
+        client("join", group, topic, "classic")
+        compare(f"{reset} --all-topics --to-earliest --execute")
+        compare(f"kafka-consumer-groups --describe --group {group}")
+        described = ours("kafka-consumer-groups --describe --all-groups").splitlines()
+        equal(
+            ["5", "5"], [line.split()[3] for line in described if line.startswith(f"{group} ")], "the offsets"
+        )
