@@ -7,19 +7,8 @@
 
 namespace dohle::cli {
 
-Status RecordPrinter::Print(std::string_view topic, const kafka::FetchResponse::PartitionData& data,
-                            UnreadRange& range) {
-  topic_ = topic;
-  const Status status = PrintBatches(data, range);
-  DOHLE_RETURN_IF_ERROR(Flush());
-  if (status.ok()) return status;
-  return DataLossError(
-      "Cannot decode partition {} of topic {} at offset {}: {}. To read the later records, pass "
-      "--partition and a higher --offset.",
-      data.partition_index, topic_, range.next, Message(status));
-}
-
-Status RecordPrinter::PrintBatches(const kafka::FetchResponse::PartitionData& data, UnreadRange& range) {
+Status VisitRecords(const kafka::FetchResponse::PartitionData& data, size_t max_batch_bytes,
+                    UnreadRange& range, absl::FunctionRef<bool(const kafka::Record&)> visit) {
   // The producer id and the first offset of each aborted transaction whose marker has not been reached.
   std::set<std::pair<int64_t, int64_t>> aborted;
   if (data.aborted_transactions) {
@@ -27,7 +16,7 @@ Status RecordPrinter::PrintBatches(const kafka::FetchResponse::PartitionData& da
       aborted.emplace(entry.producer_id, entry.first_offset);
   }
   kafka::BatchCursor cursor(data.records ? data.records->contiguous() : "");
-  while (remaining_ > 0 && range.next < range.end) {
+  while (range.next < range.end) {
     const std::optional<kafka::RecordBatchView> batch = cursor.Next();
     if (!batch) break;
     DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(*batch));
@@ -37,9 +26,15 @@ Status RecordPrinter::PrintBatches(const kafka::FetchResponse::PartitionData& da
     const auto last = aborted.upper_bound({batch->producer_id().value(), batch->last_offset().value()});
     if (batch->is_control()) {
       aborted.erase(first, last);  // A producer has one transaction at a time, so any marker ends it.
-    } else if (!batch->is_transactional() || first == last) {
-      DOHLE_RETURN_IF_ERROR(PrintBatch(data.partition_index, *batch, range));
-      if (remaining_ == 0) break;  // The rest of the batch has not been printed.
+    } else if (batch->record_count() != 0 && (!batch->is_transactional() || first == last)) {
+      DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(*batch, max_batch_bytes));
+      kafka::Record record;
+      while (reader.Next(&record) && record.offset.value() < range.end) {
+        if (record.offset.value() < range.next) continue;
+        range.next = record.offset.value() + 1;
+        if (!visit(record)) return OkStatus();
+      }
+      DOHLE_RETURN_IF_ERROR(reader.status());
     }
     // Compaction may have removed the last records of the batch, or all of them.
     range.next = std::max(range.next, batch->next_offset().value());
@@ -47,20 +42,21 @@ Status RecordPrinter::PrintBatches(const kafka::FetchResponse::PartitionData& da
   return cursor.status();
 }
 
-Status RecordPrinter::PrintBatch(int32_t partition, const kafka::RecordBatchView& batch, UnreadRange& range) {
+Status RecordPrinter::Print(std::string_view topic, const kafka::FetchResponse::PartitionData& data,
+                            UnreadRange& range) {
   constexpr size_t kMaxDecompressedBytes = size_t{1} << 30;
   constexpr size_t kWriteBytes = 64 << 10;
-  if (batch.record_count() == 0) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(batch, kMaxDecompressedBytes));
-  kafka::Record record;
-  while (remaining_ > 0 && reader.Next(&record) && record.offset.value() < range.end) {
-    if (record.offset.value() < range.next) continue;
-    format_.Append(topic_, partition, record, buffer_);
-    range.next = record.offset.value() + 1;
-    --remaining_;
-    if (buffer_.size() >= kWriteBytes) DOHLE_RETURN_IF_ERROR(Flush());
-  }
-  return reader.status();
+  if (remaining_ <= 0) return OkStatus();
+  const Status status = VisitRecords(data, kMaxDecompressedBytes, range, [&](const kafka::Record& record) {
+    format_.Append(topic, data.partition_index, record, buffer_);
+    return --remaining_ > 0 && (buffer_.size() < kWriteBytes || Flush().ok());
+  });
+  DOHLE_RETURN_IF_ERROR(Flush());
+  if (status.ok()) return status;
+  return DataLossError(
+      "Cannot decode partition {} of topic {} at offset {}: {}. To read the later records, pass "
+      "--partition and a higher --offset.",
+      data.partition_index, topic, range.next, Message(status));
 }
 
 Status RecordPrinter::Flush() {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "cli/topic/record_format.h"
 #include "lib/kafka/messages/fetch_response.h"
 
@@ -18,6 +19,12 @@ struct UnreadRange {
   int64_t next = 0;
   int64_t end = INT64_MAX;  // The record at this offset is not printed.
 };
+
+// Passes the records of `data` that lie in `range` to `visit` until it returns false, and advances `range.next`.
+// An incomplete last batch is ignored. Fails at a damaged batch, and at one that decompresses to more than
+// `max_batch_bytes`.
+Status VisitRecords(const kafka::FetchResponse::PartitionData& data, size_t max_batch_bytes,
+                    UnreadRange& range, absl::FunctionRef<bool(const kafka::Record&)> visit);
 
 class RecordPrinter {
  public:
@@ -33,11 +40,8 @@ class RecordPrinter {
   int64_t remaining() const { return remaining_; }
 
  private:
-  Status PrintBatches(const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
-  Status PrintBatch(int32_t partition, const kafka::RecordBatchView& batch, UnreadRange& range);
   Status Flush();
 
-  std::string topic_;  // The topic of the latest call of Print().
   RecordFormat format_;
   std::function<Status(std::string_view)> write_;
   int64_t remaining_;
