@@ -6,6 +6,7 @@ from harness.cluster import DOHLE
 from harness.process import Failure
 from harness.scenario import check, contains, equal, eventually
 from interop.admin_endpoint import Admin
+from robustness.request_costs import peak_resident_bytes
 from robustness.single_requests import CLIENT_METRICS, GROUP, alter, batch_of
 
 POLICY_VIOLATION = 44
@@ -73,7 +74,7 @@ def test_producer_ids_have_a_total_limit(cluster):
         return [result["baseOffset"] for result in response["responses"][0]["partitionResponses"]]
 
     eventually(lambda: write(0) == [0] * partitions, "all partitions accept the first producer")
-    for producer_id in range(2, 4000):
+    for producer_id in range(2, 15_000):
         write(producer_id)
         if producer_id == 1000:
             write(1)
@@ -84,3 +85,6 @@ def test_producer_ids_have_a_total_limit(cluster):
     )
     equal([0] * partitions, write(0), "the offsets for a retry of the oldest producer")
     equal(offsets, write(1, sequence=1), "the offsets for a retry of a producer that has written twice")
+    peak = peak_resident_bytes(node)
+    print(f"The peak of the resident memory is {peak / 1e6:.0f} MB.")
+    check(peak < 320 << 20, f"the broker has needed {peak} bytes")
