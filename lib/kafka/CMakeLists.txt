@@ -103,5 +103,6 @@ dohle_test(kafka_test
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)
 dohle_fuzz(kafka_record_batch_fuzz SRCS record_batch_fuzz.cc DEPS kafka)
 add_subdirectory(client)
+add_subdirectory(health)
 add_subdirectory(lag)
 add_subdirectory(settings)

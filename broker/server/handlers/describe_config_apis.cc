@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/response_charge.h"
@@ -19,6 +20,7 @@
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/list_config_resources_request.h"
 #include "lib/kafka/messages/list_config_resources_response.h"
+#include "lib/kafka/registry_views.h"
 
 namespace dohle::server {
 namespace {
@@ -81,6 +83,27 @@ std::vector<ConfigEntry> DescribeUserRegistry(const metadata::ConfigMap& records
   return entries;
 }
 
+std::vector<ConfigEntry> DescribeRefills(const MetadataImage& image, std::string_view topic,
+                                         const DescribeConfigsRequest::DescribeConfigsResource& requested) {
+  std::vector<ConfigEntry> entries;
+  if (!requested.configuration_keys) return entries;
+  for (const kafka::Text& key : *requested.configuration_keys) {
+    const auto* partition =
+        image.topics.Partition(topic, PartitionIndex(ParseNumber<int32_t>(key.view()).value_or(-1)));
+    if (partition != nullptr && metadata::AwaitsRefill(image, *partition))
+      entries.push_back({std::string(key.view()), "true", ConfigSource::kUnknown});
+  }
+  return entries;
+}
+
+AclResource DescribedAclResource(int8_t type, std::string_view name) {
+  if (type == static_cast<int8_t>(ConfigResourceType::kUserRegistry)) {
+    if (name.starts_with(kafka::kRefillsViewPrefix))
+      return AclResource::Topic(name.substr(kafka::kRefillsViewPrefix.size()));
+  }
+  return AclResourceOfConfig(type, name);
+}
+
 std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, const ConfigView& view,
                                   const DescribeConfigsRequest::DescribeConfigsResource& requested,
                                   ResourceResult* result) {
@@ -119,6 +142,8 @@ std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, co
       }
       return view.DescribeGroup(image.configs.Find(ConfigResourceType::kGroup, name));
     case ConfigResourceType::kUserRegistry:
+      if (name.starts_with(kafka::kRefillsViewPrefix))
+        return DescribeRefills(image, name.substr(kafka::kRefillsViewPrefix.size()), requested);
       return DescribeUserRegistry(image.configs.Find(ConfigResourceType::kUserRegistry, name));
     default:
       RefuseResource(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), result);
@@ -227,7 +252,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
                            image->topics.Find(name) != nullptr && described_topics.insert(name).second;
     size_t work = 1 + (requested.configuration_keys ? requested.configuration_keys->size() : 0);
     const ErrorCode refusal = Authorize(context, AclOperation::kDescribeConfigs,
-                                        AclResourceOfConfig(requested.resource_type, name));
+                                        DescribedAclResource(requested.resource_type, name));
     if (refusal != ErrorCode::kNone) {
       SetRefusal(refusal, &result);
     } else if (encoded_bytes >= kMaxEncodedResultBytes ||

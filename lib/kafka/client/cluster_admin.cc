@@ -71,8 +71,10 @@ env::Task<StatusOr<ClusterDescription>> ClusterAdmin::DescribeCluster() {
   ClusterDescription description;
   description.cluster_id = std::string(response->message.cluster_id);
   for (const auto& broker : response->message.brokers) {
-    description.brokers.push_back(
-        {NodeId(broker.broker_id), std::string(View(broker.rack)), broker.is_fenced});
+    description.brokers.push_back({NodeId(broker.broker_id),
+                                   std::string(View(broker.rack)),
+                                   broker.is_fenced,
+                                   {std::string(broker.host), static_cast<uint16_t>(broker.port)}});
   }
   std::sort(description.brokers.begin(), description.brokers.end(),
             [](const auto& a, const auto& b) { return a.id < b.id; });

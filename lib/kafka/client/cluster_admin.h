@@ -25,6 +25,7 @@ struct BrokerDescription {
   NodeId id = kNoNode;
   std::string rack;     // Empty if the broker has no rack.
   bool fenced = false;  // Always false before Kafka 4.0, which does not list fenced brokers.
+  env::Endpoint endpoint = {};
 };
 struct ClusterDescription {
   std::string cluster_id;

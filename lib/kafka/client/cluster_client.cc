@@ -68,6 +68,12 @@ ClusterClient::ClusterClient(env::Transport& transport, env::Executor& executor,
       bootstrap_(std::move(bootstrap)),
       options_(std::move(options)) {}
 
+std::unique_ptr<ClusterClient> ClusterClient::NewClient(ClusterClientOptions options,
+                                                        std::vector<env::Endpoint> bootstrap) const {
+  if (bootstrap.empty()) bootstrap = bootstrap_;
+  return std::make_unique<ClusterClient>(transport_, executor_, std::move(bootstrap), std::move(options));
+}
+
 void ClusterClient::Close() {
   closed_ = true;
   for (auto& [address, link] : links_) link.Close();

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -85,6 +86,11 @@ class ClusterClient {
   ClusterClient(env::Transport& transport, env::Executor& executor, std::vector<env::Endpoint> bootstrap,
                 ClusterClientOptions options);
   ClusterClient(const ClusterClient&) = delete;
+
+  // Returns a client with the same transport and executor, but with its own connections. An empty `bootstrap`
+  // stands for the bootstrap servers of this client.
+  std::unique_ptr<ClusterClient> NewClient(ClusterClientOptions options,
+                                           std::vector<env::Endpoint> bootstrap = {}) const;
 
   // Sends `request` in the highest version within `versions` that both sides support, and returns the
   // response. The caller must check the error codes in the response. The errors of this method are:

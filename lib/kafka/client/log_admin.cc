@@ -59,7 +59,7 @@ LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::Describ
   return dir;
 }
 
-env::Task<void> DescribeLogDirsOf(ClusterClient* client, NodeId broker, LogDirs* log_dirs) {
+env::Task<void> FillLogDirs(ClusterClient* client, NodeId broker, LogDirs* log_dirs) {
   DescribeLogDirsRequest request;
   request.topics.reset();  // Null requests all topics.
   auto response = co_await client->Call<DescribeLogDirsResponse>(Route::Broker(broker), std::move(request));
@@ -117,6 +117,12 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<Part
   co_return results;
 }
 
+env::Task<LogDirs> LogAdmin::DescribeLogDirsOf(NodeId broker) {
+  LogDirs log_dirs;
+  co_await FillLogDirs(&client_, broker, &log_dirs);
+  co_return log_dirs;
+}
+
 env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
   LogDirs log_dirs;
   StatusOr<ClusterView> view = co_await ServingBrokers(client_);
@@ -125,9 +131,7 @@ env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
     co_return log_dirs;
   }
   std::vector<LogDirs> results(view->brokers.size());
-  const auto describe = [&](size_t i) {
-    return DescribeLogDirsOf(&client_, view->brokers[i].id, &results[i]);
-  };
+  const auto describe = [&](size_t i) { return FillLogDirs(&client_, view->brokers[i].id, &results[i]); };
   co_await env::ForEachBounded(results.size(), kMaxConcurrentBrokers, describe);
   for (LogDirs& result : results) {
     log_dirs.status.Update(result.status);

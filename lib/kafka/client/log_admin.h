@@ -54,6 +54,7 @@ class LogAdmin {
   env::Task<std::vector<StatusOr<int64_t>>> EarliestOffsets(std::vector<PartitionWithLeader> partitions);
   // Refreshes the list of brokers, and returns the log directories of all of them.
   env::Task<LogDirs> DescribeLogDirs();
+  env::Task<LogDirs> DescribeLogDirsOf(NodeId broker);
 
  private:
   env::Task<std::vector<StatusOr<int64_t>>> ListOffsets(std::vector<PartitionWithLeader> partitions,

@@ -115,21 +115,6 @@ void AddRegistryChange(std::string_view resource, const std::string& key, std::o
   if (value) config.value = Text(*std::move(value));
 }
 
-env::Task<StatusOr<std::map<std::string, std::string>>> DescribeRegistry(ClusterClient* client,
-                                                                         std::string resource) {
-  DescribeConfigsRequest request;
-  request.resources.push_back({kUserRegistryResourceType, resource, std::nullopt});
-  auto response = co_await client->Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.results.size() != 1) co_return MissingSecurityResult();
-  const Status status = StatusOfEntry(response->message.results[0]);
-  if (!status.ok()) co_return status;
-  std::map<std::string, std::string> values;
-  for (const auto& config : response->message.results[0].configs)
-    values.emplace(config.name.view(), View(config.value));
-  co_return values;
-}
-
 struct UserRegistryApi {
   using Request = IncrementalAlterConfigsRequest;
   using Response = IncrementalAlterConfigsResponse;
@@ -237,7 +222,7 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterScramUsers(std::vector<ScramC
 }
 
 env::Task<StatusOr<std::map<std::string, UserRecord>>> SecurityAdmin::DescribeUserRecords() {
-  const auto values = co_await DescribeRegistry(&client_, std::string(kUserRegistryResourceName));
+  const auto values = co_await DescribeRegistry(std::string(kUserRegistryResourceName), {});
   if (KafkaError(values.status()) == ErrorCode::kInvalidRequest)
     co_return absl::UnimplementedError("the brokers are too old to support Users");
   if (!values.ok()) co_return values.status();
@@ -252,8 +237,25 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterUserRecords(std::vector<UserR
   return AlterInSlices<UserRegistryApi>(&client_, std::move(changes));
 }
 
+env::Task<StatusOr<std::map<std::string, std::string>>> SecurityAdmin::DescribeRegistry(
+    std::string resource, std::vector<std::string> keys) {
+  DescribeConfigsRequest request;
+  request.resources.push_back({kUserRegistryResourceType, resource, std::nullopt});
+  if (!keys.empty()) request.resources[0].configuration_keys.emplace();
+  for (const std::string& key : keys) request.resources[0].configuration_keys->emplace_back(Text(key));
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
+  if (!response.ok()) co_return response.status();
+  if (response->message.results.size() != 1) co_return MissingSecurityResult();
+  const Status status = StatusOfEntry(response->message.results[0]);
+  if (!status.ok()) co_return status;
+  std::map<std::string, std::string> values;
+  for (const auto& config : response->message.results[0].configs)
+    values.emplace(config.name.view(), View(config.value));
+  co_return values;
+}
+
 env::Task<StatusOr<Attachments>> SecurityAdmin::DescribeAttachments() {
-  return DescribeRegistry(&client_, std::string(kAttachmentsResourceName));
+  return DescribeRegistry(std::string(kAttachmentsResourceName), {});
 }
 
 env::Task<Status> SecurityAdmin::AlterAttachments(std::vector<AttachmentChange> changes) {

@@ -74,6 +74,10 @@ class SecurityAdmin {
   env::Task<StatusOr<std::map<std::string, UserRecord>>> DescribeUserRecords();
   env::Task<std::vector<Status>> AlterUserRecords(std::vector<UserRecordChange> changes);
 
+  // Returns the entries of a resource with the type of the user registry, or only `keys` if that is not empty.
+  env::Task<StatusOr<std::map<std::string, std::string>>> DescribeRegistry(std::string resource,
+                                                                           std::vector<std::string> keys);
+
   env::Task<StatusOr<Attachments>> DescribeAttachments();
   // Makes all changes in one atomic request. The caller limits their total size.
   env::Task<Status> AlterAttachments(std::vector<AttachmentChange> changes);
