@@ -67,7 +67,7 @@ Status Session::MakeFirstContact() {
   options.connection.request_timeout = options_.timeout;
   options.controllers = access.controllers;
   options.max_backoff = kSessionBackoff.max;
-  client_ = std::make_unique<kafka::client::ClusterClient>(*access.transport, *env_.executors[0],
+  client_ = std::make_shared<kafka::client::ClusterClient>(*access.transport, *env_.executors[0],
                                                            access.bootstrap, options);
   const std::function<Status()> attempt = [this]() -> Status {
     DOHLE_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, Wait(client_->RefreshView()));

@@ -54,6 +54,9 @@ class Session {
   // failure is final.
   StatusOr<kafka::client::ClusterClient*> Connect();
 
+  // Returns the same client for tasks that may outlast the session. Connect() must have succeeded.
+  std::shared_ptr<kafka::client::ClusterClient> SharedClient() const { return client_; }
+
   // Runs `task` on the client's executor, and returns its result.
   template <typename T>
   T Wait(env::Task<T> task) {
@@ -108,7 +111,7 @@ class Session {
   std::optional<StatusOr<Access>> access_;
   Report* captured_ = nullptr;  // It is set during Capture().
   Status first_contact_;
-  std::unique_ptr<kafka::client::ClusterClient> client_;
+  std::shared_ptr<kafka::client::ClusterClient> client_;
 };
 
 }  // namespace dohle::cli

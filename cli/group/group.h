@@ -1,5 +1,5 @@
-// Describes a group of any kind, and computes its lag. All types are plain values, and the functions are pure. A
-// new kind of group needs a function in group_requests.cc that fills these types.
+// Describes a group of any kind. All types are plain values.
+// A new kind of group needs a function in group_requests.cc that fills these types.
 #pragma once
 
 #include <map>
@@ -10,6 +10,7 @@
 
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
+#include "lib/kafka/client/group_admin.h"
 
 namespace dohle::cli {
 
@@ -38,8 +39,7 @@ struct Group {
   std::set<std::string> topics;      // The topics that the group subscribes to or has offsets for.
   std::optional<GroupOffsets>
       offsets;  // The committed offsets or a share group's start offsets, if they are known.
-  // The lag that the coordinator of a share group reports, or -1 if the state of the partition cannot be read.
-  GroupOffsets reported_lags;
+  std::vector<kafka::client::ShareOffset> share_offsets;  // The progress of a share group.
 };
 
 // Each offset is -1 if it is unknown.
@@ -50,27 +50,7 @@ struct LogRange {
 
 struct LogRanges {
   std::map<TopicPartition, LogRange> partitions;
-  std::set<std::string> unreadable_topics;  // These topics may exist, but their partitions are unknown.
-  Status status;                            // The reason for the first unknown value.
+  Status status;  // The reason for the first unknown value.
 };
-
-struct PartitionLag {
-  int64_t committed = -1;
-  LogRange range;
-  std::optional<int64_t> reported;  // See Group::reported_lags.
-
-  // Returns the number of offsets that the group can still read, or -1 if that is unknown. Without a committed offset,
-  // or with one beyond the end, the position depends on the consumers' auto.offset.reset, which the brokers do not know.
-  int64_t lag() const;
-};
-
-struct GroupLag {
-  std::map<TopicPartition, PartitionLag> partitions;  // All partitions of the group's topics.
-  int64_t known = 0;                                  // The sum of the known lags.
-  bool complete = false;                              // True if `known` is the group's total lag.
-};
-
-// `ranges` must have been read after the group's offsets, so that no recent commit lies beyond the end.
-GroupLag LagOf(const Group& group, const LogRanges& ranges);
 
 }  // namespace dohle::cli

@@ -1,9 +1,12 @@
 #include "cli/group/group_commands.h"
 
+#include <algorithm>
+#include <cmath>
+
 #include "cli/configs/settings.h"
 #include "cli/group/group_changes.h"
 #include "cli/group/group_requests.h"
-#include "cli/group/log_ranges.h"
+#include "cli/group/lag_reader.h"
 
 namespace dohle::cli {
 namespace {
@@ -11,11 +14,15 @@ namespace {
 // This is enough for a leader to move. An offline partition must not hide the lag of the others for longer.
 constexpr absl::Duration kLagPatience = absl::Seconds(5);
 
-Cell TotalLagCell(const GroupLag& lag) {
-  if (lag.complete) return lag.known;
+Cell TotalLagCell(const kafka::lag::GroupLag& lag) {
+  if (lag.records) return *lag.records;
   Cell unknown;
-  if (lag.known > 0) unknown.text = fmt::format(">={}", lag.known);
+  if (lag.minimum_records > 0) unknown.text = fmt::format(">={}", lag.minimum_records);
   return unknown;
+}
+
+Cell LagSecondsCell(const kafka::lag::GroupLag& lag) {
+  return lag.seconds ? Cell(static_cast<int64_t>(std::ceil(*lag.seconds))) : Cell();
 }
 
 Cell TextOrAbsent(const std::string& text) { return text.empty() ? Cell() : Cell(text); }
@@ -50,7 +57,8 @@ Table MemberTable(const Group& group, bool verbose) {
   return table;
 }
 
-Report GroupReport(const Group& group, const GroupLag& lag, bool verbose) {
+Report GroupReport(const Group& group, const kafka::lag::LagSnapshot& snapshot, bool verbose) {
+  const kafka::lag::GroupLag lag = kafka::lag::LagByGroup(snapshot).at(0);
   // A partition has a list of members, because the members of a share group read the same partitions.
   std::map<TopicPartition, std::vector<std::string>> readers;
   for (const GroupMember& member : group.members) {
@@ -58,17 +66,31 @@ Report GroupReport(const Group& group, const GroupLag& lag, bool verbose) {
   }
   Table partitions{
       {"topic", "partition", "start_offset", "committed_offset", "end_offset", "lag", "members"}};
-  for (const auto& [partition, position] : lag.partitions)
-    partitions.rows.push_back({partition.topic, partition.partition.value(),
-                               Cell::IfKnown(position.range.start), Cell::IfKnown(position.committed),
-                               Cell::IfKnown(position.range.end), Cell::IfKnown(position.lag()),
-                               readers[partition]});
+  // A committed offset appears even if its topic cannot be described.
+  std::map<TopicPartition, std::vector<Cell>> rows;
+  for (const auto& [partition, offset] : group.offsets.value_or(GroupOffsets()))
+    rows[partition] = {Cell(), offset, Cell(), Cell()};
+  for (const kafka::lag::TopicLag& topic : lag.topics) {
+    const auto logs =
+        std::ranges::lower_bound(snapshot.topics, topic.topic, {}, &kafka::lag::TopicBounds::topic);
+    for (const kafka::lag::PartitionLag& position : topic.partitions) {
+      const auto bounds =
+          logs->partitions[static_cast<size_t>(position.partition)].value_or(kafka::lag::LogBounds{-1, -1});
+      rows[{topic.topic, PartitionIndex(position.partition)}] = {
+          Cell::IfKnown(bounds.start), Cell::IfKnown(position.committed.value_or(-1)),
+          Cell::IfKnown(bounds.end), Cell::IfKnown(kafka::lag::CurrentRecords(position).value_or(-1))};
+    }
+  }
+  for (const auto& [partition, cells] : rows)
+    partitions.rows.push_back({partition.topic, partition.partition.value(), cells[0], cells[1], cells[2],
+                               cells[3], readers[partition]});
   Report report{{{"group", group.id},
                  {"kind", group.kind},
                  {"state", group.state},
                  {"coordinator", group.coordinator},
                  {"member_count", Cell::IfKnown(group.member_count)},
-                 {"lag", TotalLagCell(lag)}},
+                 {"lag", TotalLagCell(lag)},
+                 {"lag_seconds", LagSecondsCell(lag)}},
                 {{"partitions", std::move(partitions)}, {"members", MemberTable(group, verbose)}}};
   if (verbose) {
     report.fields.emplace_back("assignor", TextOrAbsent(group.assignor));
@@ -80,19 +102,20 @@ Report GroupReport(const Group& group, const GroupLag& lag, bool verbose) {
 Status RunGroupList(const Invocation&, Session& session) {
   const GroupList list = ReadAllGroups(session);
   if (list.groups.empty()) DOHLE_RETURN_IF_ERROR(list.status);
-  std::set<std::string> topics;
-  for (const Group& group : list.groups) topics.insert(group.topics.begin(), group.topics.end());
-  const LogRanges ranges = ReadLogRanges(session, topics, kLagPatience);
+  const kafka::lag::ClusterLag measured = ReadLag(session, list.groups, kLagPatience);
+  // Both lists are sorted by id.
+  const std::vector<kafka::lag::GroupLag> lags = kafka::lag::LagByGroup(*measured.snapshot);
   Table table{{"group", "kind", "state", "members", "lag"}};
-  if (session.options().json) table.columns.push_back("minimum_lag");
+  if (session.options().json) table.columns.insert(table.columns.end(), {"minimum_lag", "lag_seconds"});
   for (const Group& group : list.groups) {
-    const GroupLag lag = LagOf(group, ranges);
+    const kafka::lag::GroupLag& lag = lags.at(table.rows.size());
     table.rows.push_back(
         {group.id, group.kind, group.state, Cell::IfKnown(group.member_count), TotalLagCell(lag)});
-    if (session.options().json) table.rows.back().push_back(lag.known);
+    if (session.options().json)
+      table.rows.back().insert(table.rows.back().end(), {Cell(lag.minimum_records), LagSecondsCell(lag)});
   }
   DOHLE_RETURN_IF_ERROR(session.Print(table));
-  return list.status.ok() ? ranges.status : list.status;
+  return list.status.ok() ? measured.status : list.status;
 }
 
 Status RunGroupDescribe(const Invocation& invocation, Session& session) {
@@ -105,10 +128,9 @@ Status RunGroupDescribe(const Invocation& invocation, Session& session) {
     Status problem = group.status();
     Report report{{{"group", invocation.arguments[0]}, {"lag", Cell()}}};
     if (group.ok()) {
-      const LogRanges ranges = ReadLogRanges(session, group->topics, watch ? interval : kLagPatience);
-      report =
-          GroupReport(*group, LagOf(*group, ranges), invocation.Has("--verbose") || session.options().json);
-      problem = ranges.status;
+      const kafka::lag::ClusterLag measured = ReadLag(session, {&*group, 1}, watch ? interval : kLagPatience);
+      report = GroupReport(*group, *measured.snapshot, invocation.Has("--verbose") || session.options().json);
+      problem = measured.status;
     } else if (first || !IsTransient(problem)) {
       return problem;
     }
@@ -150,12 +172,12 @@ Status RunGroupConfigUnset(const Invocation& invocation, Session& session) {
 Subject GroupCommands() {
   constexpr Flag kDryRun{"--dry-run", "", "Shows the old and the new offsets, and changes nothing."};
   constexpr std::string_view kLagDetails =
-      "The lag is the distance from the committed offset to the high watermark, so it includes transaction "
-      "markers. It leaves out deleted records. It is unknown, and shown as \"-\", if a partition is offline "
-      "or has records but no committed "
-      "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON. The committed "
-      "offset of a share group is "
-      "its oldest unfinished record, and its lag leaves out the later records that it has finished.";
+      "The lag is the number of records that the group can still read, as in the metrics. It is unknown, and "
+      "shown as \"-\", if a partition is offline, if its committed offset lies beyond the end, or if a "
+      "running consumer has not committed one. A total such as \">=12\" leaves out such partitions, and is "
+      "null in JSON. The committed offset of a share group is its oldest unfinished record. Without the "
+      "permission to read the topic, the lag includes transaction markers, and the lag in seconds is "
+      "unknown.";
   return {
       "group",
       "Inspects groups of every kind and changes their offsets.",

@@ -225,7 +225,7 @@ void AddFetchedOffset(const kafka::client::CommittedOffset& committed, Group& gr
 void AddFetchedOffset(const kafka::client::ShareOffset& offset, Group& group) {
   const TopicPartition partition{offset.topic, PartitionIndex(offset.partition)};
   if (offset.start_offset) (*group.offsets)[partition] = *offset.start_offset;
-  if (offset.lag || !offset.status.ok()) group.reported_lags[partition] = offset.lag.value_or(-1);
+  group.share_offsets.push_back(offset);
   group.topics.insert(offset.topic);
 }
 

@@ -17,40 +17,42 @@ Status OffsetsUnreadable(std::string_view name, const Status& status) {
                     "Cannot read the offsets of {}: {}", name, Message(status));
 }
 
-// Records the topics that cannot be described in `failures`.
-std::vector<PartitionWithLeader> LeadersOf(Session& session, kafka::client::ClusterClient& client,
-                                           const std::set<std::string>& topics,
-                                           const std::function<bool(const TopicPartition&)>& wanted,
-                                           LogRanges& failures) {
-  const std::vector<std::string> names(topics.begin(), topics.end());
-  const auto described = session.Wait(kafka::client::TopicAdmin(client).DescribeTopics(names));
-  std::vector<PartitionWithLeader> leaders;
-  for (size_t i = 0; i < names.size(); ++i) {
+}  // namespace
+
+ExistingTopics ReadExistingTopics(Session& session, const std::set<std::string>& names) {
+  const auto client = session.Connect();
+  if (!client.ok()) return {{}, names, client.status()};
+  const std::vector<std::string> listed(names.begin(), names.end());
+  auto described = session.Wait(kafka::client::TopicAdmin(**client).DescribeTopics(listed));
+  ExistingTopics existing;
+  for (size_t i = 0; i < listed.size(); ++i) {
     if (described[i].ok()) {
-      for (const auto& partition : described[i]->partitions) {
-        if (!wanted || wanted({names[i], PartitionIndex(partition.index)}))
-          leaders.push_back({names[i], partition.index, partition.leader});
-      }
+      existing.topics.push_back(*std::move(described[i]));
     } else if (!absl::IsNotFound(described[i].status()) &&
                kafka::client::KafkaError(described[i].status()) != kafka::ErrorCode::kInvalidTopicException) {
-      failures.unreadable_topics.insert(names[i]);
-      failures.status.Update(OffsetsUnreadable(names[i], described[i].status()));
+      existing.unreadable.insert(listed[i]);
+      existing.status.Update(OffsetsUnreadable(listed[i], described[i].status()));
     }
   }
-  return leaders;
+  return existing;
 }
-
-}  // namespace
 
 LogRanges ReadLogRanges(Session& session, const std::set<std::string>& topics, absl::Duration patience,
                         const std::function<bool(const TopicPartition&)>& wanted) {
   const auto client = session.Connect();
-  if (!client.ok()) return {{}, topics, client.status()};
+  if (!client.ok()) return {{}, client.status()};
   const env::MonotonicTime deadline = session.env().clock.Now() + patience;
   LogRanges ranges;
   const auto attempt = [&] {
-    ranges = {};
-    const auto leaders = LeadersOf(session, **client, topics, wanted, ranges);
+    const ExistingTopics existing = ReadExistingTopics(session, topics);
+    ranges = {{}, existing.status};
+    std::vector<PartitionWithLeader> leaders;
+    for (const auto& topic : existing.topics) {
+      for (const auto& partition : topic.partitions) {
+        if (!wanted || wanted({topic.name, PartitionIndex(partition.index)}))
+          leaders.push_back({topic.name, partition.index, partition.leader});
+      }
+    }
     kafka::client::LogAdmin admin(**client);
     const auto starts = session.Wait(admin.EarliestOffsets(leaders));
     const auto ends = session.Wait(admin.LatestOffsets(leaders));

@@ -5,8 +5,17 @@
 
 #include "cli/core/session.h"
 #include "cli/group/group.h"
+#include "lib/kafka/client/topic_admin.h"
 
 namespace dohle::cli {
+
+struct ExistingTopics {
+  std::vector<kafka::client::TopicDescription> topics;
+  std::set<std::string> unreadable;  // These topics may exist, but their partitions are unknown.
+  Status status;                     // The reason for the first of them.
+};
+// Describes those of `names` that exist. It does not retry.
+ExistingTopics ReadExistingTopics(Session& session, const std::set<std::string>& names);
 
 // Returns the ranges of the partitions of `topics`, or of those that `wanted` accepts if it is set. It omits topics
 // that do not exist. It stops retrying after `patience`, and then returns the ranges that it could read.

@@ -11,7 +11,7 @@ using enum OffsetGoal::Kind;
 
 TopicPartition Orders(int32_t index) { return {"orders", PartitionIndex(index)}; }
 
-LogRanges OrderRanges() { return {{{Orders(0), {10, 20}}, {Orders(1), {}}}, {}, {}}; }
+LogRanges OrderRanges() { return {{{Orders(0), {10, 20}}, {Orders(1), {}}}, {}}; }
 
 TEST(OffsetPlanTest, KeepsEveryGoalWithinTheLog) {
   const struct {

@@ -35,7 +35,7 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
                                       reconcile::SampleRef sample) {
   Status status = UnavailableError("no broker is reachable");
   if (client != nullptr) {
-    status = co_await RefreshTopicsAndGroups(client.get());
+    status = co_await groups_.RefreshWithTopics(client.get(), &topics_);
   } else {
     groups_.MarkStale();
     results_.stored_bytes.clear();
@@ -75,29 +75,6 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
       results_.tiered_bytes[topic.topic] = {api::Observed(*sizes.remote), api::Observed(*sizes.backlog)};
   }
   if (client != nullptr) co_await ReadStoredBytes(client.get());
-}
-
-env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterClient* client) {
-  Status status = co_await groups_.Refresh(client);
-  kafka::client::Admin admin(*client);
-  const StatusOr<std::vector<kafka::client::TopicDescription>> listed = co_await admin.ListTopics();
-  if (!listed.ok()) co_return listed.status();
-  StringSet consumed;
-  for (const kafka::lag::ConsumerGroup& group : groups_.groups()) {
-    for (const auto& [topic, offsets] : group.topics) consumed.insert(topic);
-  }
-  topics_.emplace();
-  for (const kafka::client::TopicDescription& topic : *listed) {
-    std::vector<NodeId> leaders;
-    for (const kafka::client::PartitionDescription& partition : topic.partitions)
-      leaders.push_back(partition.leader);
-    if (topic.name == "__consumer_offsets" && std::ranges::count(leaders, kNoNode) > 0) {
-      status.Update(UnavailableError("some groups have no coordinator"));
-    }
-    if (!topic.internal || consumed.contains(topic.name))
-      topics_->push_back({topic.name, topic.id, std::move(leaders)});
-  }
-  co_return status;
 }
 
 env::Task<void> ClusterMeter::ReadStoredBytes(kafka::client::ClusterClient* client) {

@@ -9,9 +9,9 @@
 
 #include "lib/base/string_map.h"
 #include "lib/env/env.h"
+#include "lib/kafka/lag/group_collector.h"
 #include "lib/kafka/lag/lag_meter.h"
 #include "operator/api/topic.h"
-#include "operator/reconcile/topic/group_collector.h"
 #include "operator/reconcile/topic/topic_throughput.h"
 
 namespace dohle {
@@ -49,11 +49,10 @@ class ClusterMeter {
   const Results& results() const { return results_; }
 
  private:
-  env::Task<Status> RefreshTopicsAndGroups(kafka::client::ClusterClient* client);
   env::Task<void> ReadStoredBytes(kafka::client::ClusterClient* client);
 
   const env::Clock& clock_;
-  reconcile::GroupCollector groups_;
+  kafka::lag::GroupCollector groups_;
   // Unset until the cluster has responded once.
   std::optional<std::vector<kafka::lag::TopicLeaders>> topics_;
   kafka::lag::LagMeter lag_meter_;

@@ -145,10 +145,31 @@ def test_a_streams_group_is_described_reset_and_deleted(cluster, dohle, topic, u
 
 
 def test_an_unknown_lag_is_not_zero(dohle, client, topic, unique):
-    for committed, expected, total in (([10], [0, None, None], "-"), ([4, 10, 99], [6, 0, None], ">=6")):
-        group = commit(client, unique("group"), topic, committed)
-        equal([None, *expected], lags(dohle.json("group", "describe", group)), "the lags")
-        equal(total, listed(dohle, group)[-1], "the total")
+    group = commit(client, unique("group"), topic, [4, 10, 99])
+    equal([None, 6, 0, None], lags(dohle.json("group", "describe", group)), "the lags")
+    equal(">=6", listed(dohle, group)[-1], "the total")
+    group = commit(client, unique("group"), topic, [10])
+    equal([20, 0, 10, 10], lags(dohle.json("group", "describe", group)), "the lags without a commit")
+    client("join", group, topic, "classic")
+    equal([None, 0, None, None], lags(dohle.json("group", "describe", group)), "the lags of a running member")
+
+
+def test_the_lag_leaves_out_open_transactions_and_markers(dohle, client, new_topic, unique):
+    topic, writer = new_topic(), unique("writer")
+    group = commit(client, unique("group"), topic, [0, 0, 0])
+
+    def await_lag(end, lag):
+        def measured():
+            described = dohle.json("group", "describe", group)
+            return (described["partitions"][0]["end_offset"], described["lag"]) == (end, lag)
+
+        eventually(measured, f"the lag is {lag} at the end offset {end}")
+
+    client("begin", writer, topic)
+    await_lag(1, 0)
+    client("end", writer, True)
+    commit(client, group, topic, [1, 0, 0])
+    await_lag(2, 0)
 
 
 @pytest.mark.quick

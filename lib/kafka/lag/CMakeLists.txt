@@ -1,8 +1,13 @@
-# Computes consumer lag. The broker and the operator both use this library.
+# Computes consumer lag. The broker, the operator and the tool all use this library.
 dohle_library(kafka_lag PROFILE compact
   SRCS group_type.cc lag_meter.cc lag_series.cc lag_tracker.cc log_reader.cc
   DEPS kafka_client)
 
+# Reads the groups of a cluster as a client, and adds up their lag. The broker does not need this part.
+dohle_library(kafka_cluster_lag PROFILE compact
+  SRCS cluster_lag.cc group_collector.cc group_lag.cc
+  DEPS kafka_lag)
+
 dohle_test(kafka_lag_test
-  SRCS lag_meter_test.cc
-  DEPS kafka_lag env_sim)
+  SRCS group_lag_test.cc lag_meter_test.cc
+  DEPS kafka_cluster_lag env_sim)

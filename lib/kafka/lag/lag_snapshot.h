@@ -70,6 +70,7 @@ struct PartitionLag {
   std::optional<double> record_age_seconds = std::nullopt;
   // The result of LogBounds::BeyondEnd() for `committed`. If it is positive, `records` and `seconds` are empty.
   int64_t beyond_end = 0;
+  bool carried_over = false;  // True if the bounds or the committed offset come from an earlier measurement.
 };
 
 // The lag of one group in one topic.
@@ -102,7 +103,8 @@ struct GroupSize {
   int32_t members = 0;
   int32_t idle_members = 0;  // See ConsumerGroup::idle_members.
   GroupType type = GroupType::kClassic;
-  uint64_t owner = 0;  // See ConsumerGroup::owner().
+  uint64_t owner = 0;       // See ConsumerGroup::owner().
+  bool incomplete = false;  // True if the group may consume topics that LagSnapshot::lags omits.
 };
 
 // The last known bounds of each partition of a topic. An entry is empty if no leader has ever responded.

@@ -89,7 +89,9 @@ void LagTracker::Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGro
 
 void LagTracker::AddPositions(const ConsumerGroup& group, const std::string& name, Topic& topic) const {
   const TopicLag* previous = topic.measured ? PreviousLag(group.id, name) : nullptr;
-  const bool has_commits = !group.topics.at(name).empty();
+  // A running member may have started at the end of the log, which only its coordinator can find out.
+  const bool may_estimate = group.estimate_start || group.members == 0 || group.type == GroupType::kShare;
+  const bool has_commits = !group.topics.at(name).empty() && may_estimate;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     Position position{&group, 0, has_commits ? PositionSource::kLogStart : PositionSource::kUnknown};
     const std::optional<ShareProgress> progress = EntryIn(group.share_progress, name, i);
@@ -143,6 +145,7 @@ void LagTracker::DropExcessTopics() {
   for (size_t i = 0; i < consumed.size(); ++i) {
     if (granted[i]) continue;
     unmeasured_partitions_ += consumed[i].partitions;
+    consumed[i].group->incomplete = true;
     consumed[i].group->topics.erase(*consumed[i].topic);
   }
 }
@@ -212,7 +215,7 @@ void LagTracker::SetHistory(const TopicPartition& name, std::optional<PartitionH
       if (const std::optional<int64_t> start = history->lookups.StartOf(group.clients, *group.assigned_ms))
         position = {&group, *start, PositionSource::kObserved};
     }
-    if (position.source == PositionSource::kUnknown && is_share) {
+    if (position.source == PositionSource::kUnknown && (is_share || !group.estimate_start)) {
       // An empty log has no lag, wherever the group will start.
       if (!position.unreadable && partition->bounds->start == partition->bounds->end)
         position = {&group, partition->bounds->end, PositionSource::kJoin};
@@ -366,7 +369,8 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   snapshot->unmeasured_partitions = unmeasured_partitions_;
   std::map<const Topic*, size_t> visited_groups;
   for (const ConsumerGroup& group : groups_) {
-    snapshot->groups.push_back({group.id, group.members, group.idle_members, group.type, group.owner()});
+    snapshot->groups.push_back(
+        {group.id, group.members, group.idle_members, group.type, group.owner(), group.incomplete});
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;
@@ -379,6 +383,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
         lag.partition = static_cast<int32_t>(i);
         lag.stale = group.stale;
         const Partition& partition = topic->second.partitions[i];
+        lag.carried_over = group.stale || !partition.bounds_are_current;
         lag.position = partition.positions[group_index].offset;
         lag.source = partition.positions[group_index].source;
         if (lag.source == PositionSource::kCommit) lag.committed = lag.position;

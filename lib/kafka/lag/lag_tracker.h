@@ -65,6 +65,11 @@ struct ConsumerGroup {
   // Returns the key under which the group gets its share of the limits on measurements and series. Groups with members
   // have a share of their own, because a client can leave any number of empty groups behind.
   uint64_t owner() const { return uint64_t{address_hash} * 2 + (members > 0 ? 1U : 0U); }
+
+  // If false, the lag in a partition without a committed offset is unknown unless the partition is empty, or the
+  // group has other offsets for the topic and no members. Set it if the coordinator's knowledge is unavailable.
+  bool estimate_start = true;
+  bool incomplete = false;  // See GroupSize::incomplete.
 };
 
 // The search for the oldest record that a group has not read.

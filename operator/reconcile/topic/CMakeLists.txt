@@ -1,6 +1,6 @@
 # Reconciles Topics through the Kafka protocol, and measures their throughput and consumer lag.
 dohle_library(reconcile_topic
-  SRCS consumer_lag.cc external_cluster.cc group_collector.cc growth_fallback.cc growth_plan.cc
+  SRCS consumer_lag.cc external_cluster.cc growth_fallback.cc growth_plan.cc
        growth_review.cc partition_growth.cc
        deletion_checks.cc deletion_store.cc deletion_sweeper.cc pending_deletion.cc
        topic_actions.cc topic_brokers.cc topic_config.cc topic_controller.cc topic_decision.cc topic_deletion.cc
@@ -8,7 +8,7 @@ dohle_library(reconcile_topic
        topic_record.cc topic_replication.cc topic_resource.cc topic_scaling.cc topic_status.cc topic_throttle.cc
        topic_restore.cc topic_throughput.cc topic_tracker.cc topic_writer.cc
   DEPS reconcile_ownership operator_api operator_runtime reconcile_autoscaling reconcile_balancing reconcile_kafka reconcile_scraping reconcile_tiering k8s
-       kafka_client kafka_lag kafka_topic_readers nlohmann_json::nlohmann_json)
+       kafka_client kafka_cluster_lag kafka_topic_readers nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
   SRCS ../common/resync_interval_test.cc consumer_lag_test.cc external_cluster_test.cc

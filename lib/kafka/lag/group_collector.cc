@@ -1,14 +1,15 @@
-#include "operator/reconcile/topic/group_collector.h"
+#include "lib/kafka/lag/group_collector.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-namespace dohle::reconcile {
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::kafka::lag {
 namespace {
 
-using kafka::client::ShareOffset;
-using kafka::lag::GroupType;
+using client::ShareOffset;
 
 template <typename Results>
 bool AnyFetchFailed(const Results& results) {
@@ -30,13 +31,48 @@ void MarkLostPositions(const std::vector<ShareOffset>& before, std::vector<Share
 
 }  // namespace
 
-env::Task<Status> GroupCollector::Refresh(kafka::client::ClusterClient* client) {
-  kafka::client::Admin admin(*client);
-  const kafka::client::GroupListings listings = co_await admin.ListGroups();
+TopicLeaders LeadersOf(const client::TopicDescription& topic) {
+  TopicLeaders leaders{topic.name, topic.id, {}};
+  for (const client::PartitionDescription& partition : topic.partitions)
+    leaders.leaders.push_back(partition.leader);
+  return leaders;
+}
+
+void AddShareOffset(const ShareOffset& offset, ConsumerGroup& group) {
+  // An old lag would hide the records that have arrived since.
+  group.share_progress[offset.topic][offset.partition] = {
+      .known = offset.status.ok(), .reported_lag = group.stale ? std::nullopt : offset.lag};
+  if (offset.start_offset) group.topics[offset.topic][offset.partition] = *offset.start_offset;
+  if (!offset.status.ok()) group.topics.try_emplace(offset.topic);
+}
+
+env::Task<Status> GroupCollector::RefreshWithTopics(client::ClusterClient* client,
+                                                    std::optional<std::vector<TopicLeaders>>* topics) {
+  Status status = co_await Refresh(client);
+  client::TopicAdmin admin(*client);
+  const StatusOr<std::vector<client::TopicDescription>> listed = co_await admin.ListTopics();
+  if (!listed.ok()) co_return listed.status();
+  std::set<std::string> consumed;
+  for (const ConsumerGroup& group : groups()) {
+    for (const auto& [topic, offsets] : group.topics) consumed.insert(topic);
+  }
+  topics->emplace();
+  for (const client::TopicDescription& topic : *listed) {
+    TopicLeaders leaders = LeadersOf(topic);
+    if (topic.name == kConsumerOffsetsTopic && std::ranges::count(leaders.leaders, kNoNode) > 0)
+      status.Update(UnavailableError("some groups have no coordinator"));
+    if (!topic.internal || consumed.contains(topic.name)) (*topics)->push_back(std::move(leaders));
+  }
+  co_return status;
+}
+
+env::Task<Status> GroupCollector::Refresh(client::ClusterClient* client) {
+  client::Admin admin(*client);
+  const client::GroupListings listings = co_await admin.ListGroups();
   Status status = listings.status;
   GroupTypes listed;
-  for (const kafka::client::GroupListing& listing : listings.groups)
-    listed[listing.id] = kafka::lag::GroupTypeFromName(listing.type);
+  for (const client::GroupListing& listing : listings.groups)
+    listed[listing.id] = GroupTypeFromName(listing.type);
   // No broker lists a group while its coordinator changes, so the known groups are queried as well.
   GroupTypes queried = listed;
   for (const auto& [id, group] : groups_) queried.try_emplace(id, group.type);
@@ -63,7 +99,7 @@ env::Task<Status> GroupCollector::Refresh(kafka::client::ClusterClient* client) 
 }
 
 template <typename Offsets>
-Status GroupCollector::StoreOffsets(kafka::client::ClusterClient* client, const GroupTypes& listed,
+Status GroupCollector::StoreOffsets(client::ClusterClient* client, const GroupTypes& listed,
                                     const std::string& id, StatusOr<Offsets> response,
                                     Offsets Group::* field) {
   const auto listing = listed.find(id);
@@ -87,10 +123,10 @@ Status GroupCollector::StoreOffsets(kafka::client::ClusterClient* client, const 
   return OkStatus();
 }
 
-env::Task<void> GroupCollector::Describe(kafka::client::Admin* admin,
-                                         const std::vector<kafka::client::GroupListing>* listings) {
-  std::vector<kafka::client::GroupListing> active;
-  for (const kafka::client::GroupListing& listing : *listings) {
+env::Task<void> GroupCollector::Describe(client::Admin* admin,
+                                         const std::vector<client::GroupListing>* listings) {
+  std::vector<client::GroupListing> active;
+  for (const client::GroupListing& listing : *listings) {
     const auto group = groups_.find(listing.id);
     if (group == groups_.end()) continue;
     if (listing.state == "Empty") {
@@ -102,7 +138,7 @@ env::Task<void> GroupCollector::Describe(kafka::client::Admin* admin,
   auto descriptions = co_await admin->DescribeListedGroups(active);
   for (size_t i = 0; i < active.size(); ++i) {
     if (!descriptions[i].ok()) continue;
-    kafka::client::GroupDescription& known = groups_[active[i].id].description;
+    client::GroupDescription& known = groups_[active[i].id].description;
     // A group that is rebalancing reports members but no subscriptions.
     if (descriptions[i]->members > 0 && descriptions[i]->topics.empty())
       descriptions[i]->topics = known.topics;
@@ -114,28 +150,22 @@ void GroupCollector::MarkStale() {
   for (auto& [id, group] : groups_) group.stale = true;
 }
 
-std::vector<kafka::lag::ConsumerGroup> GroupCollector::groups() const {
-  std::vector<kafka::lag::ConsumerGroup> groups;
+std::vector<ConsumerGroup> GroupCollector::groups() const {
+  std::vector<ConsumerGroup> groups;
   for (const auto& [id, known] : groups_) {
-    kafka::lag::ConsumerGroup& group = groups.emplace_back();
+    ConsumerGroup& group = groups.emplace_back();
     group.id = id;
     group.type = known.type;
     group.members = known.description.members;
     group.idle_members = known.description.idle_members;
     group.stale = known.stale;
     for (const std::string& topic : known.description.topics) group.topics.try_emplace(topic);
-    for (const kafka::client::CommittedOffset& committed : known.offsets) {
+    for (const client::CommittedOffset& committed : known.offsets) {
       group.topics[committed.topic][committed.partition] = committed.offset;
     }
-    for (const ShareOffset& offset : known.share_offsets) {
-      // An old lag would hide the records that have arrived since.
-      group.share_progress[offset.topic][offset.partition] = {
-          .known = offset.status.ok(), .reported_lag = known.stale ? std::nullopt : offset.lag};
-      if (offset.start_offset) group.topics[offset.topic][offset.partition] = *offset.start_offset;
-      if (!offset.status.ok()) group.topics.try_emplace(offset.topic);
-    }
+    for (const ShareOffset& offset : known.share_offsets) AddShareOffset(offset, group);
   }
   return groups;
 }
 
-}  // namespace dohle::reconcile
+}  // namespace dohle::kafka::lag

@@ -1,0 +1,40 @@
+// Measures the lag of all groups of a cluster over the Kafka protocol, from Dohle or from Apache Kafka.
+//
+//   lag::ClusterLagMeter meter(client, clock);
+//   const lag::ClusterLag measured = co_await meter.Measure(absl::Seconds(3));
+//   for (const lag::GroupLag& group : lag::LagByGroup(*measured.snapshot)) ...
+//
+// Keep the meter between measurements, because it remembers the records that it has read and the groups whose
+// coordinator does not respond. It must be used on the executor of its client, and its calls must not overlap.
+#pragma once
+
+#include <memory>
+
+#include "lib/kafka/lag/group_collector.h"
+#include "lib/kafka/lag/group_lag.h"
+#include "lib/kafka/lag/lag_meter.h"
+
+namespace dohle::kafka::lag {
+
+struct ClusterLag {
+  std::shared_ptr<const LagSnapshot> snapshot;  // It is never null. Its `topics` have the bounds of all logs.
+  Status status;                                // It is an error if groups or topics may be missing.
+};
+
+class ClusterLagMeter {
+ public:
+  // `clock` must outlive all reads that the meter starts.
+  ClusterLagMeter(std::shared_ptr<client::ClusterClient> client, const env::Clock& clock);
+
+  // Reads the groups, then the topics, and then the logs. `timeout` limits the wait for the leaders, as in
+  // LagMeter::Measure(). The client's request timeout limits the other requests.
+  env::Task<ClusterLag> Measure(absl::Duration timeout);
+
+ private:
+  const std::shared_ptr<client::ClusterClient> client_;
+  GroupCollector groups_;
+  std::optional<std::vector<TopicLeaders>> topics_;
+  LagMeter meter_;
+};
+
+}  // namespace dohle::kafka::lag
