@@ -4,5 +4,5 @@ dohle_library(cli_cluster
   DEPS cli_configs kafka_loss_admin)
 
 dohle_test(cli_cluster_test
-  SRCS health_test.cc throttle_test.cc
+  SRCS throttle_test.cc
   DEPS cli_cluster)

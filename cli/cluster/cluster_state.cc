@@ -4,6 +4,7 @@
 
 #include "cli/configs/admin_calls.h"
 #include "lib/base/java_text.h"
+#include "lib/kafka/health/observer.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
@@ -92,11 +93,7 @@ StatusOr<kafka::client::QuorumDescription> ReadQuorum(Session& session) {
 
 bool FollowsQuorumLeader(const kafka::client::QuorumDescription& quorum,
                          const kafka::client::QuorumReplica& replica) {
-  constexpr int64_t kMaxLagMs = 10'000;
-  // The leader reports its current time for itself, so the clock of this machine does not matter.
-  int64_t now_ms = 0;
-  for (const auto& voter : quorum.voters) now_ms = std::max(now_ms, voter.last_caught_up_ms);
-  return replica.last_caught_up_ms >= 0 && now_ms - replica.last_caught_up_ms <= kMaxLagMs;
+  return kafka::health::FollowsLeader(kafka::health::VoterOf(quorum, replica));
 }
 
 StatusOr<std::vector<BrokerDirectory>> ReadBrokerDirectories(Session& session, NodeId broker) {

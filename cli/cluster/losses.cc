@@ -13,6 +13,15 @@ namespace {
 
 using kafka::Loss;
 
+StatusOr<std::vector<Loss>> ReadLosses(Session& session) {
+  StatusOr<std::vector<Loss>> losses;
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, "list the losses", [&](kafka::client::ClusterClient& client) {
+    losses = session.Wait(kafka::client::DescribeLosses(client));
+    return losses.status();
+  }));
+  return losses;
+}
+
 Table LossTable(const std::vector<Loss>& losses, bool with_acknowledgement) {
   Table table{{"id", "topic", "partition", "first_offset", "last_offset", "cause", "time", "restore_point",
                "broker", "set_aside"}};
@@ -83,15 +92,6 @@ Status RunAcknowledgeLoss(const Invocation& invocation, Session& session) {
 }
 
 }  // namespace
-
-StatusOr<std::vector<Loss>> ReadLosses(Session& session) {
-  StatusOr<std::vector<Loss>> losses;
-  DOHLE_RETURN_IF_ERROR(RetryAction(session, "list the losses", [&](kafka::client::ClusterClient& client) {
-    losses = session.Wait(kafka::client::DescribeLosses(client));
-    return losses.status();
-  }));
-  return losses;
-}
 
 std::vector<CommandSpec> LossCommands() {
   return {

@@ -22,17 +22,21 @@ using kafka::client::QuorumReplica;
 using kafka::client::Route;
 
 Status RunBrokers(const Invocation&, Session& session) {
-  DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
-  DOHLE_ASSIGN_OR_RETURN(const PartitionStates partitions, ReadPartitionStates(session));
+  // The index is a kafka::health::BrokerState.
+  constexpr std::string_view kStates[] = {"online", "offline", "silent", "unknown"};
+  DOHLE_ASSIGN_OR_RETURN(const kafka::health::Observation observed, session.Observe());
   std::map<NodeId, int64_t> leaders, replicas;
-  for (const auto& [name, partition] : partitions) {
-    ++leaders[partition.leader];
-    for (const NodeId id : partition.replicas) ++replicas[id];
+  for (const kafka::health::Topic& topic : observed.topics) {
+    for (const kafka::health::Partition& partition : topic.partitions) {
+      ++leaders[partition.leader];
+      for (const NodeId id : partition.replicas) ++replicas[id];
+    }
   }
   Table table{{"broker", "address", "rack", "state", "leaders", "replicas"}};
-  for (const auto& [id, broker] : registry.brokers) {
-    table.rows.push_back({id, broker.address, broker.rack ? Cell(*broker.rack) : Cell(),
-                          broker.fenced ? "offline" : "online", leaders[id], replicas[id]});
+  for (const kafka::health::Broker& broker : observed.brokers) {
+    table.rows.push_back({broker.id, broker.address, broker.rack.empty() ? Cell() : Cell(broker.rack),
+                          kStates[static_cast<size_t>(broker.state)],
+                          observed.stale() ? Cell() : Cell(leaders[broker.id]), replicas[broker.id]});
   }
   return session.Print(table);
 }

@@ -4,6 +4,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/health/observer.h"
 
 namespace dohle::cli {
 namespace {
@@ -82,6 +83,27 @@ Status Session::MakeFirstContact() {
   return MakeStatus(absl::IsInvalidArgument(status) ? StatusCode::kUnavailable : status.code(),
                     "Cannot reach the cluster: {}.\nRun `{} doctor` to find the cause.", reason,
                     options_.program);
+}
+
+StatusOr<kafka::health::Observation> Session::Observe(std::vector<std::string> topics) {
+  DOHLE_RETURN_IF_ERROR(Connect().status());
+  // Each frozen node and a lost quorum cost this time, so the default timeout would be too long.
+  const absl::Duration patience =
+      options_.await_broker ? options_.timeout : std::min(options_.timeout, absl::Seconds(5));
+  kafka::health::Observation observed =
+      Wait(kafka::health::ObserveCluster(client_, patience, std::move(topics)));
+  if (observed.status.ok()) return observed;
+  return MakeStatus(observed.status.code(), "Cannot read the cluster's metadata: {}",
+                    Message(observed.status));
+}
+
+kafka::health::Deployment Session::deployment() {
+  using Mode = kafka::health::Deployment::Mode;
+  const StatusOr<ClusterApi> api = target_.Api();
+  if (!api.ok()) return {.program = options_.program};
+  return {.mode = api->local_directory.empty() ? Mode::kKubernetes : Mode::kLocal,
+          .program = options_.program,
+          .cluster = api->cluster};
 }
 
 void Session::ForgetCoordinator(const kafka::client::Route& route) {

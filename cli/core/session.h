@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/kafka/client/cluster_client.h"
+#include "lib/kafka/health/health.h"
 
 namespace dohle::cli {
 
@@ -56,6 +57,11 @@ class Session {
 
   // Returns the same client for tasks that may outlast the session. Connect() must have succeeded.
   std::shared_ptr<kafka::client::ClusterClient> SharedClient() const { return client_; }
+
+  // Connects if necessary, and observes the cluster with all topics, or only with `topics` if that is not empty.
+  StatusOr<kafka::health::Observation> Observe(std::vector<std::string> topics = {});
+  // Describes how the cluster runs, for the advice of kafka::health::Assess().
+  kafka::health::Deployment deployment();
 
   // Runs `task` on the client's executor, and returns its result.
   template <typename T>

@@ -264,10 +264,15 @@ def test_health_explains_an_outage_and_an_unclean_election_ends_it(own):
         contains(dohle.run("cluster", *command, code=3).err, "incomplete", "a partial list")
     kcat(cluster, "orders", "-p0", stdin="lost\n")
     cluster.nodes[2].kill()
-    eventually(
-        lambda: "check_failed" in dohle("cluster", "health", "--timeout", "2s", code=1),
-        "the health fails without a quorum",
-    )
+
+    def without_quorum():
+        report = dohle.json("cluster", "health", "--timeout", "2s", code=1)
+        return report["problems"][0]["problem"] == "no_quorum" and report
+
+    report = eventually(without_quorum, "the health names the quorum", 60)
+    equal(([1], None), (report["online_brokers"], report["partitions"]), "the state without a quorum")
+    brokers = dohle.json("cluster", "brokers", "--timeout", "2s")
+    equal([1], [row["broker"] for row in brokers if row["state"] == "online"], "the online brokers")
     cluster.nodes[3].start()
     cluster.await_brokers()
     await_problems("offline_partitions")
