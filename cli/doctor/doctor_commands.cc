@@ -1,8 +1,13 @@
 #include "cli/doctor/doctor_commands.h"
 
+#include <algorithm>
+#include <set>
+
 #include "cli/doctor/address_probe.h"
 #include "lib/kafka/acl.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/group_partition.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -11,6 +16,7 @@
 namespace dohle::cli {
 namespace {
 
+namespace health = kafka::health;
 using kafka::AclOperation;
 using kafka::client::Route;
 
@@ -31,6 +37,8 @@ class Examination {
     for (const env::Endpoint& address : access_.bootstrap) {
       if (auto diagnosis = CheckAddress("bootstrap", address)) return diagnosis;
     }
+    // A dead broker stays in the metadata if the quorum is lost, so its address would take the blame.
+    if (auto diagnosis = CheckQuorum()) return diagnosis;
     if (auto diagnosis = CheckBrokers()) return diagnosis;
     for (const std::string& topic : invocation_.Values("--topic")) {
       if (auto diagnosis = CheckTopic(topic)) return diagnosis;
@@ -38,10 +46,62 @@ class Examination {
     for (const std::string& group : invocation_.Values("--group")) {
       if (auto diagnosis = CheckGroup(group)) return diagnosis;
     }
-    return std::nullopt;
+    return CheckCluster();
   }
 
  private:
+  std::optional<Diagnosis> CheckQuorum() {
+    Begin("cluster", "");
+    std::set<std::string> topics;
+    for (const std::string& topic : invocation_.Values("--topic")) topics.insert(topic);
+    if (invocation_.Has("--group")) topics.emplace(kafka::kConsumerOffsetsTopic);
+    StatusOr<health::Observation> observed = session_.Observe({topics.begin(), topics.end()});
+    if (!observed.ok()) return Unhealthy(observed.status());
+    observed_ = *std::move(observed);
+    deployment_ = session_.deployment();
+    if (observed_.stale()) return FindOutage(observed_, /*writes=*/true);
+    checks_.rows.pop_back();
+    return std::nullopt;
+  }
+
+  // Reports the remaining problems. They make the doctor fail only if it was asked about all topics.
+  std::optional<Diagnosis> CheckCluster() {
+    for (const health::Problem& problem : health::Assess(observed_, deployment_).problems)
+      checks_.rows.push_back({"cluster", health::ProblemName(problem.kind), "warning", problem.text});
+    if (!observed_.failures.empty())
+      checks_.rows.push_back({"cluster", "check_failed", "unknown", Message(observed_.failures.front())});
+    if (invocation_.Has("--topic") || invocation_.Has("--group")) return std::nullopt;
+    std::optional<Diagnosis> diagnosis = FindOutage(observed_, /*writes=*/true);
+    if (diagnosis) Begin("cluster", "all topics");
+    return diagnosis;
+  }
+
+  // Returns the observation without the other topics.
+  health::Observation OnlyTopic(std::string_view name) const {
+    health::Observation part = observed_;
+    std::erase_if(part.topics, [&](const health::Topic& topic) { return topic.name != name; });
+    return part;
+  }
+
+  // Returns the first problem that stops the consumers of a topic in `part`, or with `writes` also its producers.
+  std::optional<Diagnosis> FindOutage(const health::Observation& part, bool writes) const {
+    for (const health::Problem& problem : health::Assess(part, deployment_).problems) {
+      if (writes ? problem.stops_writes : problem.stops_reads)
+        return Diagnosis{"cluster", UnavailableError("{}", problem.text), problem.next_step};
+    }
+    for (const health::Topic& topic : part.topics) {
+      if (!writes || topic.min_in_sync || std::ranges::none_of(topic.partitions, health::IsUnderReplicated))
+        continue;
+      return Diagnosis{
+          "cluster",
+          UnavailableError("the topic {} may refuse writes, because a replica is not in sync and "
+                           "min.insync.replicas cannot be read",
+                           topic.name),
+          "Repeat the check with the permission DescribeConfigs on the topic."};
+    }
+    return std::nullopt;
+  }
+
   void Begin(std::string_view check, std::string_view target) {
     checks_.rows.push_back({check, target, "failed", Cell()});
   }
@@ -115,17 +175,25 @@ class Examination {
     const bool write = Allows(topic.topic_authorized_operations, AclOperation::kWrite);
     if (!write && invocation_.Has("--write")) return Denied("Write", "topic", name);
     if (!read && (!write || invocation_.Has("--group"))) return Denied("Read", "topic", name);
-    for (const auto& partition : topic.partitions) {
-      if (partition.leader_id >= 0) continue;
-      return Unhealthy(
-          UnavailableError("partition {} of the topic {} has no leader", partition.partition_index, name));
-    }
-    return Pass(fmt::format("{} read, {} write, all partitions have a leader", read ? "may" : "may not",
+    const health::Observation part = OnlyTopic(name);
+    if (part.topics.empty()) return Unhealthy(absl::UnavailableError("the topic has only just appeared"));
+    if (auto diagnosis = FindOutage(part, write)) return diagnosis;
+    return Pass(fmt::format("{} read, {} write, all leaders respond", read ? "may" : "may not",
                             write ? "may" : "may not"));
   }
 
   std::optional<Diagnosis> CheckGroup(const std::string& name) {
     Begin("group", name);
+    // A group can neither rebalance nor commit unless its coordinator can write to this partition.
+    health::Observation part = OnlyTopic(kafka::kConsumerOffsetsTopic);
+    for (health::Topic& topic : part.topics) {
+      if (topic.partitions.empty()) continue;
+      const int32_t own =
+          kafka::PartitionForGroup(name, static_cast<int32_t>(topic.partitions.size())).value();
+      std::erase_if(topic.partitions,
+                    [own](const health::Partition& partition) { return partition.index != own; });
+    }
+    if (auto diagnosis = FindOutage(part, /*writes=*/true)) return diagnosis;
     int32_t operations = 0;
     const Status status = session_.Retry([&]() -> Status {
       kafka::DescribeGroupsRequest request{.include_authorized_operations = true};
@@ -165,6 +233,8 @@ class Examination {
   Session& session_;
   const Access access_;
   std::optional<kafka::client::ClusterView> view_;  // The metadata from the first bootstrap address.
+  health::Observation observed_;
+  health::Deployment deployment_;
   Table checks_{{"check", "target", "result", "details"}};
 };
 
@@ -188,19 +258,21 @@ Status RunDoctor(const Invocation& invocation, Session& session) {
 
 Subject DoctorCommands() {
   constexpr std::string_view kSummary = "Finds the first reason why a client cannot use the cluster.";
-  return {"doctor",
-          kSummary,
-          {{"",
-            "",
-            kSummary,
-            RunDoctor,
-            {{"-t,--topic", "TOPIC", "Checks that the topic has leaders, and that you may read or write it."},
-             {"-g,--group", "GROUP", "Checks that you may consume as a member of the group."},
-             {"--write", "", "Requires the permission to write to the topic."}},
-            "It checks DNS, TCP, TLS and the login for each bootstrap address and for each address that a "
-            "broker advertises. It writes no record. "
-            "Run it where the client runs, with the client's properties:\n\n"
-            "  dohle doctor -b kafka:9092 --command-config client.properties -t orders -g billing"}}};
+  return {
+      "doctor",
+      kSummary,
+      {{"",
+        "",
+        kSummary,
+        RunDoctor,
+        {{"-t,--topic", "TOPIC", "Checks that you can read or write the topic. The default is all topics."},
+         {"-g,--group", "GROUP", "Checks that you may consume as a member of the group."},
+         {"--write", "", "Requires the permission to write to the topic."}},
+        "It checks DNS, TCP, TLS and the login for each bootstrap address and for each address that a broker "
+        "advertises. It fails if a partition refuses consumers, or producers with acks=all, and it warns "
+        "about other problems. It writes no record. Run it where the client runs, with the client's "
+        "properties:\n\n"
+        "  dohle doctor -b kafka:9092 --command-config client.properties -t orders -g billing"}}};
 }
 
 }  // namespace dohle::cli

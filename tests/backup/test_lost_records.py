@@ -81,3 +81,26 @@ def test_records_that_are_set_aside_stay_until_an_administrator_acknowledges_the
         dohle("cluster", "acknowledge-loss", "--all", "--yes")
         eventually(lambda: dohle("cluster", "health"), "the cluster is healthy")
         equal([0, 0, 0], cluster.samples("dohle_losses"), "the metric")
+
+
+def test_a_partition_that_waits_for_the_bucket_is_reported(tmp_path):
+    store = Directory(tmp_path / "store")
+    with BackupCluster(tmp_path / "cluster", backup_to(store), count=1) as cluster:
+        create_topic(cluster.start(), [1])
+        fill(cluster)
+        cluster.await_point()
+        (node,), dohle = cluster.brokers(), cluster.dohle
+        node.kill()
+        # Without this file, the broker cannot prove that its log has everything that the bucket has.
+        (bounds,) = (tmp_path / "cluster").rglob("dohle-upload-bounds")
+        bounds.unlink()
+        store.stop()
+        node.start()
+
+        def problems():
+            return [row["problem"] for row in dohle.json("cluster", "health", code=1)["problems"]]
+
+        eventually(lambda: "refill_pending" in problems(), "the health names the refill", 60)
+        contains(dohle.run("doctor", "-t", "orders", code=3).err, "from the bucket", "the diagnosis")
+        store.start()
+        eventually(lambda: dohle("doctor", "-t", "orders"), "the partition serves again", 60)

@@ -195,3 +195,27 @@ def test_doctor_notices_an_offline_partition_and_a_shared_address(offline, tmp_p
         second.overrides["advertised.listeners"] = f"PLAINTEXT://{first.bootstrap}"
         second.start()
         eventually(lambda: expect(offline, words, "address", 1, "both advertise"), "an address is shared", 60)
+
+
+def test_doctor_fails_whenever_a_default_client_does(offline, tmp_path):
+    with Cluster(tmp_path, dict.fromkeys((1, 2, 3), (DOHLE, BOTH))) as cluster:
+        cluster.start()
+        words = ["-b", cluster.nodes[1].bootstrap, "--timeout", "3s"]
+        for name, minimum in (("strict", "2"), ("lenient", "1")):
+            configs = {"min.insync.replicas": minimum}
+            cluster.state.create_topic(name, -1, assignment={0: [1, 3]}, configs=configs)
+            cluster.await_whole(name)
+        cluster.nodes[3].stop()
+        for topic in (["-t", "strict"], []):
+            eventually(
+                lambda topic=topic: expect(offline, [*words, *topic], "cluster", 3, "min.insync.replicas"),
+                "the doctor reports the refused writes",
+                60,
+            )
+        contains(offline("doctor", *words, "-t", "lenient", "--write"), "warning", "the checks")
+        cluster.nodes[2].kill()
+        eventually(
+            lambda: expect(offline, [*words, "-t", "lenient"], "cluster", 3, "quorum"),
+            "the quorum is lost",
+            60,
+        )
