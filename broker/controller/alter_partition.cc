@@ -1,5 +1,6 @@
 #include "broker/controller/alter_partition.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -162,11 +163,15 @@ class PartitionAlteration {
     // A leader that leaves the ISR cannot write to its disk, so it cannot be elected again. It still has
     // all records, so it must not be replaced by an unclean election.
     const bool leaves = !Contains(isr, broker_);
-    const PartitionChange change{
-        .election = leaves ? Election::kOnline : AllowedElection(partition.settings),
-        .broker = {.removed = leaves ? broker_ : kNoNode},
-        .isr = isr,
-        .leader_recovery_state = static_cast<LeaderRecoveryState>(data.leader_recovery_state)};
+    const auto recovery = static_cast<LeaderRecoveryState>(data.leader_recovery_state);
+    // A leader confirms the sync of the replicas with a request that changes nothing.
+    const bool confirms = std::ranges::is_permutation(isr, partition.state.isr) &&
+                          recovery == partition.state.leader_recovery_state;
+    const PartitionChange change{.election = leaves ? Election::kOnline : AllowedElection(partition.settings),
+                                 .broker = {.removed = leaves ? broker_ : kNoNode},
+                                 .isr = isr,
+                                 .leader_recovery_state = recovery,
+                                 .replicas_synced = confirms};
     if (!AppendPartitionChange(context_, partition, change, &records_)) return ApiError();
     // The record was built here, so it is valid.
     (void)metadata::Apply(std::get<kafka::PartitionChangeRecord>(records_.back().record), after);

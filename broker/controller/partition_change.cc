@@ -10,6 +10,7 @@
 #include "broker/metadata/delta.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
+#include "broker/metadata/replica_sync.h"
 
 namespace dohle::controller {
 namespace {
@@ -69,6 +70,12 @@ class Builder {
     // Acknowledged records may depend on the replicas that are being removed, whether those are in the ISR or
     // the ELR. At least min.insync.replicas must therefore remain in sync. Apache Kafka requires only one.
     if (std::ssize(isr) < EffectiveMinIsr(view_.settings, replicas)) return;
+    if (metadata::OnlyRemovesReplicas(adding_, removing_) && !change_.replicas_synced &&
+        metadata::AllSyncTheirReplicas(context_.image, isr_)) {
+      // The replicas sync once in each leader epoch, so a new epoch begins when nothing else is missing.
+      requests_sync_ = removing_ != partition_.removing_replicas || !ContainsAll(partition_.isr, replicas);
+      return;
+    }
     replicas_ = replicas;
     isr_ = isr;
     removing_.clear();
@@ -163,7 +170,7 @@ class Builder {
   // change.
   void BumpEpochIfRequired() {
     if (record_.leader == kKeepLeader &&
-        (change_.raise_leader_epoch || !ContainsAll(replicas_, partition_.replicas))) {
+        (change_.raise_leader_epoch || requests_sync_ || !ContainsAll(replicas_, partition_.replicas))) {
       record_.leader = partition_.leader.value();
     }
   }
@@ -284,6 +291,7 @@ class Builder {
   Replicas removing_;
   Replicas adding_;
   Replicas elr_;
+  bool requests_sync_ = false;
   kafka::PartitionChangeRecord record_;
 };
 

@@ -40,6 +40,9 @@ struct PartitionChange {
   std::optional<metadata::LeaderRecoveryState> leader_recovery_state;
   std::optional<std::pair<NodeId, DirectoryId>> directory;  // Assigns a broker's replica to a log directory.
   bool raise_leader_epoch = false;                          // Raises the epoch even if the leader stays.
+  // True if the leader confirms that the replicas which a reassignment keeps have synced their logs in this leader
+  // epoch. A reassignment that only removes replicas waits for that, unless Apache Kafka has an in-sync replica.
+  bool replicas_synced = false;
 };
 
 // Appends the PartitionChangeRecord for `change` and returns true, or returns false if the partition stays

@@ -1,9 +1,11 @@
 #include "broker/controller/reassignments.h"
 
+#include "broker/controller/alter_partition.h"
 #include "broker/controller/create_topics.h"
 #include "broker/controller/min_isr.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/replica_sync.h"
 
 namespace dohle::controller {
 namespace {
@@ -60,6 +62,36 @@ TEST_F(ReassignmentsTest, FirstAddsTheNewReplicas) {
   EXPECT_EQ(partition.DirectoryOf(NodeId(2)), TestCluster::DirectoryOf(2));
 }
 
+TEST_F(ReassignmentsTest, RemovingReplicasWaitsUntilTheLeaderConfirmsTheSync) {
+  for (const int id : {1, 2, 3}) {
+    metadata::BrokerRegistration broker = *cluster.image().cluster.Broker(NodeId(id));
+    broker.features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
+    cluster.Set(broker);
+  }
+  const auto propose = [this](std::vector<int32_t> isr) {
+    kafka::AlterPartitionRequest request;
+    request.broker_id = 1;
+    request.broker_epoch = 10;
+    request.topics.emplace_back().topic_id = cluster.image().topics.Find("demo")->id;
+    auto& data = request.topics[0].partitions.emplace_back();
+    data.leader_epoch = cluster.Partition("demo").leader_epoch.value();
+    data.partition_epoch = cluster.Partition("demo").partition_epoch.value();
+    data.new_isr = std::move(isr);
+    cluster.Replay(AlterPartition(cluster.Context(), request, 2).records);
+    return cluster.Partition("demo");
+  };
+  EXPECT_EQ(Alter(Request({{1, 2}})), kOk);
+  EXPECT_EQ(cluster.Partition("demo").removing_replicas, Ids({3}));
+  EXPECT_EQ(cluster.Partition("demo").leader_epoch, LeaderEpoch(1));
+  propose({1, 3});
+  EXPECT_EQ(propose({1, 3}).removing_replicas, Ids({3}));
+  // The sync is repeated for the records that have arrived while a remaining replica was away.
+  EXPECT_EQ(propose({1, 3, 2}).leader_epoch, LeaderEpoch(2));
+  EXPECT_EQ(cluster.Partition("demo").removing_replicas, Ids({3}));
+  EXPECT_EQ(propose({1, 2, 3}).replicas, Ids({1, 2}));
+}
+
+// These brokers register like those of Apache Kafka, which never confirm a sync.
 TEST_F(ReassignmentsTest, ReorderingOrRemovingReplicasCompletesImmediately) {
   EXPECT_EQ(Alter(Request({{3, 2, 1}})), kOk);
   EXPECT_EQ(cluster.Partition("demo").replicas, Ids({3, 2, 1}));

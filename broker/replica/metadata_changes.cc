@@ -1,5 +1,7 @@
 #include "broker/replica/metadata_changes.h"
 
+#include "broker/metadata/replica_sync.h"
+
 namespace dohle::replica {
 namespace {
 
@@ -70,8 +72,10 @@ std::vector<std::shared_ptr<Partition>> ReducedPartitions(const MetadataUpdate& 
     const auto* before = topic == nullptr ? nullptr : topic->Partition(each.partition);
     const auto stays = [&each](NodeId id) { return each.registration->HasReplica(id); };
     const auto joins = [&](NodeId id) { return stays(id) && !before->InIsr(id); };
-    if (before == nullptr || std::ranges::all_of(before->replicas, stays) ||
-        std::ranges::any_of(before->adding_replicas, joins))
+    const bool completed = before != nullptr && !std::ranges::all_of(before->replicas, stays) &&
+                           std::ranges::none_of(before->adding_replicas, joins);
+    if (!completed && !metadata::OnlyRemovesReplicas(each.registration->adding_replicas,
+                                                     each.registration->removing_replicas))
       continue;
     if (auto partition = partitions.Find(each.topic->id, each.partition))
       reduced.push_back(std::move(partition));

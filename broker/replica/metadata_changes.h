@@ -20,8 +20,8 @@ std::vector<AssignedPartition> ChangedPartitions(const metadata::MetadataUpdate&
 // Returns those of `partitions` that `update` has deleted or reassigned to other brokers.
 std::vector<std::shared_ptr<Partition>> RemovedPartitions(const metadata::MetadataUpdate& update, NodeId self,
                                                           const PartitionRegistry& partitions);
-// Returns the partitions in `changed` that `update` has taken from another broker although no new replica has
-// joined the ISR at that moment. No replica has synced its log for such a reassignment.
+// Returns the partitions in `changed` that must be synced, because they lose a replica although no new one joins the
+// ISR at that moment. The reassignment either waits for that sync, or `update` has completed it.
 std::vector<std::shared_ptr<Partition>> ReducedPartitions(const metadata::MetadataUpdate& update,
                                                           const std::vector<AssignedPartition>& changed,
                                                           const PartitionRegistry& partitions);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "broker/metadata/leader_recovery.h"
+#include "broker/metadata/replica_sync.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/set_aside.h"
 #include "lib/env/for_each_bounded.h"
@@ -24,7 +25,9 @@ Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
           .in_sync_replicas = copy(registration.isr),
           .replicas = copy(registration.replicas),
           .adding_replicas = copy(registration.adding_replicas),
-          .removing_replicas = copy(registration.removing_replicas)};
+          .removing_replicas = copy(registration.removing_replicas),
+          .awaits_sync =
+              metadata::OnlyRemovesReplicas(registration.adding_replicas, registration.removing_replicas)};
 }
 
 // Returns `changed` with kArchiveLeader in the place of `self` where this broker must not lead yet. The result points
@@ -126,7 +129,9 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
     }
   }
   mover_.set_image(update.after);
-  co_await maintenance_.FlushNow(ReducedPartitions(update, changed, partitions_));
+  const std::vector<std::shared_ptr<Partition>> reduced = ReducedPartitions(update, changed, partitions_);
+  co_await maintenance_.FlushNow(reduced);
+  for (const auto& partition : reduced) co_await partition->CheckFollowers();
 }
 
 std::shared_ptr<const storage::LogConfig> ReplicaSet::ConfigOf(const metadata::MetadataImage& image,

@@ -43,6 +43,14 @@ class ReplacementRun {
     return CutPowerAndCheck();
   }
 
+  // Removes all replicas except for those in `to`, while only the others have synced their logs.
+  Status Reduce(const Brokers& from, const Brokers& to) {
+    DOHLE_RETURN_IF_ERROR(Prepare(from, /*unsynced=*/to));
+    DOHLE_RETURN_IF_ERROR(Retry([&] { return RequestReassignment(to); }));
+    DOHLE_RETURN_IF_ERROR(AwaitInSync(to));
+    return CutPowerAndCheck();
+  }
+
   // Empties the disks of `replicas` in turn, each as soon as the previous broker is in sync again.
   Status ReplaceDisks(const Brokers& replicas) {
     DOHLE_RETURN_IF_ERROR(Prepare(replicas));
@@ -105,12 +113,14 @@ class ReplacementRun {
   }
 
   // Writes records and makes them durable, as the passing of time would.
-  Status Prepare(const Brokers& replicas) {
+  Status Prepare(const Brokers& replicas, const Brokers& unsynced = {}) {
     for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
     DOHLE_RETURN_IF_ERROR(Retry([&] { return Create(replicas); }));
     DOHLE_RETURN_IF_ERROR(AwaitInSync(replicas));
     for (int i = 0; i < 40; ++i) DOHLE_RETURN_IF_ERROR(Retry([this] { return Write(&durable_); }));
-    for (size_t i = 0; i < cluster_.size(); ++i) cluster_.node(i).disk().SyncAll();
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      if (std::ranges::count(unsynced, i, &IndexOf) == 0) cluster_.node(i).disk().SyncAll();
+    }
     if (world_.random().Chance(0.5)) env::Spawn(client_.executor(), KeepWriting());
     return OkStatus();
   }
@@ -215,6 +225,12 @@ TEST(ReplacementTest, PowerCutAfterMovingTheOnlyReplica) {
 
 TEST(ReplacementTest, PowerCutAfterMovingThreeReplicas) {
   ForEachSeed([](uint64_t seed) { return ReplacementRun(seed, 6).Reassign({2, 3, 4}, {5, 6, 7}); });
+}
+
+TEST(ReplacementTest, PowerCutAfterRemovingReplicas) {
+  ForEachSeed([](uint64_t seed) {
+    return ReplacementRun(seed, 3).Reduce({2, 3, 4}, seed % 2 == 0 ? Brokers{2} : Brokers{3, 4});
+  });
 }
 
 TEST(ReplacementTest, PowerCutWhileTheLastDiskIsReplaced) {

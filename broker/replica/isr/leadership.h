@@ -23,6 +23,8 @@ struct Leadership {
   std::vector<NodeId> replicas;
   std::vector<NodeId> adding_replicas;
   std::vector<NodeId> removing_replicas;
+  // True if the reassignment only removes replicas. The others must then sync their logs in each leader epoch.
+  bool awaits_sync = false;
 
   bool reassigning() const { return !adding_replicas.empty() || !removing_replicas.empty(); }
 };

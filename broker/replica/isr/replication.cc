@@ -51,6 +51,8 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
   }
   followers_ = std::move(followers);
   established_replicas_ = kafka::CountEstablishedReplicas(leadership.replicas, leadership.adding_replicas);
+  must_sync_ = leadership.awaits_sync ? leadership.replicas : std::vector<NodeId>();
+  std::erase_if(must_sync_, [&](NodeId id) { return Contains(leadership.removing_replicas, id); });
   if (new_epoch) {
     epoch_start_ = view.log_end_offset;
     leader_epoch_ = leadership.leader_epoch;
@@ -222,6 +224,21 @@ std::optional<Replication::Proposal> Replication::ProposeShrinking(const LeaderV
   if (stay.size() == in_sync_.size()) return std::nullopt;
   DOHLE_CHECK(Contains(stay, self_) == Contains(in_sync_, self_));
   return Propose(std::move(stay), kNoNode);
+}
+
+std::optional<Replication::Proposal> Replication::ProposeCompletion(const LeaderView& view, bool repeat) {
+  if (must_sync_.empty() || pending_ || in_flight_ || (!repeat && sync_confirmed_in_ == partition_epoch_))
+    return std::nullopt;
+  for (const NodeId id : must_sync_) {
+    const Follower* follower = Find(id);
+    const bool synced = follower == nullptr ? view.recovery_point >= epoch_start_
+                                            : follower->in_sync && follower->has_fetched;
+    if (!synced) return std::nullopt;
+  }
+  sync_confirmed_in_ = partition_epoch_;
+  std::optional<Proposal> proposal = Propose(in_sync_, kNoNode);
+  pending_->keeps_isr = true;
+  return proposal;
 }
 
 bool Replication::CanHandOver(const LeaderView& view) const {

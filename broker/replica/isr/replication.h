@@ -43,6 +43,7 @@ struct LeaderView {
   Offset high_watermark{0};
   int32_t min_in_sync_replicas = 1;  // min.insync.replicas
   int64_t now_ms = 0;
+  Offset recovery_point{0};
 };
 
 // A replica from which consumers may read (KIP-392).
@@ -121,6 +122,10 @@ class Replication {
                                                          BrokerStateOf brokers);
   // Proposes to remove the followers that lag or that cannot write.
   std::optional<Proposal> ProposeShrinking(const LeaderView& view);
+  // Proposes the unchanged ISR, which lets the controller complete a reassignment that only removes replicas. It
+  // requires that all remaining replicas are in sync and have synced their logs. A follower does that before its first
+  // fetch of the epoch. Unless `repeat` is true, there is only one such proposal for each partition epoch.
+  std::optional<Proposal> ProposeCompletion(const LeaderView& view, bool repeat);
   // Returns true if `follower` is in the ISR and has been unable to write for kMaxStallMs. The caller
   // should then call ProposeShrinking() immediately and not wait for the periodic check.
   bool BlocksCommits(NodeId follower, const LeaderView& view) const;
@@ -169,9 +174,13 @@ class Replication {
     Proposal proposal;
     NodeId joins = kNoNode;  // The follower to add, or kNoNode if the ISR shrinks.
     bool hands_over = false;
+    bool keeps_isr = false;
 
     bool Is(const std::vector<NodeId>& in_sync) const;
-    Outcome outcome() const { return joins == kNoNode ? Outcome::kShrunk : Outcome::kExpanded; }
+    Outcome outcome() const {
+      if (keeps_isr) return Outcome::kNothing;
+      return joins == kNoNode ? Outcome::kShrunk : Outcome::kExpanded;
+    }
   };
 
   const Follower* Find(NodeId id) const;
@@ -193,6 +202,8 @@ class Replication {
   Offset own_end_{0};
   std::vector<Follower> followers_;
   std::vector<NodeId> in_sync_;
+  std::vector<NodeId> must_sync_;  // The replicas that stay, while Leadership::awaits_sync is true.
+  PartitionEpoch sync_confirmed_in_{-1};
   uint64_t last_id_ = 0;
   LeaderEpoch handover_refused_ = kNoLeaderEpoch;
   bool deposed_ = false;

@@ -56,10 +56,14 @@ class CatchUpSync {
     return owes_checkpoint_ || recovery_point < std::min(owed_to_, log_end);
   }
 
+  // Returns true if the follower has synced since `leader_epoch` began.
+  bool HasSyncedIn(LeaderEpoch leader_epoch) const { return synced_in_ == leader_epoch; }
+
   // Records that the log is durable up to `log_end`. Returns true if the follower must also checkpoint its
   // recovery point, because a recovery can mistake a gap above the checkpoint for a damaged base offset.
   bool OnSynced(LeaderEpoch leader_epoch, Offset log_end, int64_t now_ms) {
     if (leader_epoch == leader_epoch_ && log_end >= high_watermark_) grace_ends_ms_ = now_ms + kGraceMs;
+    synced_in_ = leader_epoch;
     return std::exchange(owes_checkpoint_, false);
   }
 
@@ -69,6 +73,7 @@ class CatchUpSync {
  private:
   Offset owed_to_;  // The records below this offset must be durable before the follower joins.
   bool owes_checkpoint_ = false;
+  LeaderEpoch synced_in_ = kNoLeaderEpoch;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;  // The next two members belong to this epoch.
   Offset high_watermark_ = kNoOffset;
   int64_t grace_ends_ms_ = INT64_MIN;

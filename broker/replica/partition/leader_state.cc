@@ -7,7 +7,8 @@ namespace dohle::replica {
 LeaderView LeaderState::View() const {
   const storage::Log& log = local_.log();
   DOHLE_CHECK(local_.high_watermark() <= log.log_end_offset());
-  return {log.log_end_offset(), local_.high_watermark(), log.config().min_insync_replicas, context_.NowMs()};
+  return {log.log_end_offset(), local_.high_watermark(), log.config().min_insync_replicas, context_.NowMs(),
+          log.recovery_point()};
 }
 
 bool LeaderState::ShouldWaitForEarlierBatch(ProducerId producer) {
@@ -49,6 +50,7 @@ bool LeaderState::OnFetch(const FollowerFetch& fetch, Notifications& notificatio
   proposal = replication_.BlocksCommits(fetch.follower, view)
                  ? replication_.ProposeShrinking(view)
                  : replication_.ProposeExpansion(fetch.follower, view, context_.broker_state);
+  if (!proposal) proposal = replication_.ProposeCompletion(view, /*repeat=*/false);
   UpdateHighWatermark(notifications);
   CompleteDeletions(notifications);
   return true;
@@ -56,6 +58,7 @@ bool LeaderState::OnFetch(const FollowerFetch& fetch, Notifications& notificatio
 
 LeaderState::Proposal LeaderState::CheckFollowers(Notifications& notifications) {
   Proposal proposal = replication_.ProposeShrinking(View());
+  if (!proposal) proposal = replication_.ProposeCompletion(View(), /*repeat=*/true);
   // If all followers are down, no fetch triggers these updates, although requests may no longer have to wait
   // for those followers.
   UpdateHighWatermark(notifications);

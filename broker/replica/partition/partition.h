@@ -179,7 +179,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<Status> WaitUntilCommitted(Offset end, LeaderEpoch appended_under, absl::Duration timeout);
 
   // Proposes to remove lagging followers from the ISR, and completes the requests that were waiting only for
-  // fenced brokers. It should be called every replica.lag.time.max.ms / 2, and whenever a broker is fenced.
+  // fenced brokers. It should be called every replica.lag.time.max.ms / 2, whenever a broker is fenced, and after
+  // the sync for which a reassignment waits (see Replication::ProposeCompletion()).
   // It returns immediately unless this broker leads the partition and has followers.
   env::Task<void> CheckFollowers();
   // Proposes to add `broker` to the ISR if it has caught up. It should be called when that broker is

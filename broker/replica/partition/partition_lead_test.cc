@@ -457,5 +457,45 @@ TEST_F(PartitionLeadTest, LargeFetchedAppendDoesNotBlockEventLoop) {
   EXPECT_TRUE((*appended)->ok()) << **appended;
 }
 
+class ReplicaRemovalTest : public LeadTest {
+ protected:
+  // Starts the leader epoch 1, in which a reassignment removes broker 3.
+  void BeginRemoval(Partition& partition) {
+    const std::vector<NodeId> all{NodeId(1), NodeId(2), NodeId(3)};
+    const Leadership leadership{NodeId(1), LeaderEpoch(1), PartitionEpoch(1),   all, all,
+                                {},        {NodeId(3)},    /*awaits_sync=*/true};
+    ASSERT_TRUE(Run(partition.SetLeadership(leadership)).ok());
+  }
+};
+
+TEST_F(ReplicaRemovalTest, TheLeaderConfirmsItWhenAllRemainingReplicasHaveSynced) {
+  const auto leader = Open(1);
+  Lead(*leader, {1, 2, 3});
+  ASSERT_TRUE(Run(AppendTo(leader, 2, false)).ok());
+  BeginRemoval(*leader);
+  Fetch(*leader, 2, 2, /*leader_epoch=*/1);
+  Settle();
+  EXPECT_TRUE(updates_.proposals.empty());
+  ASSERT_EQ(Run(leader->flusher().Flush(0)), OkStatus());
+  Fetch(*leader, 2, 2, /*leader_epoch=*/1);
+  Settle();
+  ASSERT_EQ(updates_.proposals.size(), 1u);
+  EXPECT_EQ(updates_.proposals[0].in_sync_replicas.size(), 3u);
+}
+
+TEST_F(ReplicaRemovalTest, TheLeaderWaitsForAFetchThatTheFollowerSendsOnlyAfterItsSync) {
+  const auto leader = Open(1), follower = Open(2);
+  for (const auto& replica : {leader, follower}) {
+    Lead(*replica, {1, 2, 3});
+    BeginRemoval(*replica);
+  }
+  Fetch(*leader, 3, 0, /*leader_epoch=*/1);
+  Settle();
+  EXPECT_TRUE(updates_.proposals.empty());
+  EXPECT_TRUE(Run(follower->follower().Position()).must_sync);
+  ASSERT_EQ(Run(follower->follower().SyncCopiedRecords(LeaderEpoch(1), 0)), OkStatus());
+  EXPECT_FALSE(Run(follower->follower().Position()).must_sync);
+}
+
 }  // namespace
 }  // namespace dohle::replica

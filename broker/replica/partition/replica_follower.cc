@@ -67,7 +67,10 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const storage::Log& log = local_.log();
   const bool may_skip = log.log_start_offset() == log.log_end_offset() && log.config().skips_uploaded() &&
                         started_in_ != leadership.leader_epoch;
+  const bool replaces_others =
+      leadership.awaits_sync && !Contains(leadership.removing_replicas, role_.node_id());
   const bool must_sync =
+      (replaces_others && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
       catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) ||
       sync_token_ == pending_checkpoint_token_.load();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),

@@ -8,6 +8,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/object_storage_feature.h"
+#include "broker/metadata/replica_sync.h"
 #include "broker/replica/loss/loss_watcher.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/node/awaited_heartbeats.h"
@@ -143,6 +144,8 @@ env::Task<Status> Registration::RegisterOnce() {
   }
   request.features.push_back(
       {.name = metadata::kTopicRestoreFeature, .min_supported_version = 0, .max_supported_version = 1});
+  request.features.push_back(
+      {.name = metadata::kReplicaSyncFeature, .min_supported_version = 0, .max_supported_version = 1});
   if (options_.restore_source) {
     request.features.push_back(
         {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});
