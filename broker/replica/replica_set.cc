@@ -82,6 +82,16 @@ bool FollowsCrash(const storage::LogRegistry& logs) {
                               [](const auto& directory) { return directory->clean_shutdown(); });
 }
 
+// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable, and returns true in
+// that case. Otherwise, that happens only if the broker crashes before the removal. `state` may be null. Blocks.
+bool KeepReassignedLog(storage::Log& log, const metadata::MetadataImage& image,
+                       const metadata::PartitionRegistration* state, bool may_predate_crash) {
+  if (!storage::MarkSetAside(log.file_system(), log.directory()).ok()) return false;
+  const bool unsynced =
+      log.size_bytes() > 0 && state != nullptr && !metadata::AllSyncTheirReplicas(image, state->isr);
+  return (unsynced || may_predate_crash) && storage::KeepIfMarked(log.file_system(), log.directory());
+}
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogRegistry& logs,
@@ -280,7 +290,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     co_await fetchers_->Follow(std::move(changes));
   }
   std::vector<std::unique_ptr<storage::Log>> logs;
-  std::set<const storage::Log*> reassigned;
+  std::map<const storage::Log*, const metadata::PartitionRegistration*> reassigned;
   std::set<DirectoryId> directories;
   for (const auto& partition : removed) {
     auto log = co_await partition->Release();
@@ -291,7 +301,8 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     DOHLE_CHECK(!partition->future_replica().active());
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
-    if (update.after->topics.Find(partition->topic_id()) != nullptr) reassigned.insert(log.get());
+    if (const metadata::TopicImage* topic = update.after->topics.Find(partition->topic_id()))
+      reassigned[log.get()] = topic->Partition(partition->name().partition);
     logs.push_back(std::move(log));
   }
   for (const DirectoryId& directory : directories)
@@ -303,10 +314,8 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     for (auto& log : logs) {
       auto path = directories_.registry().Remove(*log);
       if (path.ok()) {
-        // A new replica on Apache Kafka does not sync before it joins the ISR, so a power failure can destroy
-        // it. This copy is therefore kept if the broker crashes before the removal.
-        if (reassigned.contains(log.get()) && storage::MarkSetAside(env_.file_system, *path).ok() &&
-            may_predate_crash && storage::KeepIfMarked(env_.file_system, *path))
+        if (reassigned.contains(log.get()) &&
+            KeepReassignedLog(*log, *update.after, reassigned.at(log.get()), may_predate_crash))
           continue;
         directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
       } else {

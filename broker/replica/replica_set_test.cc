@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/metadata/replica_sync.h"
 #include "broker/replica/testing/test_replica_set.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/support/processor_time.h"
@@ -358,6 +359,20 @@ TEST_F(ReplicaSetTest, SyncsWhenAnotherReplicaIsRemovedWithoutAReplacement) {
   Assign(0, {kSelf}, kSelf);
   Publish();
   EXPECT_EQ(Find(0)->local_log().unflushed_bytes(), 0u);
+}
+
+TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {
+  Register(Uuid(), kTwo);
+  Register(Uuid(), kThree);
+  image_->cluster.brokers.FindMutable(kThree)->features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
+  Publish(true);
+  for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
+  Publish();
+  for (int i = 0; i < 2; ++i) Append(i);
+  Assign(0, {kThree, kTwo}, kTwo);
+  Assign(1, {kThree}, kThree);
+  Publish();
+  EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
 }
 
 }  // namespace

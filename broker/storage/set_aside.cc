@@ -183,8 +183,7 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   if (renamed.ok()) {
     log::Info(
         "storage",
-        "The broker crashed before it removed a replica that was reassigned. The replica was moved to {}, "
-        "and is kept for seven days.",
+        "Keeping a reassigned replica in {} for up to seven days, in case its replacement is incomplete.",
         kept);
   } else {
     log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));
