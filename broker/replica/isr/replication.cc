@@ -243,7 +243,8 @@ std::optional<Replication::Proposal> Replication::ProposeCompletion(const Leader
 
 bool Replication::CanHandOver(const LeaderView& view) const {
   const auto others = static_cast<int32_t>(in_sync_.size()) - (Contains(in_sync_, self_) ? 1 : 0);
-  return handover_refused_ != leader_epoch_ && others >= std::max(1, EffectiveMinimum(view));
+  return handover_refused_ != leader_epoch_ &&
+         others >= (view.needs_rebuild ? 1 : std::max(1, EffectiveMinimum(view)));
 }
 
 std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderView& view,

@@ -44,6 +44,7 @@ struct LeaderView {
   int32_t min_in_sync_replicas = 1;  // min.insync.replicas
   int64_t now_ms = 0;
   Offset recovery_point{0};
+  bool needs_rebuild = false;  // See storage::CompactionState.
 };
 
 // A replica from which consumers may read (KIP-392).
@@ -135,7 +136,8 @@ class Replication {
   std::optional<Proposal> ProposeHandover(const LeaderView& view, Offset required_end = Offset(INT64_MAX));
   // Returns false if a handover is impossible even after the followers have caught up. That is the case if
   // the remaining ISR would be too small, or if the controller has already rejected a handover in this leader
-  // epoch. Apache Kafka's controller does not support handovers.
+  // epoch. Apache Kafka's controller does not support handovers. A leader that needs a rebuild requires only one
+  // successor, because it has all records and joins the ISR again with its first fetch.
   bool CanHandOver(const LeaderView& view) const;
 
   // Applies the controller's response to the proposal `id`.

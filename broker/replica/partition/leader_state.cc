@@ -7,8 +7,8 @@ namespace dohle::replica {
 LeaderView LeaderState::View() const {
   const storage::Log& log = local_.log();
   DOHLE_CHECK(local_.high_watermark() <= log.log_end_offset());
-  return {log.log_end_offset(), local_.high_watermark(), log.config().min_insync_replicas, context_.NowMs(),
-          log.recovery_point()};
+  return {log.log_end_offset(), local_.high_watermark(), log.config().min_insync_replicas,
+          context_.NowMs(),     log.recovery_point(),    log.compaction().needs_rebuild};
 }
 
 bool LeaderState::ShouldWaitForEarlierBatch(ProducerId producer) {

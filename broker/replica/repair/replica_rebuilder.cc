@@ -17,6 +17,8 @@ constexpr absl::Duration kRebuildReadInterval = absl::Milliseconds(250);
 constexpr Backoff kRebuildHandoverBackoff{absl::Seconds(10), absl::Hours(24)};
 constexpr absl::Duration kRebuildHandoverPollInterval = absl::Milliseconds(25);
 constexpr int kMaxRebuildHandoverPolls = 40;
+// The wait for an intact leader must end, because all in-sync replicas may need a rebuild.
+constexpr int kMaxWaitsForIntactLeader = 8;
 
 Status RebuildStopped() { return MakeStatus(StatusCode::kCancelled, "the broker is stopping"); }
 
@@ -85,6 +87,11 @@ Status ReplicaRebuilder::Plan(Partition& partition, Progress& progress) {
   }
   progress.pass = Pass{leadership.leader,        leadership.leader_epoch, log.local_start_offset(),   end,
                        partition.directory_id(), segments.generation(),   log.compaction().generation};
+  const auto may_take_over = [&](NodeId id) {
+    return id != leadership.leader && id != partition.role().node_id();
+  };
+  progress.pass->awaits_intact_leader = progress.failures < kMaxWaitsForIntactLeader &&
+                                        std::ranges::any_of(leadership.in_sync_replicas, may_take_over);
   partition.HoldTombstones();
   log::Info(
       "replica",
@@ -174,6 +181,8 @@ env::Task<Status> ReplicaRebuilder::Download(Partition& partition, Pass& pass, P
     const StatusOr<std::string> batches =
         co_await reader.ReadFromLeader(pass.leader, pass.leader_epoch, key, offset);
     if (!batches.ok()) co_return batches.status();
+    if (pass.awaits_intact_leader && reader.last_compaction().needs_rebuild)
+      co_return MakeStatus(StatusCode::kAborted, "the leader needs a rebuild too");
     if (!pass.source) pass.source = reader.last_compaction();
     if (pass.source->generation != reader.last_compaction().generation)
       co_return MakeStatus(StatusCode::kAborted, "the leader has removed further tombstones or markers");

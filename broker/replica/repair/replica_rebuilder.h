@@ -59,6 +59,7 @@ class ReplicaRebuilder {
     int64_t compaction_generation = 0;
     Offset reached = kNoOffset;  // The highest offset that has been requested from the leader.
     bool checkpointed = false;
+    bool awaits_intact_leader = false;  // If it is true, a leader that needs a rebuild itself is no source.
     std::optional<storage::CompactionState> source = {};  // The leader's state at the first read.
   };
   struct Progress {

@@ -151,6 +151,18 @@ class ReplicaRebuilderTest : public LeadTest {
     ReplicaRepairer repairer(NodeId(id), node_.env(), registry, [this] { return MakeReader(); });
     Run(Await(repairer.RepairAll()));
   }
+  bool Serves(int32_t id, int64_t offset) {
+    const FetchOptions options{.offset = Offset(offset), .max_bytes = 1 << 20, .only_from_leader = false};
+    return Run(replicas_[id]->Fetch(options, nullptr)).status.ok();
+  }
+  // Leaves the leader with a deleted value from broker 2, and broker 3 with an intact copy.
+  void ReviveKeyOnTheLeader() {
+    MissTombstone();
+    ASSERT_TRUE(CatchUp(3).ok());
+    Corrupt(1, LogOf(1).segments().at(0).size() - 3);
+    Repair(1);
+    ASSERT_TRUE(replicas_[1]->local_log().needs_rebuild());
+  }
   void Corrupt(int32_t id, uint64_t position) {
     node_.disk().Corrupt(fmt::format("/data-{}/t-0/00000000000000000000.log", id), position);
   }
@@ -229,11 +241,7 @@ TEST_F(ReplicaRebuilderTest, ARebuildKeepsTheLastIntactCopyOfARecord) {
 }
 
 TEST_F(ReplicaRebuilderTest, ARepairFromAnOutdatedReplicaDoesNotReviveAKey) {
-  MissTombstone();
-  ASSERT_TRUE(CatchUp(3).ok());
-  Corrupt(1, LogOf(1).segments().at(0).size() - 3);
-  Repair(1);
-  ASSERT_TRUE(replicas_[1]->local_log().needs_rebuild());
+  ReviveKeyOnTheLeader();
   Elect(3);
   Rebuild(1);
   EXPECT_EQ(Records(1), "kept=1 filler=x ");
@@ -250,8 +258,30 @@ TEST_F(ReplicaRebuilderTest, ARepairThatLosesATombstoneDoesNotReviveAKey) {
   Corrupt(2, tombstone_end - 3);
   Repair(2);
   ASSERT_EQ(Records(2), "deleted=1 filler=x ");
+  EXPECT_FALSE(Serves(2, 0));
   Rebuild(2);
   EXPECT_EQ(Records(2), "filler=x ");
+  EXPECT_TRUE(Serves(2, 0));
+}
+
+TEST_F(ReplicaRebuilderTest, ARepairedLeaderGivesItsOldRecordsToNobodyIfAnotherReplicaCanTakeOver) {
+  config_.min_insync_replicas = 2;
+  ReviveKeyOnTheLeader();
+  EXPECT_TRUE(Serves(1, 0)) << "no other replica is in sync";
+  Run(Await(replicas_[1]->SetConfig(std::make_shared<const storage::LogConfig>(config_))));
+  EXPECT_TRUE(absl::IsAborted(CatchUp(2)));
+  for (const auto& [id, replica] : replicas_)
+    Lead(*replica, {1, 3}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  EXPECT_FALSE(Serves(1, 0));
+  EXPECT_TRUE(Serves(1, LogOf(1).compaction().removed_end.value()));
+  Rebuild(2);
+  EXPECT_TRUE(replicas_[2]->local_log().needs_rebuild());
+
+  ASSERT_TRUE(FetchOnce(3).ok());
+  updates_.error = kafka::ErrorCode::kNewLeaderElected;
+  Rebuild(1);
+  ASSERT_EQ(updates_.proposals.size(), 1u);
+  EXPECT_EQ(updates_.proposals[0].in_sync_replicas.at(0).id, NodeId(3));
 }
 
 TEST_F(ReplicaRebuilderTest, CompactionRemovesTheRecordsThatARepairHasBroughtBack) {
