@@ -70,8 +70,7 @@ env::Task<void> DropUrgentCopies(const LogDirectories& directories, const Partit
   for (const auto& partition : tiered) {
     const std::optional<Offset> end = storage::OffsetOf(ends, partition->name());
     if (!end && !partition->local_log().damaged()) continue;
-    const bool full = end && directories.reserve(partition->directory_id()).low();
-    const Status dropped = co_await DropLocalCopies(*partition, end.value_or(Offset(0)), now_ms, full);
+    const Status dropped = co_await DropLocalCopies(*partition, end.value_or(Offset(0)), now_ms);
     if (!dropped.ok() && !absl::IsFailedPrecondition(dropped))
       log::LimitedError("replica", "Cannot drop the uploaded segments of {}: {}", ToString(partition->name()),
                         Message(dropped));

@@ -16,10 +16,8 @@ constexpr int kFailedVerificationsOfProblem = 5;
 
 }  // namespace
 
-Offset DropPermit::Confirm(Offset end, storage::DropUrgency urgency) {
-  const bool cannot_wait = urgency == storage::DropUrgency::kFullDisk ||
-                           (urgency == storage::DropUrgency::kDamagedSegment && store_fails);
-  const Offset confirmed = std::min(end, Offset(cannot_wait ? doubtful_from.load() : verified.load()));
+Offset DropPermit::Confirm(Offset end) {
+  const Offset confirmed = std::min(end, Offset(verified.load()));
   if (confirmed < end && end.value() > wanted) wanted = end.value();
   return confirmed;
 }
@@ -39,8 +37,6 @@ void DropGuard::Advance(const replica::ObservedLog& log, std::shared_ptr<const A
 void DropGuard::Settle(Offset wanted) {
   int64_t expected = wanted.value();
   permit_->wanted.compare_exchange_strong(expected, 0);
-  permit_->doubtful_from = INT64_MAX;
-  permit_->store_fails = false;
   failures_ = 0;
   problem_.reset();
 }
@@ -75,13 +71,8 @@ env::Task<Status> DropGuard::VerifyAndDrop(const Chunk& chunk, Offset wanted) {
   const StoredObject object{{partition_->topic_id(), partition_->name().partition}, chunk};
   const ObjectVerdict verdict =
       co_await context_.checks.Run(CheckObject(context_.store, object, /*full=*/true));
-  permit_->store_fails = !verdict.status.ok() && !verdict.unusable();
-  if (verdict.unusable()) {
-    permit_->doubtful_from = chunk.base_offset.value();
-    context_.catalog.Suspect(object.id());
-  }
+  if (verdict.unusable()) context_.catalog.Suspect(object.id());
   if (!verdict.status.ok()) co_return verdict.status;
-  if (permit_->doubtful_from < chunk.end_offset.value()) permit_->doubtful_from = INT64_MAX;
   failures_ = 0;
   problem_.reset();
   // Run() has verified the chunks before this one too.

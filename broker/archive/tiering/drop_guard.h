@@ -1,10 +1,7 @@
 // Lets a replica drop an uploaded segment only right after it has verified the chunks that replace it. A chunk can be
 // lost or damaged at any time after its upload, and the local segment is then the only means to repair it.
 //
-// Each replica verifies for itself, because none knows whether it has the last copy. A drop is allowed without a
-// verification in two cases, but never for a chunk that has failed one:
-//   - The disk is almost full, so that producers would be refused during an outage of the store.
-//   - Readers wait for the removal of a damaged segment, and the store cannot be reached.
+// Each replica verifies for itself, because none knows whether it has the last copy. Not even a full disk is an exception.
 #pragma once
 
 #include <atomic>
@@ -24,13 +21,10 @@ struct WorkerContext;
 // The state that a DropGuard shares with the log, which reads it on any thread.
 struct DropPermit {
   // Implements storage::UploadListener::ConfirmDrop(), and records an unmet demand. The calls must not overlap.
-  Offset Confirm(Offset end, storage::DropUrgency urgency);
+  Offset Confirm(Offset end);
 
   std::atomic<int64_t> wanted{0};    // The replica wants to drop the segments below this offset.
   std::atomic<int64_t> verified{0};  // It is positive only while the guard itself drops segments.
-  std::atomic<int64_t> doubtful_from{
-      INT64_MAX};  // The base offset of a chunk that has failed its verification.
-  std::atomic<bool> store_fails{false};
 };
 
 // The object must be owned by a shared_ptr, and be used on the first executor.

@@ -91,8 +91,8 @@ class PartitionWorker::Signals : public storage::UploadListener {
     RequestPass();
     return uploads_work;
   }
-  Offset ConfirmDrop(Offset wanted, storage::DropUrgency urgency) override {
-    const Offset confirmed = permit.Confirm(wanted, urgency);
+  Offset ConfirmDrop(Offset wanted) override {
+    const Offset confirmed = permit.Confirm(wanted);
     if (confirmed < wanted) RequestPass();
     return confirmed;
   }

@@ -276,7 +276,7 @@ TEST_F(TieringTest, KeepsTheLocalCopyOfAChunkThatFailsItsVerification) {
   object[70] ^= 1;
   ExpireLocalCopies();
   Wait(60);
-  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0, /*disk_is_full=*/true)), OkStatus());
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0)), OkStatus());
   EXPECT_EQ(LocalStart(), 1);
   EXPECT_EQ(catalog_.suspects.size(), 1u);
   EXPECT_THAT(Metrics(), HasSubstr("kind=\"ArchiveDamaged\""));
@@ -296,7 +296,8 @@ TEST_F(TieringTest, KeepsAnUnusableChunksRecordsUntilItHasReplacedIt) {
   for (const int offset : {1, 2, 3})
     EXPECT_EQ(log().tier().listener->MayHaveUploaded(Offset(offset)), offset == 2);
   EXPECT_THAT(Metrics(), HasSubstr("kind=\"UploadBlocked\""));
-  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0, /*disk_is_full=*/true)), OkStatus());
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0)), OkStatus());
+  Wait(1);
   EXPECT_EQ(LocalStart(), 1);
   ExpireLocalCopies();
   catalog_.commit_error = OkStatus();
@@ -330,15 +331,18 @@ TEST_F(TieringTest, AFollowerWithOtherSegmentsReplacesAChunk) {
   EXPECT_EQ(ChunkAt(2).end_offset, Offset(3));
 }
 
-TEST_F(TieringTest, OnlyAFullDiskDropsSegmentsDuringAnOutage) {
+TEST_F(TieringTest, NeitherAFillingDiskNorDamageDropsSegmentsDuringAnOutage) {
   UploadAndKeep(4);
   bucket_.faults().outage = UnavailableError("down");
-  ExpireLocalCopies();
-  Wait(60);
-  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(2), 0)), OkStatus());
-  EXPECT_EQ(LocalStart(), 0);
-  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(2), 0, /*disk_is_full=*/true)), OkStatus());
-  EXPECT_EQ(LocalStart(), 2);
+  partition().local_log().damage().Add({storage::Damage::Kind::kUnreadable, Offset(1), Offset(2)});
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0)), OkStatus());
+    Wait(60);
+    EXPECT_EQ(LocalStart(), 0);
+  }
+  bucket_.faults().outage = OkStatus();
+  Wait(20);
+  EXPECT_EQ(LocalStart(), 3);
 }
 
 TEST_F(TieringTest, AConsumersReadReportsADamagedChunk) {

@@ -7,12 +7,12 @@
 
 namespace dohle::replica {
 
-StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t now_ms, bool disk_is_full) {
+StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t now_ms) {
   storage::Log& log = local.log();
-  const auto confirm = [&](Offset wanted, storage::DropUrgency urgency) {
+  const auto confirm = [&](Offset wanted) {
     const std::shared_ptr<storage::UploadListener>& listener = log.tier().listener;
     if (listener == nullptr || wanted <= log.local_start_offset()) return wanted;
-    const Offset confirmed = listener->ConfirmDrop(wanted, urgency);
+    const Offset confirmed = listener->ConfirmDrop(wanted);
     DOHLE_CHECK(confirmed <= wanted);
     return confirmed;
   };
@@ -29,24 +29,23 @@ StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t n
   while (local.damage().FirstDamagedOffset(end) < droppable)
     end = log.segments().at(log.segments().IndexOf(local.damage().FirstDamagedOffset(end)) + 1).base_offset();
   // This comes first, because the plan cannot read the timestamps of a damaged segment.
-  using enum storage::DropUrgency;
-  const Offset confirmed = confirm(end, disk_is_full ? kFullDisk : damaged ? kDamagedSegment : kRoutine);
+  const Offset confirmed = confirm(end);
   DOHLE_RETURN_IF_ERROR(drop_below(confirmed));
   if (damaged && confirmed < end) return false;
   DOHLE_ASSIGN_OR_RETURN(const storage::LocalRetentionPlan plan,
                          storage::PlanLocalRetention(log, local.LastStableOffset(), now_ms));
-  DOHLE_RETURN_IF_ERROR(drop_below(confirm(plan.drop_below, kRoutine)));
+  DOHLE_RETURN_IF_ERROR(drop_below(confirm(plan.drop_below)));
   return plan.roll;
 }
 
-env::Task<Status> DropLocalCopies(Partition& partition, Offset at_least, int64_t now_ms, bool disk_is_full) {
+env::Task<Status> DropLocalCopies(Partition& partition, Offset at_least, int64_t now_ms) {
   LocalLog& local = partition.local_log();
   env::LaneGuard in_lane = co_await local.EnterLane();
   if (!local.usable()) co_return local.UnusableError();
   storage::Log& log = local.log();
   if (storage::DroppableEnd(log, local.LastStableOffset()) == log.local_start_offset()) co_return OkStatus();
   Status dropped = co_await OnIoThread(
-      local.pool(), [&] { return DropLocalCopiesInLane(local, at_least, now_ms, disk_is_full).status(); });
+      local.pool(), [&] { return DropLocalCopiesInLane(local, at_least, now_ms).status(); });
   local.RequestVerificationAfter(dropped);
   if (env::IsDeviceFailure(dropped)) local.ReportFailure("local retention", dropped);
   const std::vector<std::string> files = log.TakeDeletedFiles();

@@ -1,6 +1,6 @@
 // Drops the local copies of uploaded segments. None of the functions changes the log start offset, and none
 // drops a segment beyond storage::DroppableEnd(), or without the confirmation of the log's UploadListener.
-// `now_ms` is the wall time. `disk_is_full` means that producers are about to be refused.
+// `now_ms` is the wall time.
 #pragma once
 
 #include "broker/replica/partition/partition.h"
@@ -11,12 +11,10 @@ namespace dohle::replica {
 // the last damaged one, whose intact copy the store then serves. Returns true if the active segment has
 // expired too, so that the caller should roll it. It must run in the lane on an I/O thread, and the log must be
 // usable.
-StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t now_ms,
-                                     bool disk_is_full = false);
+StatusOr<bool> DropLocalCopiesInLane(LocalLog& local, Offset at_least, int64_t now_ms);
 
 // Drops the same segments from outside the lane, and removes their files at once. Reads in progress keep their
 // files open.
-env::Task<Status> DropLocalCopies(Partition& partition, Offset at_least, int64_t now_ms,
-                                  bool disk_is_full = false);
+env::Task<Status> DropLocalCopies(Partition& partition, Offset at_least, int64_t now_ms);
 
 }  // namespace dohle::replica

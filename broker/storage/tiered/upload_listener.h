@@ -5,13 +5,6 @@
 
 namespace dohle::storage {
 
-// Describes what depends on the removal of uploaded segments.
-enum class DropUrgency {
-  kRoutine,
-  kDamagedSegment,  // Readers wait until a damaged segment has been dropped.
-  kFullDisk,        // Producers are about to be refused.
-};
-
 // One listener serves one partition. The methods are called on any thread within the partition's lane, so
 // they must neither block nor call the partition. The log owns the listener, which must therefore not own the
 // partition.
@@ -26,7 +19,7 @@ class UploadListener {
   virtual bool FollowerWaits() = 0;
   // Asks whether the uploaded segments below `wanted` may be dropped now. Returns the offset, at most `wanted`, below
   // which they may. The listener drops the others itself as soon as it has verified their objects.
-  virtual Offset ConfirmDrop(Offset wanted, DropUrgency) { return wanted; }
+  virtual Offset ConfirmDrop(Offset wanted) { return wanted; }
   // Returns true if the store may have `offset` although Log::archived_end() does not include it. That end is lowered
   // to prevent drops while an earlier chunk is unusable, or while the journal is in doubt.
   virtual bool MayHaveUploaded(Offset) const { return false; }
