@@ -9,6 +9,8 @@ struct ArchiveRules {
   bool upload_only_stable = true;   // A chunk ends at or below the last stable offset.
   bool truncate_diverged = true;    // A leader removes archived records that contradict its leader epochs.
   bool verify_downloads = true;     // Downloaded bytes are compared with their checksums.
+  // A move gives up local records only after the chunks that replace them have been verified.
+  bool verify_before_move = true;
   // A commit that met an error or a conflict counts only once it is read back.
   bool read_back_doubtful_commit = true;
   bool refuse_collected_chunks =

@@ -1,6 +1,7 @@
 #include "broker/archive/tiering/partition_worker.h"
 
 #include "broker/archive/tiering/set_aside_chunks.h"
+#include "broker/archive/tiering/skip_verifier.h"
 #include "lib/base/backoff.h"
 #include "lib/env/limited_log.h"
 
@@ -83,7 +84,8 @@ env::Task<void> PersistLogStarts(WorkerContext& context, env::MonotonicTime obse
 // The part of the worker that the log calls on any thread.
 class PartitionWorker::Signals : public storage::UploadListener {
  public:
-  explicit Signals(std::shared_ptr<env::AutoResetEvent> wake) : wake_(std::move(wake)) {}
+  Signals(std::shared_ptr<env::AutoResetEvent> wake, bool verifies_skips)
+      : wake_(std::move(wake)), verifies_skips_(verifies_skips) {}
 
   void SegmentClosed() override { RequestPass(); }
   bool FollowerWaits() override {
@@ -96,6 +98,12 @@ class PartitionWorker::Signals : public storage::UploadListener {
     if (confirmed < wanted) RequestPass();
     return confirmed;
   }
+  storage::VerifiedUploads VerifyForFollower(Offset from, Offset end) override {
+    if (!verifies_skips_) return {end};
+    const storage::VerifiedUploads verified = skips->Request(from, end);
+    wake_->Notify();
+    return verified;
+  }
   bool MayHaveUploaded(Offset offset) const override {
     return offset.value() >= withheld_from && offset.value() < withheld_end;
   }
@@ -104,6 +112,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
   }
 
   DropPermit permit;
+  const std::shared_ptr<SkipVerifier> skips = std::make_shared<SkipVerifier>();
   // Synchronize() does not report this range of archived offsets to the replica.
   std::atomic<int64_t> withheld_from{0};
   std::atomic<int64_t> withheld_end{0};
@@ -113,12 +122,13 @@ class PartitionWorker::Signals : public storage::UploadListener {
 
  private:
   const std::shared_ptr<env::AutoResetEvent> wake_;
+  const bool verifies_skips_;
 };
 
 PartitionWorker::PartitionWorker(WorkerContext& context, std::shared_ptr<replica::Partition> partition)
     : context_(context),
       partition_(std::move(partition)),
-      signals_(std::make_shared<Signals>(context.wake)),
+      signals_(std::make_shared<Signals>(context.wake, context.options.rules.verify_before_move)),
       plan_options_{.rules = context.options.rules},
       report_{.name = partition_->name()} {}
 
@@ -144,6 +154,7 @@ void PartitionWorker::RetryNow() {
 void PartitionWorker::Poll(env::MonotonicTime now) {
   signals_->uploads_work = context_.accepts_uploads && !report_.problem &&
                            pass_failures_.count + transfer_failures_.count < kFailuresThatReleaseFollowers;
+  signals_->skips->Poll(context_, id_);
   if (in_pass_ || now < pass_failures_.retry_at) return;
   const bool due = now >= retention_at_;
   const bool changed = !dormant_ && (due || partition_->changes() != seen_changes_);

@@ -26,7 +26,7 @@ struct WorkerContext {
   ArchiveReader& reader;
   Transfers transfers{options, env, catalog, store, reader};
   TieringMetrics metrics{options};
-  TransferSlots checks{8};  // It limits the verifications of the DropGuards.
+  TransferSlots checks{8};  // It limits the verifications of chunks.
   // It asks the owner to poll the workers. The logs keep it alive.
   const std::shared_ptr<env::AutoResetEvent> wake = std::make_shared<env::AutoResetEvent>();
   bool accepts_uploads = false;                       // The owner copies this from the health of the journal.

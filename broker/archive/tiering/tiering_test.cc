@@ -9,6 +9,7 @@
 #include "broker/archive/tiering/counting_store.h"
 #include "broker/replica/testing/test_lead.h"
 #include "broker/replica/tiered/local_copies.h"
+#include "broker/replica/tiered/starting_state.h"
 #include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "lib/object_store/sim/sim_bucket.h"
@@ -138,6 +139,14 @@ class TieringTest : public replica::LeadTest {
   bool IsIntact(int64_t offset) {
     const StoredObject object{{topic_id_, PartitionIndex(0)}, ChunkAt(offset)};
     return Run(CheckObject(*store_, object, /*full=*/true)).status.ok();
+  }
+  // Asks like a new follower, and returns the offset at which that follower begins.
+  int64_t FollowerStart() {
+    for (int attempt = 0; attempt < 150; ++attempt, Wait(0.1)) {
+      const auto response = Run(replica::ProvideStartingState(partition(), {.timestamp = -1}, 0));
+      if (response.error_code == 0) return response.offset;
+    }
+    return -1;
   }
   env::Task<bool> WriteCheckpoints() {
     archived_at_checkpoints_.push_back(!catalog_.catalog.topics.empty());
@@ -343,6 +352,25 @@ TEST_F(TieringTest, NeitherAFillingDiskNorDamageDropsSegmentsDuringAnOutage) {
   bucket_.faults().outage = OkStatus();
   Wait(20);
   EXPECT_EQ(LocalStart(), 3);
+}
+
+TEST_F(TieringTest, ANewFollowerSkipsOnlyTheChunksThatHaveJustBeenVerified) {
+  UploadAndKeep(4);
+  EXPECT_EQ(FollowerStart(), 3);
+  Wait(10);
+  bucket_.objects().at(KeyAt(1))[70] ^= 1;
+  EXPECT_EQ(FollowerStart(), 1);
+  EXPECT_EQ(catalog_.suspects.size(), 1u);
+}
+
+TEST_F(TieringTest, ANewFollowerCopiesTheLocalSegmentsWhileTheStoreFailsOrHangs) {
+  UploadAndKeep(4);
+  bucket_.faults().outage = UnavailableError("down");
+  EXPECT_EQ(FollowerStart(), 0);
+  Wait(10);
+  bucket_.faults().outage = OkStatus();
+  bucket_.faults().min_delay = bucket_.faults().max_delay = absl::Seconds(20);
+  EXPECT_EQ(FollowerStart(), 0);
 }
 
 TEST_F(TieringTest, AConsumersReadReportsADamagedChunk) {

@@ -72,7 +72,7 @@ void ApplyStartResponse(const kafka::ListOffsetsResponse& response, std::span<Pe
         if (result.partition_index != name.partition.value() || topic.name.view() != name.topic) continue;
         const auto error = static_cast<kafka::ErrorCode>(result.error_code);
         if (error == kafka::ErrorCode::kOffsetNotAvailable) {
-          start.starting_state = UnavailableError("the leader is uploading its newest records");
+          start.starting_state = UnavailableError("the leader is uploading or verifying its newest records");
         } else if (error != kafka::ErrorCode::kNone) {
           start.starting_state = Refusal(error);
         } else if (result.history) {

@@ -40,6 +40,30 @@ bool AwaitUpload(const ReplicaRole& role, LocalLog& local, Offset start, int64_t
   return true;
 }
 
+// Returns the offset up to which a follower may skip the uploaded segments, or nothing if it should ask again.
+std::optional<Offset> SkippableEnd(const ReplicaRole& role, LocalLog& local, int64_t wall_time_ms) {
+  storage::Log& log = local.log();
+  std::optional<storage::AwaitedVerification>& verifying = log.tier().verifying;
+  const int64_t now_ms = role.context().NowMs();
+  if (verifying && now_ms - verifying->last_request_ms > kMaxRequestPauseMs) verifying.reset();
+  Offset end = storage::DroppableEnd(log, local.LastStableOffset());
+  if (!verifying && AwaitUpload(role, local, end, wall_time_ms)) return std::nullopt;
+  // Further uploads must not prolong the wait.
+  if (verifying) end = std::min(end, verifying->end_offset);
+  const Offset first = log.local_start_offset();
+  if (end <= first || log.tier().listener == nullptr) return std::max(end, first);
+
+  const storage::VerifiedUploads verified = log.tier().listener->VerifyForFollower(first, end);
+  if (verified.end >= end) return end;
+  if (!verifying) verifying = storage::AwaitedVerification{end, verified.end, now_ms, now_ms};
+  if (std::exchange(verifying->verified_end, verified.end) != verified.end)
+    verifying->last_progress_ms = now_ms;
+  if (verified.failed || now_ms - verifying->last_progress_ms >= kMaxVerificationStallMs)
+    return std::max(first, log.segments().at(log.segments().IndexOf(verified.end)).base_offset());
+  verifying->last_request_ms = now_ms;
+  return std::nullopt;
+}
+
 }  // namespace
 
 env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStartingState(
@@ -52,9 +76,9 @@ env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStart
         local, partition.role(), LeaderEpoch(requested.current_leader_epoch), /*only_from_leader=*/true));
     Offset start = replica.log.local_start_offset();
     if (requested.timestamp == kSkipUploadedTimestamp) {
-      start = storage::DroppableEnd(replica.log, local.LastStableOffset());
-      if (AwaitUpload(partition.role(), local, start, now_ms))
-        return Refusal(kafka::ErrorCode::kOffsetNotAvailable);
+      const std::optional<Offset> skippable = SkippableEnd(partition.role(), local, now_ms);
+      if (!skippable) return Refusal(kafka::ErrorCode::kOffsetNotAvailable);
+      start = *skippable;
     }
     DOHLE_ASSIGN_OR_RETURN(storage::RemotePrefix prefix, replica.log.PrefixBelow(start));
     if (prefix.producer_snapshot.empty()) {

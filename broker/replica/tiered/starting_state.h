@@ -19,14 +19,18 @@ inline constexpr std::string_view kStartingStateFormat = "starting-state-1";
 // The leader lets a follower copy a tail of up to this size, which is quicker than an upload.
 inline constexpr uint64_t kMaxCopiedTailBytes = 1 << 20;
 inline constexpr int64_t kMaxUploadWaitMs = 30'000;
+inline constexpr int64_t kMaxVerificationStallMs = 10'000;
 
 // Responds to one partition of such a request on the leader. The caller has checked that the client has
 // CLUSTER_ACTION.
 //
 // For the timestamp -1, the leader rolls a larger tail, provided that uploads work and enough replicas are in
 // sync. It then responds with OFFSET_NOT_AVAILABLE until the tail is uploaded, but for at most
-// kMaxUploadWaitMs. The follower repeats its request, so the function itself never waits. `now_ms` is the
-// wall time.
+// kMaxUploadWaitMs. It responds in the same way while it verifies the objects of its uploaded segments, because the
+// follower may replace this replica. The follower copies the segments whose verification has failed, or has not
+// advanced for kMaxVerificationStallMs.
+//
+// The follower repeats its request, so the function itself never waits. `now_ms` is the wall time.
 env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStartingState(
     Partition& partition, const kafka::ListOffsetsRequest::ListOffsetsPartition& requested, int64_t now_ms);
 

@@ -17,6 +17,14 @@ struct AwaitedUpload {
   int64_t last_request_ms = 0;
 };
 
+// The verification for which new followers wait. The times are monotonic milliseconds.
+struct AwaitedVerification {
+  Offset end_offset{0};
+  Offset verified_end{0};
+  int64_t last_progress_ms = 0;
+  int64_t last_request_ms = 0;
+};
+
 struct TierState {
   std::shared_ptr<UploadListener> listener;  // It may be null.
   std::optional<Offset> archived_end;  // See Log::archived_end(). It is absent while the archive is unknown.
@@ -25,6 +33,7 @@ struct TierState {
   int64_t archived_timestamp_ms = INT64_MAX;
   int64_t remote_timestamp_ms = INT64_MAX;
   std::optional<AwaitedUpload> awaited;
+  std::optional<AwaitedVerification> verifying;
 };
 
 }  // namespace dohle::storage

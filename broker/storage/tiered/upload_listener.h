@@ -5,6 +5,12 @@
 
 namespace dohle::storage {
 
+// The progress of UploadListener::VerifyForFollower().
+struct VerifiedUploads {
+  Offset end{0};        // The objects below this offset have just been verified.
+  bool failed = false;  // If it is true, `end` does not rise any further.
+};
+
 // One listener serves one partition. The methods are called on any thread within the partition's lane, so
 // they must neither block nor call the partition. The log owns the listener, which must therefore not own the
 // partition.
@@ -20,6 +26,9 @@ class UploadListener {
   // Asks whether the uploaded segments below `wanted` may be dropped now. Returns the offset, at most `wanted`, below
   // which they may. The listener drops the others itself as soon as it has verified their objects.
   virtual Offset ConfirmDrop(Offset wanted) { return wanted; }
+  // Asks for the verification of the uploaded records in [from, end), which a new follower wants to skip. The call is
+  // repeated several times a second, until the result reaches `end` or has failed.
+  virtual VerifiedUploads VerifyForFollower([[maybe_unused]] Offset from, Offset end) { return {end}; }
   // Returns true if the store may have `offset` although Log::archived_end() does not include it. That end is lowered
   // to prevent drops while an earlier chunk is unusable, or while the journal is in doubt.
   virtual bool MayHaveUploaded(Offset) const { return false; }

@@ -1,0 +1,63 @@
+#include "broker/archive/tiering/skip_verifier.h"
+
+#include <algorithm>
+
+#include "broker/archive/chunk/object_check.h"
+#include "broker/archive/tiering/partition_worker.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr absl::Duration kSkipPollInterval = absl::Milliseconds(100);
+// The followers of one move ask at slightly different times.
+constexpr absl::Duration kSkipResultLifetime = absl::Seconds(6);
+
+}  // namespace
+
+storage::VerifiedUploads SkipVerifier::Request(Offset from, Offset end) {
+  wanted_from_ = from.value();
+  wanted_end_ = end.value();
+  requested_ = true;
+  const bool failed = failed_;
+  return {Offset(verified_end_.load()), failed};
+}
+
+void SkipVerifier::Poll(WorkerContext& context, const PartitionId& partition) {
+  if (running_ || !requested_ || context.stop.stopped()) return;
+  running_ = true;
+  env::Spawn(*context.env.executors.front(),
+             Run(context, partition, shared_from_this(), context.running.Take()));
+}
+
+env::Task<void> SkipVerifier::Run(WorkerContext& context, PartitionId partition,
+                                  std::shared_ptr<SkipVerifier>, env::RunningTasks::Hold) {
+  env::MonotonicTime requested_at = context.env.clock.Now();
+  while (!context.stop.stopped()) {
+    if (requested_.exchange(false)) requested_at = context.env.clock.Now();
+    if (context.env.clock.Now() - requested_at > kSkipResultLifetime) break;
+    const Offset from(std::max(wanted_from_.load(), verified_end_.load()));
+    if (failed_ || from.value() >= wanted_end_) {
+      co_await context.stop.SleepFor(kSkipPollInterval);
+    } else {
+      co_await VerifyChunk(context, partition, from);
+    }
+  }
+  verified_end_ = 0;
+  failed_ = false;
+  running_ = false;
+}
+
+env::Task<void> SkipVerifier::VerifyChunk(WorkerContext& context, PartitionId partition, Offset from) {
+  const auto archived = FindOrEmpty(context.catalog.Current().get(), partition);
+  const Chunk* chunk = archived->Find(from);
+  failed_ = chunk == nullptr || !context.accepts_uploads;
+  if (failed_) co_return;
+  const StoredObject object{partition, *chunk};
+  const ObjectVerdict verdict =
+      co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true));
+  if (verdict.unusable()) context.catalog.Suspect(object.id());
+  if (verdict.status.ok()) verified_end_ = chunk->end_offset.value();
+  failed_ = !verdict.status.ok();
+}
+
+}  // namespace dohle::archive
