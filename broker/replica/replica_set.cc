@@ -7,6 +7,7 @@
 #include "broker/metadata/replica_sync.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/unverified_copy.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -82,14 +83,19 @@ bool FollowsCrash(const storage::LogRegistry& logs) {
                               [](const auto& directory) { return directory->clean_shutdown(); });
 }
 
-// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable, and returns true in
+// Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and returns true in
 // that case. Otherwise, that happens only if the broker crashes before the removal. `state` may be null. Blocks.
 bool KeepReassignedLog(storage::Log& log, const metadata::MetadataImage& image,
                        const metadata::PartitionRegistration* state, bool may_predate_crash) {
   if (!storage::MarkSetAside(log.file_system(), log.directory()).ok()) return false;
   const bool unsynced =
       log.size_bytes() > 0 && state != nullptr && !metadata::AllSyncTheirReplicas(image, state->isr);
-  return (unsynced || may_predate_crash) && storage::KeepIfMarked(log.file_system(), log.directory());
+  // The remaining replicas may have skipped or dropped the uploaded segments long ago.
+  const bool unverified = log.size_bytes() > 0 && log.tiered();
+  // Without that mark, the directory stays for seven days.
+  if (unverified) (void)storage::MarkUnverified(log, log.directory(), log.archived_end());
+  return (unsynced || unverified || may_predate_crash) &&
+         storage::KeepIfMarked(log.file_system(), log.directory());
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "broker/metadata/replica_sync.h"
 #include "broker/replica/testing/test_replica_set.h"
+#include "broker/storage/unverified_copy.h"
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/support/processor_time.h"
 
@@ -373,6 +374,22 @@ TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {
   Assign(1, {kThree}, kThree);
   Publish();
   EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
+}
+
+TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerification) {
+  config_.remote_storage_enable = config_.has_object_storage = true;
+  Stop();
+  Start();
+  Publish(true);
+  Assign(0, {kSelf}, kSelf);
+  Publish();
+  Append(0);
+  Assign(0, {kTwo}, kTwo);
+  Publish();
+  const auto copies = storage::ListUnverifiedCopies(directory_.file_system(), Path()).value();
+  ASSERT_EQ(copies.size(), 1u);
+  EXPECT_EQ(copies[0].topic_id, kTopic);
+  EXPECT_EQ(copies[0].segments.at(0).end_offset, Offset(3));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/storage/files/own_files.h"
+#include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -63,7 +64,6 @@ Status CopySegmentTail(Segment& segment, Offset from, const std::string& directo
 // Fills `directory`, and appends the base offset of each segment whose file it has moved to `moved`.
 Status FillSetAside(Log& log, Offset from, const std::string& directory, std::vector<Offset>& moved) {
   env::FileSystem& file_system = log.file_system();
-  DOHLE_RETURN_IF_ERROR(CreateSetAsideDirectory(file_system, directory));
   // The newest segment moves first, so that a crash leaves no gap in the log.
   for (size_t i = log.segment_count(); i-- > 0;) {
     Segment& segment = log.segments().at(i);
@@ -91,20 +91,20 @@ Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
   const Offset end = log.log_end_offset();
   const uint64_t bytes = log.size_bytes();
   std::vector<Offset> moved;
-  Status status = FillSetAside(log, from, directory, moved);
-  if (status.ok()) {
+  const bool uploaded = high_watermark == kNoOffset;
+  Status status = CreateSetAsideDirectory(log.file_system(), directory);
+  if (status.ok() && uploaded) status = MarkUnverified(log, directory, end);
+  if (status.ok()) status = FillSetAside(log, from, directory, moved);
+  if (status.ok() && !uploaded) {
     status =
         log.file_system().WriteFileAtomically(env::JoinPath(directory, kDivergenceFile),
                                               fmt::format("{} {}", start.value(), high_watermark.value()));
   }
-  // Without a high watermark, the records are in the object store, and are no loss.
-  const bool uploaded = high_watermark == kNoOffset;
-  if (status.ok() && uploaded) status = SettleSetAside(log.file_system(), directory);
   if (status.ok()) status = truncate();
   if (status.ok() && uploaded) {
-    log::Info("storage",
-              "The offsets {} to {} of {} are in the object store. In case an object is damaged, their local "
-              "copies stay in {} for seven days, or until the disk is almost full.",
+    // This lets the verification begin. After a failure or a crash, the search for losses settles the directory.
+    (void)SettleSetAside(log.file_system(), directory);
+    log::Info("storage", "The offsets {} to {} of {} stay in {} until their objects are verified.",
               start.value(), end.value() - 1, ToString(log.partition()), directory);
     return status;
   }
@@ -181,10 +181,7 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
   const Status renamed = file_system.Rename(path, kept);
   if (renamed.ok()) {
-    log::Info(
-        "storage",
-        "Keeping a reassigned replica in {} for up to seven days, in case its replacement is incomplete.",
-        kept);
+    log::Info("storage", "Keeping a reassigned replica in {}, in case its replacement is incomplete.", kept);
   } else {
     log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));
   }
@@ -207,14 +204,7 @@ Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& lo
     const StatusOr<int64_t> marked_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
     const int64_t wanted_ms = retention_ms(name->partition);
     const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
-    if (marked_ms.ok() && space_is_low &&
-        file_system.ReadFileToString(env::JoinPath(path, kDivergenceFile), 64)
-            .value_or("")
-            .ends_with(" -1")) {
-      log::Info("storage", "Removing {} to free space. Its records are in the object store.", path);
-      DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
-      continue;
-    }
+    if (file_system.Exists(env::JoinPath(path, kUnverifiedFile))) continue;
     if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
     if (!space_is_low && !file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
     log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);

@@ -29,8 +29,8 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 // If the batches cannot be set aside, it returns that error without calling `truncate`. Otherwise, it returns the
 // result of `truncate`. The caller must be in the lane of the log.
 //
-// A `high_watermark` of kNoOffset means that the object store should have the records too. The directory is then
-// settled at once, and is removed as soon as space is low.
+// A `high_watermark` of kNoOffset means that the object store should have all records of the log too. The directory is
+// then no loss, but an UnverifiedCopy.
 Status SetAsideAndTruncate(Log& log, Offset from, Offset high_watermark,
                            absl::FunctionRef<Status()> truncate);
 
@@ -71,7 +71,7 @@ Status SettleSetAside(env::FileSystem& file_system, const std::string& path);
 
 // Removes the directories in `log_directory` that were marked long enough before the wall time `now_ms`. That time
 // is kSetAsideRetentionMs, or the result of `retention_ms` for the partition if that is lower and not negative.
-// Stray directories without a mark are kept. So are those that are not settled, unless `space_is_low` is true.
+// Stray directories without a mark are kept, and so is an UnverifiedCopy. So are those that are not settled, unless `space_is_low` is true.
 Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
                              bool space_is_low,
                              absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms);

@@ -62,7 +62,7 @@ TEST_F(StartingStateTest, EmptyFollowerWaitsForTheUploadWithoutDelayingOtherPart
   ExpectLocalStart(30);
 }
 
-TEST_F(StartingStateTest, AReturningFollowerKeepsItsUnverifiedSegmentsUntilSpaceIsLow) {
+TEST_F(StartingStateTest, AReturningFollowerKeepsItsUnverifiedSegmentsEvenIfSpaceIsLow) {
   Tier(/*skips=*/false);
   Follow({0}, 3);
   ExpectLocalStart(0);
@@ -78,8 +78,7 @@ TEST_F(StartingStateTest, AReturningFollowerKeepsItsUnverifiedSegmentsUntilSpace
     ASSERT_EQ(storage::RemoveExpiredSetAside(files, "/data", now_ms, space_is_low, unlimited), OkStatus());
     const std::vector<env::DirectoryEntry> entries = files.List("/data").value();
     EXPECT_EQ(
-        std::ranges::count_if(entries, [](const auto& entry) { return entry.name.ends_with("-stray"); }),
-        space_is_low ? 0 : 1);
+        std::ranges::count_if(entries, [](const auto& entry) { return entry.name.ends_with("-stray"); }), 1);
   }
 }
 
