@@ -6,7 +6,8 @@
 namespace dohle::kafka {
 
 struct GrowthObstacle {
-  // True if something is known to depend on the number of partitions, and false if the readers are unknown.
+  // True if there is evidence that something depends on the number of partitions, and false if the readers are
+  // unknown.
   bool certain = false;
   std::string cause;  // A lower-case clause. It can contain text from clients and brokers.
 

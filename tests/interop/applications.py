@@ -106,10 +106,17 @@ class WordCountAndJoin(Instances):
 
     GROUP = "word-count-and-join"
 
-    def __init__(self, ground, protocol):
+    @staticmethod
+    def command(directory):
+        """Returns the command without its arguments, and compiles the application on first use."""
         artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", LOGGER]
         jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
         classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
+        # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
+        return [*JAVA, f"-Djava.io.tmpdir={directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin"]
+
+    def __init__(self, ground, protocol):
+        java = self.command(ground.directory)
         self._ground = ground
         topics = [ground.topic(name, 2) for name in ("left", "right", "counts", "joined")]
         self.left, right, self._counts, self._joined = topics
@@ -118,8 +125,6 @@ class WordCountAndJoin(Instances):
             ground.tools.ask(
                 tools.CONFIG, *group, "--alter", "--add-config", "streams.num.standby.replicas=1"
             )
-        # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
-        java = [*JAVA, f"-Djava.io.tmpdir={ground.directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin"]
         bootstrap = ground.cluster.bootstrap
         super().__init__(
             ground, lambda i: [*java, bootstrap, ground.directory / f"state-{i}", *topics, protocol]

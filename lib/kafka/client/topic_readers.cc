@@ -59,6 +59,7 @@ void AskAbout(const std::string& id, OffsetFetchRequest& request) {
 Status LearnFrom(const DescribeGroupsResponse::DescribedGroup& group, ReadingGroup& reader) {
   reader.streams = reader.streams || group.protocol_data.view() == "stream";
   reader.rebalancing = !group.members.empty() && group.protocol_data.view().empty();
+  reader.lists_all_inputs = !group.members.empty() && !reader.rebalancing;
   for (const auto& member : group.members) {
     reader.streams =
         reader.streams || member.client_id.view().find("-StreamThread-") != std::string_view::npos;
@@ -73,6 +74,7 @@ Status LearnFrom(const DescribeGroupsResponse::DescribedGroup& group, ReadingGro
 Status LearnFrom(const StreamsGroupDescribeResponse::DescribedGroup& group, ReadingGroup& reader) {
   if (!group.topology || !group.topology->subtopologies)
     return group.members.empty() ? OkStatus() : UnavailableError("its topology is not known yet");
+  reader.lists_all_inputs = true;
   for (const auto& part : *group.topology->subtopologies) {
     for (const Text& topic : part.source_topics) reader.topics.emplace(topic.view());
     for (const auto* topics : {&part.repartition_source_topics, &part.state_changelog_topics}) {
@@ -144,14 +146,65 @@ StatusOr<std::vector<NodeId>> GroupCoordinatorsIn(const std::vector<TopicDescrip
   return leaders;
 }
 
-void MarkOwnersOfInternalTopics(const std::vector<TopicDescription>& topics, ReadersById& readers) {
-  for (const TopicDescription& topic : topics) {
-    const std::string_view name = topic.name;
-    if (!HasStreamsInternalName(name)) continue;
-    for (size_t end = name.find('-'); end != std::string_view::npos; end = name.find('-', end + 1)) {
-      if (const auto owner = readers.find(name.substr(0, end)); owner != readers.end())
-        owner->second.streams = true;
-    }
+// Marks every group whose id is a prefix of the internal topic `name`, and returns the longest match or null.
+const ReadingGroup* MarkOwnersOf(std::string_view name, ReadersById& readers) {
+  ReadingGroup* owner = nullptr;
+  for (size_t end = name.find('-'); end != std::string_view::npos; end = name.find('-', end + 1)) {
+    const auto found = readers.find(name.substr(0, end));
+    if (found == readers.end()) continue;
+    owner = &found->second;
+    owner->streams = true;
+  }
+  return owner;
+}
+
+// Returns true if `owner` is known to read a real input, and a topic from which an internal topic can have got
+// `partitions` partitions.
+bool HasInputFor(const ReadingGroup& owner, size_t partitions, const TopicReaders& result) {
+  const auto matches = [&](const std::string& topic) {
+    const auto found = result.partitions.find(topic);
+    return found != result.partitions.end() && found->second == partitions;
+  };
+  return std::ranges::any_of(owner.topics, matches) &&
+         !std::ranges::all_of(owner.topics, HasStreamsInternalName);
+}
+
+// Kafka Streams commits no offset for an input that has had no records. The internal topics behind such an input are
+// still empty, unlike the others of the stopped application, which are all in `topics`.
+env::Task<void> FindUnfedTopics(Admin* admin, std::vector<const TopicDescription*> topics,
+                                TopicReaders* result) {
+  std::vector<PartitionWithLeader> partitions;
+  for (const TopicDescription* topic : topics) {
+    for (const PartitionDescription& partition : topic->partitions)
+      partitions.push_back({topic->name, partition.index, partition.leader});
+  }
+  const std::vector<StatusOr<int64_t>> ends = co_await admin->LatestOffsets(partitions);
+  std::set<std::string> fed;
+  bool any_may_be_fed = false;
+  for (size_t i = 0; i < ends.size(); ++i) {
+    if (ends[i].ok() && *ends[i] > 0) fed.insert(partitions[i].topic);
+    any_may_be_fed = any_may_be_fed || !ends[i].ok() || *ends[i] > 0;
+  }
+  for (const TopicDescription* topic : topics) {
+    if (any_may_be_fed && !fed.contains(topic->name))
+      result->unexplained.try_emplace(topic->partitions.size(), topic->name);
+  }
+}
+
+env::Task<void> ExplainInternalTopics(Admin* admin, const std::vector<TopicDescription>* topics,
+                                      ReadersById* readers, TopicReaders* result) {
+  for (const TopicDescription& topic : *topics) result->partitions[topic.name] = topic.partitions.size();
+  std::map<std::string, std::vector<const TopicDescription*>> of_stopped;
+  for (const TopicDescription& topic : *topics) {
+    if (!HasStreamsInternalName(topic.name)) continue;
+    const ReadingGroup* owner = MarkOwnersOf(topic.name, *readers);
+    if (owner != nullptr && owner->rebalancing) continue;  // That is an obstacle by itself.
+    if (owner == nullptr || !HasInputFor(*owner, topic.partitions.size(), *result))
+      result->unexplained.try_emplace(topic.partitions.size(), topic.name);
+    if (owner != nullptr && !owner->lists_all_inputs) of_stopped[owner->id].push_back(&topic);
+  }
+  for (const auto& entry : of_stopped) {
+    if (entry.second.size() > 1) co_await FindUnfedTopics(admin, entry.second, result);
   }
 }
 
@@ -159,7 +212,7 @@ struct GroupsOfCoordinator {
   std::vector<std::string> classic, streams, all;
 };
 
-env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers) {
+env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers, TopicReaders* result) {
   Admin admin(client);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto before, co_await admin.ListTopics());
   Status status = co_await CheckMayListAllGroups(client);
@@ -193,7 +246,7 @@ env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers) {
     status.Update(streams);
     status.Update(offsets);
   }
-  MarkOwnersOfInternalTopics(topics, *readers);
+  co_await ExplainInternalTopics(&admin, &topics, readers, result);
   co_return status;
 }
 
@@ -202,7 +255,7 @@ env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers) {
 env::Task<TopicReaders> FindTopicReaders(ClusterClient& client) {
   ReadersById by_id;
   TopicReaders readers;
-  readers.status = co_await CollectReaders(client, &by_id);
+  readers.status = co_await CollectReaders(client, &by_id, &readers);
   for (auto& entry : by_id) readers.groups.push_back(std::move(entry.second));
   co_return readers;
 }
@@ -229,9 +282,22 @@ std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, st
     if (group.rebalancing && (reads || group.streams || group.topics.empty()) && !doubt)
       doubt = {false, fmt::format("the readers of the topic are unknown while group {} rebalances", id)};
   }
-  if (readers.status.ok()) return doubt;
-  return GrowthObstacle{false,
-                        fmt::format("the readers of the topic are unknown ({})", Message(readers.status))};
+  if (!readers.status.ok()) {
+    return GrowthObstacle{false,
+                          fmt::format("the readers of the topic are unknown ({})", Message(readers.status))};
+  }
+  if (doubt || readers.unexplained.empty()) return doubt;
+  const auto partitions = readers.partitions.find(topic);
+  if (partitions == readers.partitions.end())
+    return GrowthObstacle{false, "the topic has not been listed yet"};
+  const auto internal = readers.unexplained.find(partitions->second);
+  if (internal == readers.unexplained.end()) return std::nullopt;
+  return GrowthObstacle{
+      true,
+      fmt::format("a stopped Kafka Streams application may read the topic. Its internal topic {} has as many "
+                  "partitions and no known input. Start the application, or delete its internal topics if "
+                  "it is no longer needed",
+                  internal->second)};
 }
 
 }  // namespace dohle::kafka::client

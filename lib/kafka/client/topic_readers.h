@@ -2,11 +2,15 @@
 //
 // Kafka Streams gives its internal topics as many partitions as their inputs have, and it requires the inputs of a
 // join to have the same number. It stops if such a topic grows, and partitions cannot be removed again. No API
-// reveals which inputs are joined, so every topic that a Streams application reads counts.
+// reveals which inputs are joined, so every topic that a Streams application reads counts. A stopped application
+// with the classic protocol reveals only the inputs for which it has offsets. If those do not explain one of its
+// internal topics, any topic with as many partitions may be an input.
 //
 // The operator and the command-line tool both ask FindGrowthObstacle() before they add partitions.
 #pragma once
 
+#include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,8 +31,14 @@ struct TopicReaders {
     // True for a classic group during a rebalance, which reports neither its assignor nor its subscriptions.
     bool rebalancing = false;
     std::set<std::string, std::less<>> topics = {};  // The topics of its members, topology and offsets.
+    bool lists_all_inputs =
+        false;  // True if `topics` comes from members or a topology, and not only from offsets.
   };
   std::vector<Group> groups;
+  std::map<std::string, size_t, std::less<>> partitions = {};  // The number of partitions of each topic.
+  // The internal topics of Kafka Streams whose inputs are unknown. The keys are their numbers of partitions, and
+  // there is one example for each.
+  std::map<size_t, std::string> unexplained = {};
   Status status = {};  // If this is an error, groups or their topics may be missing.
 };
 

@@ -11,6 +11,8 @@
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
@@ -31,7 +33,7 @@ class TopicReadersTest : public testing::Test {
     auto& broker = metadata_.brokers.emplace_back();
     broker.host = "kafka";
     broker.port = kPort;
-    AddTopic("__consumer_offsets");
+    for (const char* topic : {"__consumer_offsets", "clicks", "other"}) AddTopic(topic);
     cluster_.cluster_authorized_operations = 1 << 8;
     listed_.groups.emplace_back().group_id = "app";
     classic_.groups.emplace_back().group_id = "app";
@@ -43,6 +45,7 @@ class TopicReadersTest : public testing::Test {
     Serve<DescribeGroupsRequest>(&classic_);
     Serve<StreamsGroupDescribeRequest>(&streams_);
     Serve<OffsetFetchRequest>(&offsets_);
+    Serve<ListOffsetsRequest>(&ends_);
   }
   ~TopicReadersTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
@@ -50,10 +53,17 @@ class TopicReadersTest : public testing::Test {
   void Serve(const Response* response) {
     broker_.On<Request, Response>([response](const Request&, int16_t) { return *response; });
   }
-  void AddTopic(const std::string& name) {
+  void AddTopic(const std::string& name, int32_t partitions = 1, int64_t end_offset = 0) {
     auto& topic = metadata_.topics.emplace_back();
     topic.name = Text(std::string(name));
-    topic.partitions.emplace_back().leader_id = 0;
+    auto& end = ends_.topics.emplace_back();
+    end.name = std::string(name);
+    for (int32_t index = 0; index < partitions; ++index) {
+      topic.partitions.emplace_back().leader_id = 0;
+      topic.partitions.back().partition_index = index;
+      end.partitions.emplace_back().offset = end_offset;
+      end.partitions.back().partition_index = index;
+    }
   }
   void Commit(const std::string& topic, const std::string& metadata = "") {
     auto& entry = offsets_.groups[0].topics.emplace_back();
@@ -82,12 +92,13 @@ class TopicReadersTest : public testing::Test {
   DescribeGroupsResponse classic_;
   StreamsGroupDescribeResponse streams_;
   OffsetFetchResponse offsets_;
+  ListOffsetsResponse ends_;
 };
 
 TEST_F(TopicReadersTest, APlainConsumerIsNoObstacle) {
   Subscribe("range");
   Commit("clicks", "a note of the application");
-  AddTopic("application-totals-changelog");
+  AddTopic("application-totals-changelog", 2);
   EXPECT_EQ(Verdict(), "free");
 }
 
@@ -118,6 +129,37 @@ TEST_F(TopicReadersTest, RecognisesAStoppedApplicationByItsOffsets) {
   Commit("clicks", "AgAAAZQxYp3o");
   Commit("views");
   EXPECT_EQ(Verdict("views"), "needed");
+}
+
+TEST_F(TopicReadersTest, AnApplicationWithoutOffsetsMayReadAnyTopicOfItsSize) {
+  AddTopic("wide", 2);
+  AddTopic("app-totals-changelog");
+  EXPECT_EQ(Verdict("clicks"), "needed");
+  EXPECT_EQ(Verdict("wide"), "free");
+  EXPECT_EQ(Verdict("new"), "unknown");
+  Subscribe("stream");
+  EXPECT_EQ(Verdict("other"), "free") << "the running application reads only clicks";
+  AddTopic("gone-totals-changelog", 2);
+  EXPECT_EQ(Verdict("wide"), "needed") << "the group has expired";
+}
+
+TEST_F(TopicReadersTest, AnInputOfAnotherSizeDoesNotExplainAnInternalTopic) {
+  Commit("clicks");
+  AddTopic("wide", 2);
+  AddTopic("app-totals-changelog", 2);
+  EXPECT_EQ(Verdict("wide"), "needed");
+  EXPECT_EQ(Verdict("other"), "free");
+}
+
+TEST_F(TopicReadersTest, AnEmptyInternalTopicRevealsAnInputWithoutOffsets) {
+  Commit("clicks");
+  AddTopic("app-left-changelog", 1, 7);
+  AddTopic("app-right-changelog", 1, 7);
+  EXPECT_EQ(Verdict("other"), "free");
+  ends_.topics.back().partitions[0].offset = 0;
+  EXPECT_EQ(Verdict("other"), "needed");
+  Subscribe("stream");
+  EXPECT_EQ(Verdict("other"), "free");
 }
 
 TEST_F(TopicReadersTest, InternalTopicsNeedNoReader) {
