@@ -63,6 +63,28 @@ def volume_of(world, broker):
     return next(world.state.glob(f"volumes/*/data-main-{broker}"))
 
 
+def delete_with_claims(world, *pods, volumes=True):
+    """Deletes Pods and their claims at the same moment, and with `volumes` also their data."""
+    pids = [world.signal_node(signal.SIGSTOP, pod) for pod in pods]
+    for pod in pods:
+        for volume in world.get("Pod", pod)["spec"]["volumes"]:
+            if claim := volume.get("persistentVolumeClaim"):
+                if volumes:
+                    bound = world.get("PersistentVolumeClaim", claim["claimName"])["spec"]["volumeName"]
+                    world.command("delete", "persistentvolume", bound)
+                    world.until(
+                        "PersistentVolume",
+                        bound,
+                        lambda v: "deletionTimestamp" in v["metadata"],
+                        "it is deleted",
+                    )
+                world.command("delete", "persistentvolumeclaim", claim["claimName"])
+        world.command("delete", "pod", pod)
+        world.until("Pod", pod, lambda found: "deletionTimestamp" in found["metadata"], "the Pod is deleted")
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+
+
 def fail_disk(world, broker):
     """Simulates a failed disk and kills the broker. Returns a function that repairs the disk.
 

@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.operations import await_in_sync, await_scaled, damage_volume, uid_of, volume_of
+from local.operations import await_in_sync, await_scaled, damage_volume, delete_with_claims, uid_of, volume_of
 from local.world import LONG, condition, topic
 
 ORDERS = [f"order-{number:03}" for number in range(100)]
@@ -33,27 +33,6 @@ def _empty_volumes(world, *brokers):
     pids = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in brokers]
     for broker, pid in zip(brokers, pids):
         shutil.rmtree(volume_of(world, broker) / "log")
-        os.kill(pid, signal.SIGKILL)
-
-
-def _delete_with_claims(world, *pods, volumes=True):
-    pids = [world.signal_node(signal.SIGSTOP, pod) for pod in pods]
-    for pod in pods:
-        for volume in world.get("Pod", pod)["spec"]["volumes"]:
-            if claim := volume.get("persistentVolumeClaim"):
-                if volumes:
-                    bound = world.get("PersistentVolumeClaim", claim["claimName"])["spec"]["volumeName"]
-                    world.command("delete", "persistentvolume", bound)
-                    world.until(
-                        "PersistentVolume",
-                        bound,
-                        lambda v: "deletionTimestamp" in v["metadata"],
-                        "it is deleted",
-                    )
-                world.command("delete", "persistentvolumeclaim", claim["claimName"])
-        world.command("delete", "pod", pod)
-        world.until("Pod", pod, lambda found: "deletionTimestamp" in found["metadata"], "the Pod is deleted")
-    for pid in pids:
         os.kill(pid, signal.SIGKILL)
 
 
@@ -124,7 +103,7 @@ class TestEmptiedVolumes:
 class TestDeletedClaims:
     def test_quorum_recovery_survives_the_operator(self, world):
         _start(world, brokers=3)
-        _delete_with_claims(world, "main-broker-0", "main-broker-2")
+        delete_with_claims(world, "main-broker-0", "main-broker-2")
         _approve(world, brokers=3)
         _recovery(world, "request")
         world.kill()
@@ -137,7 +116,7 @@ def test_deleting_all_pods_and_claims_loses_no_volume(world, brokers):
     _start(world, brokers=brokers)
     volumes = {volume["metadata"]["name"] for volume in world.objects("PersistentVolume")}
     claims = {claim["metadata"]["uid"] for claim in world.objects("PersistentVolumeClaim")}
-    _delete_with_claims(world, *(f"main-broker-{broker}" for broker in range(brokers)), volumes=False)
+    delete_with_claims(world, *(f"main-broker-{broker}" for broker in range(brokers)), volumes=False)
 
     def reattached():
         new = [c for c in world.objects("PersistentVolumeClaim") if c["metadata"]["uid"] not in claims]
@@ -161,7 +140,7 @@ class TestDedicatedControllers:
     def test_quorum_recovered_from_a_broker(self, world):
         spec = {"brokers": 3, "controllers": {"mode": "Dedicated", "replicas": 3, "storage": {"size": "1Gi"}}}
         _start(world, **spec)
-        _delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
+        delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
         _approve(world, **spec)
         _await_recovered(world, [1000, 1001, 1002])
 
@@ -170,7 +149,7 @@ class TestAllClaimsDeleted:
     def test_quorum_recovered_from_a_deleted_claim(self, world):
         """Only its running Pod keeps the survivor's volume alive."""
         _start(world, brokers=3)
-        _delete_with_claims(world, "main-broker-0", "main-broker-1")
+        delete_with_claims(world, "main-broker-0", "main-broker-1")
         _recovery(world, "plan")
         world.command("delete", "persistentvolumeclaim", "data-main-2")
         _approve(world, brokers=3)
@@ -184,7 +163,7 @@ def test_cluster_without_any_volume_starts_empty_only_on_request(world, brokers,
     if claims_stay:
         _empty_volumes(world, *range(brokers))
     else:
-        _delete_with_claims(world, "main-broker-0")
+        delete_with_claims(world, "main-broker-0")
     advice = world.not_ready("main", "AllVolumesLost", LONG, kind="Cluster")
     contains(advice, "delete the Cluster and then its claims", "the advice")
     code = world.kcat("-P", "-t", "orders", "-X", "message.timeout.ms=2000", stdin="no\n", check=False)[0]

@@ -3,4 +3,5 @@ dohle_library(reconcile_backup
   SRCS attachment_keeper.cc backup_controller.cc cluster_restorer.cc restored_objects.cc sealed_secrets.cc
   DEPS object_store_keys reconcile_certificates reconcile_networking reconcile_topic reconcile_user http)
 
-dohle_test(reconcile_backup_test SRCS backup_test.cc DEPS reconcile_backup)
+dohle_test(reconcile_backup_test SRCS backup_test.cc cluster_restorer_test.cc
+  DEPS reconcile_backup reconcile_membership env_sim)
