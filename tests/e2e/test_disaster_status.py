@@ -1,8 +1,10 @@
 """Tests that the status names the cause of a disaster, and that it claims nothing that was not observed."""
 
 import collections
+import datetime
 import json
 import pathlib
+import time
 
 from e2e import deadlines
 from e2e.disaster import CLUSTER, TOPIC
@@ -35,17 +37,28 @@ def _exhaust_memory(pod):
     run(["sh", "-c", f"echo $$ > {group}/cgroup.procs && head -c 400M /dev/zero | tail | wc -c"], check=False)
 
 
+def test_evictions_wait_while_clients_reconnect(world, site):
+    def await_eviction():
+        eventually(
+            lambda: not _eviction_error(site, SURVIVOR), "an eviction is allowed", deadlines.POD_BACK, 1
+        )
+
+    wait_s = 30  # It is longer than the time that the broker needs to catch up.
+    site.start(roll={"clientReconnectSeconds": wait_s})
+    await_eviction()
+    old = site.get("pods", "main-broker-1")
+    site.kubectl("delete", "pod", "main-broker-1")
+    returned = condition(world.broker_ready(CLUSTER, 1, site.namespace, unlike=old), "Ready")
+    contains(_eviction_error(site, SURVIVOR), "disruption budget", "the error of the eviction")
+    await_eviction()
+    waited_s = time.time() - datetime.datetime.fromisoformat(returned["lastTransitionTime"]).timestamp()
+    check(waited_s >= wait_s, f"an eviction was allowed {waited_s:.0f} s after the return of a broker")
+
+
 def test_status_of_lost_quorum(world, site):
     site.start()
     eventually(lambda: not _eviction_error(site, SURVIVOR), "an eviction is allowed", deadlines.CHANGE_SEEN)
-    site.kubectl(
-        "delete",
-        "pvc/data-main-1",
-        "pvc/data-main-2",
-        "pod/main-broker-1",
-        "pod/main-broker-2",
-        "--wait=false",
-    )
+    site.lose_volumes(1, 2)
     contains(site.degraded("NoQuorum", "QuorumLost"), "kubectl dohle recover-quorum", "the message")
     found = site.get("clusters", CLUSTER)
     equal(
