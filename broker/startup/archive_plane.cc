@@ -76,7 +76,7 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   options.stored_losses = [&cache = metadata_log_.cache()](const TopicId& topic, PartitionIndex partition) {
     return metadata::LossesOf(*cache.Current(), topic, partition);
   };
-  options.report_loss = std::move(components.report_loss);
+  options.report_loss = components.losses.sink();
   options.log_directories = [this, &directories = components.directories] {
     std::vector<std::string> paths = config_.log_dirs;
     const auto offline = directories.offline();
@@ -87,7 +87,7 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   tiering_.emplace(std::move(options), env, components.partitions, catalog_, *store_, *reader_);
   archive::RefillerOptions refilling{config_.node_id, tiering_->options(),
                                      std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_),
-                                     config_.metadata_log_dir};
+                                     config_.metadata_log_dir, &components.losses};
   refiller_.emplace(std::move(refilling), env, components.partitions, catalog_, *store_,
                     components.isr_updates);
 }

@@ -16,6 +16,7 @@
 #include "broker/archive/refill/refiller.h"
 #include "broker/archive/tiering/tiering.h"
 #include "broker/replica/log_directories.h"
+#include "broker/replica/loss/loss_watcher.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/startup/archive_link.h"
 #include "lib/object_store/open.h"
@@ -39,7 +40,7 @@ class ArchivePlane {
     metrics::Registry& registry;
     ArchiveServices& services;
     replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
-    kafka::LossSink report_loss;
+    replica::LossWatcher& losses;
   };
 
   // `env` connects to the controllers, and must outlive this object.

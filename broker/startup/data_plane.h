@@ -47,7 +47,6 @@ class DataPlane {
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
   replica::MaintenanceScheduler& maintenance() { return *maintenance_; }
   replica::LossWatcher& losses() { return *losses_; }
-  kafka::LossSink loss_sink() const { return losses_->sink(); }
 
   // Returns the state of the logs, the fetchers and the repairs, for the metrics.
   env::Task<replica::LogsHealth> CheckLogs();

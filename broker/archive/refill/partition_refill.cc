@@ -256,8 +256,8 @@ struct PartitionRefill {
     while (gap.end_offset - tail.end < std::ssize(open) && gap.end_offset < backup.end_offset)
       gap.end_offset = ObjectEnd(gap.end_offset);
     DOHLE_CHECK(tail.end < gap.end_offset);
+    if (options.on_skip) DOHLE_CO_RETURN_IF_ERROR(co_await options.on_skip(tail.end, gap.end_offset));
     progress.skipped.emplace_back(tail.end, gap.end_offset);
-    if (options.on_skip) options.on_skip(tail.end, gap.end_offset);
     std::string markers;
     Offset offset = tail.end;
     for (const storage::ProducerDescription& producer : open) {

@@ -30,8 +30,9 @@ struct RefillOptions {
   bool archive_is_damaged = false;  // If it is true, the local copies of adopted chunks are set aside.
   // Makes the checkpoints of the log directories durable, and returns whether that has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
-  // Receives each entry of RefillProgress::skipped before the log passes it. It may be null.
-  std::function<void(Offset first, Offset end)> on_skip;
+  // Receives each entry of RefillProgress::skipped before the log passes it, which requires a successful result. It
+  // may be null.
+  std::function<env::Task<Status>(Offset first, Offset end)> on_skip;
 };
 
 // The state that the attempts of one leader epoch share.

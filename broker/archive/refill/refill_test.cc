@@ -134,11 +134,15 @@ class RefillTest : public replica::LeadTest {
     progress_ = {};
     return partition;
   }
+  env::Task<Status> RecordSkip(Offset first) {
+    if (skip_error_.ok()) reported_skips_.push_back(first);
+    co_return skip_error_;
+  }
   Status Refill(replica::Partition& partition) {
     Catalog catalog = **Run(archive_.Refresh());
     catalog.sequence = 0;
     RefillOptions options{LeaderEpoch(kElectedEpoch)};
-    options.on_skip = [this](Offset first, Offset) { reported_skips_.push_back(first); };
+    options.on_skip = [this](Offset first, Offset) { return RecordSkip(first); };
     Catalog::BackupPartitions partitions;
     partitions.Set(kId.index, std::make_shared<const BackupLog>(backup_));
     catalog.backups.Set(kId.topic_id, partitions);
@@ -176,6 +180,7 @@ class RefillTest : public replica::LeadTest {
   BackupLog backup_;
   RefillProgress progress_;
   std::vector<Offset> reported_skips_;
+  Status skip_error_;
 };
 
 TEST_F(RefillTest, ServesNobodyUntilItContinuesAtTheEndOfTheArchive) {
@@ -305,6 +310,18 @@ TEST_F(RefillTest, ACompactedBackupReplacesTheWholeLog) {
   ASSERT_EQ(Run(replica::RestartAtFirstBatch(follower->follower(), epoch, fetched, Offset(0))), OkStatus());
   ASSERT_EQ(Run(follower->follower().Append(epoch, fetched, Offset(3), Offset(0), 0)), OkStatus());
   EXPECT_EQ(Describe(*follower), Describe(*partition));
+}
+
+TEST_F(RefillTest, SkipsNothingUntilTheLossIsDurable) {
+  AddExtent(SimpleBatch(1));
+  archive_.bucket.objects().erase(AddExtent(SimpleBatch(2)));
+  const auto partition = Elect();
+  skip_error_ = absl::ResourceExhaustedError("full");
+  EXPECT_EQ(RefillPatiently(*partition), skip_error_);
+  EXPECT_EQ(Describe(*partition), "0-0:1 ");
+  skip_error_ = OkStatus();
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 1-2:0 ");
 }
 
 TEST_F(RefillTest, ALostPackCostsItsRecordsAndExposesNoAbortedOnes) {

@@ -76,23 +76,28 @@ void ReportLossesOfRefill(const RefillJob& job, const TieringOptions& options) {
   }
 }
 
-// A skip is reported at once, because a later job would continue behind it without noticing it.
-void ReportSkip(const RefillJob& job, const TieringOptions& options, Offset first, Offset end) {
+// A skip must be durable before it takes effect, because a later job would continue behind it without noticing it.
+env::Task<Status> RecordSkip(const RefillJob& job, replica::LossRecorder* recorder, Offset first,
+                             Offset end) {
+  const kafka::Loss loss{.topic = job.name.topic,
+                         .topic_id = job.id.topic_id,
+                         .partition = job.id.index.value(),
+                         .cause = kafka::LossCause::kMissingSegment,
+                         .first_offset = first.value(),
+                         .end_offset = end.value()};
+  if (recorder != nullptr) DOHLE_CO_RETURN_IF_ERROR(co_await recorder->Record(loss));
   log::Warning("refill", "The offsets {} to {} of {} are lost, because their object is unusable.",
                first.value(), end.value() - 1, ToString(job.name));
-  if (options.report_loss == nullptr) return;
-  options.report_loss({.topic = job.name.topic,
-                       .topic_id = job.id.topic_id,
-                       .partition = job.id.index.value(),
-                       .cause = kafka::LossCause::kMissingSegment,
-                       .first_offset = first.value(),
-                       .end_offset = end.value()});
+  co_return OkStatus();
 }
 
 // Lets `job` know the offsets that an interrupted job has skipped.
-void RecallSkips(RefillJob& job, const TieringOptions& options) {
-  if (options.stored_losses == nullptr || !job.progress.skipped.empty()) return;
-  for (const kafka::Loss& loss : options.stored_losses(job.id.topic_id, job.id.index)) {
+void RecallSkips(RefillJob& job, const RefillerOptions& options) {
+  if (options.losses == nullptr || !job.progress.skipped.empty()) return;
+  std::vector<kafka::Loss> losses = options.archive.stored_losses(job.id.topic_id, job.id.index);
+  for (kafka::Loss& pending : options.losses->PendingLosses(job.id.topic_id, job.id.index))
+    losses.push_back(std::move(pending));
+  for (const kafka::Loss& loss : losses) {
     if (loss.cause == kafka::LossCause::kMissingSegment && !loss.acknowledged())
       job.progress.skipped.emplace_back(Offset(loss.first_offset), Offset(loss.end_offset));
   }
@@ -257,8 +262,8 @@ struct Refiller::Driver {
     RefillOptions refill{job.leader_epoch};
     refill.uses_backup = options.archive.backup_enabled && job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
-    refill.on_skip = [&](Offset first, Offset end) { ReportSkip(job, options.archive, first, end); };
-    RecallSkips(job, options.archive);
+    refill.on_skip = [&](Offset first, Offset end) { return RecordSkip(job, options.losses, first, end); };
+    RecallSkips(job, options);
     Catalog copies;
     if ((config->remote_storage_enable || refill.uses_backup) && !config->restoring() &&
         !AnchoredArchiveId(*latest_metadata.Current()).empty()) {

@@ -17,6 +17,7 @@
 #include "broker/archive/refill/upload_bounds.h"
 #include "broker/archive/tiering/problem.h"
 #include "broker/metadata/publisher.h"
+#include "broker/replica/partition/loss_recorder.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/env/env.h"
 #include "lib/object_store/object_store.h"
@@ -30,6 +31,8 @@ struct RefillerOptions {
   // Receives the reason why a partition has been waiting for several seconds, or nothing once none does.
   std::function<void(std::optional<TieringProblem>)> report;
   std::string directory;  // It holds kUploadBoundsFile.
+  // It receives the skipped offsets. It may be null, and otherwise requires `archive.stored_losses`.
+  replica::LossRecorder* losses = nullptr;
 };
 
 // The owner must register the object as a metadata publisher after the ReplicaSet.

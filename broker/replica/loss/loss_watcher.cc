@@ -8,6 +8,7 @@
 #include "broker/metadata/recovered_image.h"
 #include "broker/storage/set_aside.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/sleep.h"
 
 namespace dohle::replica {
 namespace {
@@ -20,6 +21,7 @@ using SuspicionKind = Suspicion::Kind;
 // A follower that has set records aside usually rejoins the ISR afterwards, which causes an earlier search.
 constexpr absl::Duration kDirectorySearchInterval = absl::Seconds(30);
 constexpr absl::Duration kSoonestDirectorySearch = absl::Seconds(1);
+constexpr absl::Duration kSuspicionsPollInterval = absl::Milliseconds(10);
 // Only names of at least this length are shortened in the name of a directory.
 constexpr size_t kShortenedTopicBytes = 200;
 
@@ -94,6 +96,29 @@ kafka::LossSink LossWatcher::sink() const {
   return [executor = env_.executors.front(), queue = reported_](Loss loss) {
     env::Spawn(*executor, QueueLoss(queue, std::move(loss)));
   };
+}
+
+env::Task<Status> LossWatcher::Record(Loss loss) {
+  if (kafka::HasDisposableRecords(loss.topic)) co_return OkStatus();
+  // An earlier write would replace the suspicions that the start has not read yet.
+  if (image_ == nullptr) co_return UnavailableError("the broker has not registered yet");
+  while (saving_) co_await env::Sleep(kSuspicionsPollInterval);
+  Add({SuspicionKind::kLost, std::move(loss)});
+  const int64_t failures = failed_saves_;
+  co_await Save();
+  if (failed_saves_ == failures) co_return OkStatus();
+  co_return MakeStatus(StatusCode::kResourceExhausted, "the file {} cannot be written", kSuspicionsFile);
+}
+
+std::vector<Loss> LossWatcher::PendingLosses(const TopicId& topic, PartitionIndex partition) const {
+  std::vector<Loss> losses;
+  for (const auto& [key, suspicion] : suspicions_) {
+    const Loss& loss = suspicion.loss;
+    if (suspicion.kind == SuspicionKind::kLost && loss.topic_id == topic &&
+        loss.partition == partition.value())
+      losses.push_back(loss);
+  }
+  return losses;
 }
 
 void LossWatcher::Add(Suspicion suspicion) {
@@ -386,6 +411,7 @@ env::Task<void> LossWatcher::Save() {
   const Status written = co_await OnIoThread(env_.blocking_pool, write);
   saving_ = false;
   if (written.ok()) co_return;
+  ++failed_saves_;
   unsaved_ = true;
   log::LimitedWarning("replica", "The update of {} will be retried: {}", kSuspicionsFile, Message(written));
 }

@@ -18,13 +18,14 @@
 #include "broker/metadata/publisher.h"
 #include "broker/replica/leaderless_logs.h"
 #include "broker/replica/loss/suspicion.h"
+#include "broker/replica/partition/loss_recorder.h"
 
 namespace dohle::replica {
 
 // The file exists from the first start on, so its absence also reveals a disk that was formatted again.
 inline constexpr std::string_view kSuspicionsFile = "dohle-suspected-losses";
 
-class LossWatcher : public metadata::MetadataPublisher {
+class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
  public:
   // `incarnation_id` is as in ReplicaSetOptions. The references must outlive this object.
   LossWatcher(NodeId node_id, const Uuid& incarnation_id, env::Env& env, LogDirectories& directories,
@@ -36,6 +37,8 @@ class LossWatcher : public metadata::MetadataPublisher {
   // Returns the function with which other components report a certain loss. It may outlive this object, but not the
   // environment.
   kafka::LossSink sink() const;
+  env::Task<Status> Record(kafka::Loss loss) override;
+  std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const override;
   // Sets the fields of `logs` from which the controller learns whether an election can lose records.
   void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
   // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the
@@ -65,6 +68,7 @@ class LossWatcher : public metadata::MetadataPublisher {
   env::Task<void> Decide(metadata::ImagePtr image, std::string key);
   // Forgets the suspicion with this key, after it has let its directory expire.
   env::Task<void> Settle(std::string key);
+  // Writes kSuspicionsFile if it is out of date and no other write is in progress. A later call repeats a failed one.
   env::Task<void> Save();
   void Add(Suspicion suspicion);
 
@@ -80,6 +84,7 @@ class LossWatcher : public metadata::MetadataPublisher {
   std::map<std::string, Suspicion> suspicions_;
   bool unsaved_ = false;
   bool saving_ = false;
+  int64_t failed_saves_ = 0;
   env::MonotonicTime next_search_;  // The time of the next search for directories.
 };
 

@@ -158,5 +158,15 @@ TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
   EXPECT_EQ(Check(), "stray-log 0 to 8;");
 }
 
+TEST_F(LossWatcherTest, ARecordedLossSurvivesAnImmediateCrash) {
+  Restart([] {});
+  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kMissingSegment, 3, 6};
+  ASSERT_EQ(Run(watcher_->Record(loss)), OkStatus());
+  closes_logs_ = false;
+  Restart([] {});
+  EXPECT_EQ(watcher_->PendingLosses(kTopic, PartitionIndex(0)).size(), 1u);
+  EXPECT_EQ(Check(), "missing-segment 3 to 5;");
+}
+
 }  // namespace
 }  // namespace dohle::replica
