@@ -70,7 +70,7 @@ void DataPlane::MakeMaintenance() {
   repairer_ = std::make_unique<replica::ReplicaRepairer>(config_.node_id, env_, partitions_, [this, peers] {
     return replica::MakePeerReader(peers, env_.transport, *env_.executors.front());
   });
-  repairer_->SetLossSink(losses_->sink());
+  repairer_->SetLossSink(losses_->sink(), losses_.get());
   rebuilder_ = std::make_unique<replica::ReplicaRebuilder>(
       env_, partitions_,
       [this, peers] { return replica::MakePeerReader(peers, env_.transport, *env_.executors.front()); },

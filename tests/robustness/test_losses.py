@@ -7,7 +7,7 @@ import pytest
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
 from robustness.test_recover_quorum import AUTO_JOIN
-from robustness.test_repair import SEGMENTS, batch_bytes, create_topic, fill, flip, produce, segments, stored
+from robustness.test_repair import SEGMENTS, batch_bytes, create_topic, fill, flip, produce, segments
 from robustness.test_unclean_recovery import crash, crash_and_start_empty_replicas
 
 
@@ -103,16 +103,15 @@ def test_a_missing_segment_is_reported_once(cluster, dohle):
     node = cluster.brokers()[0]
     node.stop()
     segments(node)[1].unlink()
-    records = stored(node)
+    remaining = {path: path.read_bytes() for path in segments(node)}
     node.start()
     await_losses(dohle, ("orders", "missing-segment", 4, 7))
+    eventually(lambda: "Repaired the segment at offset 4" in node.log_path.read_text(), "the gap is closed")
     dohle("cluster", "acknowledge-loss", "--all", "--yes")
-    cluster.restart(node)
-    eventually(lambda: node.log_path.read_text().count("Cannot repair") == 2, "the repair is given up again")
     cluster.restart(node)
     await_verdicts(cluster)
     equal([], dohle.json("cluster", "losses"), "the losses")
-    equal(records, stored(node), "the remaining records")
+    equal(remaining, {path: path.read_bytes() for path in remaining}, "the remaining records")
 
 
 def test_a_corrupt_batch_is_reported_once(cluster, dohle):

@@ -2,6 +2,7 @@
 
 #include "broker/replica/repair/log_verification.h"
 #include "broker/replica/repair/peer_survey.h"
+#include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/repair/segment_repair.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "lib/env/limited_log.h"
@@ -50,6 +51,26 @@ bool IsCorrupt(storage::Log& log, const Damage& damage) {
   return absl::IsDataLoss(read) && !env::IsDeviceFailure(read);
 }
 
+// Returns true if the damage is a gap that compaction cannot explain, because a segment or its end has disappeared.
+bool IsLostSegment(const storage::Log& log, const Damage& damage) {
+  // The lost files may have described remote records, and the archive must not be truncated to match a guess.
+  if (damage.kind != Damage::Kind::kMissing || (log.tiered() && !StartIsCertain(log))) return false;
+  const storage::Segment& segment = log.segments().at(log.segments().IndexOf(damage.first_offset));
+  if (segment.lost_from()) return damage.first_offset >= *segment.lost_from();
+  return segment.size() > 0 && !log.file_system().Exists(segment.place().Path(storage::kLogSuffix));
+}
+
+// `set_aside` is the directory with the corrupt bytes of the offsets. It is empty if they have no bytes.
+kafka::Loss LossOfOffsets(const Partition& partition, Offset first, Offset end, std::string set_aside = {}) {
+  return {.topic = partition.name().topic,
+          .topic_id = partition.topic_id(),
+          .partition = partition.name().partition.value(),
+          .cause = set_aside.empty() ? kafka::LossCause::kMissingSegment : kafka::LossCause::kCorruptBatch,
+          .first_offset = first.value(),
+          .end_offset = end.value(),
+          .set_aside = std::move(set_aside)};
+}
+
 // Returns true if the object store may serve `offset` once the damaged segment has been dropped.
 bool MayBeUploaded(storage::Log& log, Offset offset) {
   if (log.archive_is_known() && log.tier().listener != nullptr &&
@@ -84,7 +105,7 @@ struct ReplicaRepairer::Attempt {
   Offset high_watermark{0};
   std::unique_ptr<PeerReader> reader;
   std::unique_ptr<storage::SegmentRepair> repair;  // Null until a peer has provided the damaged batch.
-  bool corrupt = false;                            // See IsCorrupt().
+  bool may_give_up = false;                        // See IsCorrupt() and IsLostSegment().
   std::optional<PeerSurvey> survey;                // It is set if this broker may give up batches.
   Notifications notifications;
   bool in_sync_peer_has_copy = false;
@@ -200,8 +221,9 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
     attempt.leadership = replica.leadership;
     attempt.high_watermark = replica.high_watermark;
-    attempt.corrupt = attempt.damage && IsCorrupt(replica.log, *attempt.damage);
-    if (attempt.corrupt && replica.leadership.leader == node_id_ &&
+    attempt.may_give_up = attempt.damage && (IsLostSegment(replica.log, *attempt.damage) ||
+                                             IsCorrupt(replica.log, *attempt.damage));
+    if (attempt.may_give_up && replica.leadership.leader == node_id_ &&
         !MayBeUploaded(replica.log, attempt.damage->first_offset))
       own_epochs = replica.log.epochs();
     attempt.compaction = replica.log.compaction();
@@ -212,7 +234,8 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   attempt.reader = make_reader_();
   const TopicIdPartition key{partition.topic_id(), partition.name().partition};
   if (own_epochs) attempt.survey.emplace(*attempt.reader, key, *std::move(own_epochs));
-  const Status result = co_await Repair(attempt);
+  Status result = co_await Repair(attempt);
+  if (result.ok()) result = co_await RecordLostRanges(attempt);
   // Installing an incomplete copy would lose the rest of the segment.
   DOHLE_CHECK(!result.ok() || attempt.repair->done());
   // Until its rebuild, this replica may serve deleted records. Only a leader may give up batches, however.
@@ -237,6 +260,15 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   LeaveAndNotify(in_lane, std::move(attempt.notifications));
 }
 
+env::Task<Status> ReplicaRepairer::RecordLostRanges(const Attempt& attempt) {
+  for (const auto& range : attempt.repair->given_up()) {
+    if (recorder_ == nullptr || range.position != range.end_position) continue;
+    const kafka::Loss loss = LossOfOffsets(attempt.partition, range.first_offset, range.end_offset);
+    DOHLE_CO_RETURN_IF_ERROR(co_await recorder_->Record(loss));
+  }
+  co_return OkStatus();
+}
+
 Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& replica) {
   const std::vector<storage::SegmentRepair::GivenUp>& ranges = attempt.repair->given_up();
   std::vector<std::string> directories;
@@ -246,12 +278,12 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
   for (size_t i = 0; i < ranges.size(); ++i) {
     log::Error(
         "replica",
-        "The records at the offsets {} to {} of {} are lost, because they are corrupt and no replica has an "
+        "The records at the offsets {} to {} of {} are lost, because they are {} and no replica has an "
         "intact copy. Consumers skip these offsets.{}",
         ranges[i].first_offset.value(), ranges[i].end_offset.value() - 1, ToString(attempt.partition.name()),
+        directories[i].empty() ? "missing" : "corrupt",
         directories[i].empty() ? "" : " The damaged bytes were moved to " + directories[i] + ".");
-    ReportLoss(attempt.partition, kafka::LossCause::kCorruptBatch, ranges[i].first_offset,
-               ranges[i].end_offset, directories[i]);
+    ReportLoss(attempt.partition, ranges[i].first_offset, ranges[i].end_offset, directories[i]);
   }
   // The followers are about to copy the empty batches, which must not acknowledge the lost records.
   if (!ranges.empty() && ranges.back().end_offset > replica.high_watermark)
@@ -259,16 +291,9 @@ Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& rep
   return OkStatus();
 }
 
-void ReplicaRepairer::ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end,
+void ReplicaRepairer::ReportLoss(const Partition& partition, Offset first, Offset end,
                                  std::string set_aside) const {
-  if (report_loss_ == nullptr) return;
-  report_loss_({.topic = partition.name().topic,
-                .topic_id = partition.topic_id(),
-                .partition = partition.name().partition.value(),
-                .cause = cause,
-                .first_offset = first.value(),
-                .end_offset = end.value(),
-                .set_aside = std::move(set_aside)});
+  if (report_loss_ != nullptr) report_loss_(LossOfOffsets(partition, first, end, std::move(set_aside)));
 }
 
 void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
@@ -277,8 +302,7 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (result.ok()) {
     const storage::SegmentRepair& repair = *attempt.repair;
     if (const std::optional<Offset> first = FirstUnrepairedOffset(damage, repair, replica)) {
-      ReportLoss(attempt.partition, kafka::LossCause::kMissingSegment, *first,
-                 std::min(damage.end_offset, repair.end_offset()));
+      ReportLoss(attempt.partition, *first, std::min(damage.end_offset, repair.end_offset()));
     }
     replica.damage.RecordRepair(damage, repair.base_offset(), repair.end_offset(), repair.changed());
     if (repair.changed()) {
@@ -298,15 +322,14 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   const bool lacks_space = absl::IsResourceExhausted(result) &&
                            (damage.kind == Damage::Kind::kMissing || attempt.survey.has_value());
   if (lacks_space || (is_temporary && attempt.peer_unreachable)) failure = Failure::kBlocked;
-  if (attempt.leadership.replicas.size() <= 1 && (!attempt.corrupt || failure == Failure::kFailed))
+  if (attempt.leadership.replicas.size() <= 1 && (!attempt.may_give_up || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
     // After any other error, another replica has the records, and only this disk has refused them.
     const bool no_copy =
         failure == Failure::kImpossible || (absl::IsDataLoss(result) && !env::IsDeviceFailure(result));
     if (no_copy && damage.kind == Damage::Kind::kMissing)
-      ReportLoss(attempt.partition, kafka::LossCause::kMissingSegment, damage.first_offset,
-                 damage.end_offset);
+      ReportLoss(attempt.partition, damage.first_offset, damage.end_offset);
     log::Error(
         "replica",
         "Cannot repair offset {} of {}: {}. The broker keeps the data and serves the intact records. "
@@ -360,7 +383,7 @@ env::Task<StatusOr<Offset>> ReplicaRepairer::FindEndOfLoss(Attempt& attempt, Off
                                                            Status failure) {
   const bool lacks_copy =
       absl::IsUnavailable(failure) || (absl::IsDataLoss(failure) && !env::IsDeviceFailure(failure));
-  if (!lacks_copy || !attempt.corrupt) co_return failure;
+  if (!lacks_copy || !attempt.may_give_up) co_return failure;
   if (attempt.survey) {
     const std::function<bool()> stopped = [this] { return throttle_.stopped(); };
     const StatusOr<Offset> copy =

@@ -7,7 +7,7 @@
 //    unreadable and not committed, it hands over the leadership.
 // 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
 // 4. It replaces the segment with a repaired copy (storage::SegmentRepair). A leader gives up the corrupt
-//    batches of which no replica can have an intact copy (PeerSurvey). In any other case, a batch that cannot
+//    or lost batches of which no replica can have an intact copy (PeerSurvey). In any other case, a batch that cannot
 //    be fetched ends the attempt.
 //
 // A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
@@ -27,6 +27,7 @@
 #include <string>
 
 #include "broker/replica/partition/io_throttle.h"
+#include "broker/replica/partition/loss_recorder.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/repair/peer_reader.h"
 #include "lib/env/env.h"
@@ -48,8 +49,12 @@ class ReplicaRepairer {
   ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
                   PeerReaderFactory make_reader, uint64_t slice_bytes = kDefaultSliceBytes);
 
-  // Sets the receiver of the records that no replica has. It must be called before RepairAll().
-  void SetLossSink(kafka::LossSink sink) { report_loss_ = std::move(sink); }
+  // Sets the receivers of the records that no replica has. It must be called before RepairAll(). `recorder` may be
+  // null, and otherwise requires that RepairAll() runs on the first executor.
+  void SetLossSink(kafka::LossSink sink, LossRecorder* recorder = nullptr) {
+    report_loss_ = std::move(sink);
+    recorder_ = recorder;
+  }
 
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
@@ -72,14 +77,15 @@ class ReplicaRepairer {
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
   env::Task<void> RepairNext(Partition& partition);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
-  void ReportLoss(const Partition& partition, kafka::LossCause cause, Offset first, Offset end,
-                  std::string set_aside = {}) const;
+  void ReportLoss(const Partition& partition, Offset first, Offset end, std::string set_aside = {}) const;
   env::Task<Status> Repair(Attempt& attempt);
   // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
   // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.
   env::Task<StatusOr<Offset>> FindEndOfLoss(Attempt& attempt, Offset from, Offset end, Status failure);
   // Fills the repair's current hole from the peers, or leaves out the offsets that none of them has.
   env::Task<Status> FillHole(Attempt& attempt);
+  // Durably reports the ranges that the repair has left out, as far as they have no bytes to set aside.
+  env::Task<Status> RecordLostRanges(const Attempt& attempt);
   // Sets aside and reports the batches that the repair has left out. It runs in the lane, just before the
   // repair is installed.
   Status GiveUpBatches(Attempt& attempt, const ReplicaAccess& replica);
@@ -95,6 +101,7 @@ class ReplicaRepairer {
   const PeerReaderFactory make_reader_;
   const uint64_t slice_bytes_;
   kafka::LossSink report_loss_;  // It may be null.
+  LossRecorder* recorder_ = nullptr;
   // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
   std::map<const Partition*, Offset> resume_offsets_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.

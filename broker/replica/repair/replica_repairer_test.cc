@@ -7,6 +7,7 @@
 #include "broker/replica/repair/log_scrubber.h"
 #include "broker/replica/repair/log_verification.h"
 #include "broker/replica/testing/test_lead.h"
+#include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/set_aside_content.h"
 
 namespace dohle::replica {
@@ -191,6 +192,103 @@ TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   const auto content = storage::ReadSetAsideContent(node_.env().file_system, losses[0].set_aside).value();
   EXPECT_TRUE(content.corrupt && content.first_offset == Offset(2) && content.end_offset == Offset(4));
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
+}
+
+struct FakeLossRecorder : LossRecorder {
+  env::Task<Status> Record(kafka::Loss loss) override {
+    if (error.ok()) losses.push_back(std::move(loss));
+    co_return error;
+  }
+  std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return losses; }
+
+  std::vector<kafka::Loss> losses;
+  Status error;
+};
+
+// The only replica has lost its second segment, which held the offsets 1 and 2 and aborted a transaction.
+class LostSegmentTest : public ReplicaRepairerTest {
+ protected:
+  static constexpr const char* kLost = "/data-1/t-0/00000000000000000001.log";
+
+  void Lose(bool restart) {
+    std::unique_ptr<storage::Log> log = LoadLog(1).log;
+    const auto append = [&](std::string batch, bool roll) {
+      ASSERT_TRUE(log->Append(batch, storage::AppendOrigin::kCoordinator, LeaderEpoch(0), 1000).ok());
+      ASSERT_TRUE(!roll || log->Roll(1000).ok());
+    };
+    append(storage::testing::ProducerBatchOf(7, 0, 0, 1, /*transactional=*/true), true);
+    append(storage::testing::SimpleBatch(1), false);
+    append(storage::testing::MarkerBatch(7, 0, /*abort=*/true), true);
+    append(storage::testing::ProducerBatchOf(7, 0, 1, 1, /*transactional=*/true), false);
+    append(storage::testing::MarkerBatch(7, 0, /*abort=*/false), true);
+    ASSERT_EQ(log->Close(), OkStatus());
+    ASSERT_EQ(node_.env().file_system.Remove(kLost), OkStatus());
+    if (restart) {
+      storage::LogOpenOptions options = OptionsOf(1);
+      options.has_checkpoints = options.clean_shutdown = true;
+      options.recovery_point = Offset(5);
+      log = storage::Log::Open(options).value();
+    }
+    partition_ = PartitionOf(1, std::move(log), Offset(5));
+    partitions_.Add({partition_});
+    ASSERT_TRUE(
+        Run(partition_->SetLeadership({NodeId(1), LeaderEpoch(1), PartitionEpoch(0), {NodeId(1)}})).ok());
+    repairer_.SetLossSink(nullptr, &recorder_);
+    Scrub();
+  }
+  StatusOr<storage::SegmentExport> Export(int64_t from) {
+    return Run(ExportSegment(*partition_, LeaderEpoch(1), Offset(from)));
+  }
+  void ExpectOnlyItsRecordsLost() {
+    ASSERT_EQ(recorder_.losses.size(), 1u);
+    EXPECT_EQ(recorder_.losses[0].cause, kafka::LossCause::kMissingSegment);
+    EXPECT_EQ(LostOffsetsText(recorder_.losses[0]), "1 to 2");
+    Scrub();
+    EXPECT_FALSE(partition_->local_log().damaged());
+    // An upload and a compaction both need the outcome of every transaction.
+    EXPECT_TRUE(partition_->local_log().log().segments().undecided().empty());
+    for (const int64_t from : {0, 1, 3}) {
+      const StatusOr<storage::SegmentExport> exported = Export(from);
+      ASSERT_EQ(exported.status(), OkStatus());
+      EXPECT_EQ(exported->aborted.size(), from < 3 ? 1u : 0u);
+    }
+  }
+
+  FakeLossRecorder recorder_;
+};
+
+TEST_F(LostSegmentTest, CostsOnlyItsRecordsOnceTheLossIsDurable) {
+  Lose(/*restart=*/true);
+  recorder_.error = absl::ResourceExhaustedError("full");
+  RepairRepeatedly();
+  EXPECT_TRUE(absl::IsDataLoss(Export(1).status()));
+  recorder_.error = OkStatus();
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
+
+TEST_F(LostSegmentTest, IsGivenUpInACompactedLog) {
+  config_.cleanup_compact = true;
+  Lose(/*restart=*/true);
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
+
+TEST_F(LostSegmentTest, IsGivenUpWithoutARestart) {
+  Lose(/*restart=*/false);
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
+
+TEST_F(LostSegmentTest, IsNotGivenUpWhileAnotherReplicaMayHaveIt) {
+  Lose(/*restart=*/true);
+  Lead(*partition_, {1}, 1, 1, 1);
+  peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, StatusCode::kUnavailable}};
+  RepairRepeatedly();
+  EXPECT_TRUE(recorder_.losses.empty());
+  peer_errors_[3] = StatusCode::kOutOfRange;
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
 }
 
 TEST_F(ReplicaRepairerTest, ALeaderFindsACopyAboveTheHighWatermarkOfAPeer) {

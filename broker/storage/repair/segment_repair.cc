@@ -288,9 +288,11 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
 Status SegmentRepair::GiveUp(Log& log, Offset end, bool committed) {
   DOHLE_CHECK(needs_offer_ && *needed_offset() < end && end <= needed_end());
   if (view_.FindIn(log) == nullptr) return SegmentChangedError();
-  if (view_.file == nullptr) return DataLossError("{} is missing", view_.Place().Path(kLogSuffix));
+  if (!view_.Place().CanHold(end - 1))
+    return DataLossError("the missing offsets do not fit into one segment");
   std::string bytes;
-  if (end == needed_end() && !hole_->partly_filled && hole_->end_position - position_ <= kMaxExaminedBytes) {
+  if (view_.file != nullptr && end == needed_end() && !hole_->partly_filled &&
+      hole_->end_position - position_ <= kMaxExaminedBytes) {
     bytes.resize(hole_->end_position - position_);
     DOHLE_RETURN_IF_ERROR(view_.file->ReadAt(position_, bytes.data(), bytes.size()).status());
   }
@@ -310,7 +312,8 @@ Status SegmentRepair::GiveUp(Log& log, Offset end, bool committed) {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<LostMarker> markers, FindLostMarkers(log, lost));
     affects_producers_ = affects_producers_ || !markers.empty() || !committed;
     BufferAll(BuildReplacement(lost, markers, log.epochs(), committed ? &log.producers() : nullptr));
-    given_up_.push_back({lost.first_offset, end, position_, hole_->end_position});
+    given_up_.push_back(
+        {lost.first_offset, end, position_, view_.file == nullptr ? position_ : hole_->end_position});
     hole_->partly_filled = true;
   }
   changed_ = true;
@@ -350,7 +353,7 @@ Status SegmentRepair::DropMarkersThatFollow(Log& log, size_t limit, bool any_out
   std::set<ProducerId> seen;
   for (size_t i = first; i < segments.size() && markers.size() > limit; ++i) {
     Segment& segment = segments.at(i);
-    if (segment.size() == 0) continue;
+    if (segment.size() == 0 || (i == first && view_.file == nullptr)) continue;
     DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
     WholeBatchReader reader(*file, i == first ? hole_->end_position : 0, segment.size());
     reader.ConfirmLargeLengths();
