@@ -140,7 +140,7 @@ class Assessor {
         fmt::format("Broker {}{}{}", id, broker.address.empty() ? "" : " at ", broker.address);
     if (broker.state == BrokerState::kFenced) {
       const std::string advice =
-          fmt::format("Start it. If it has left for good, move its replicas and run {}.",
+          fmt::format("Start it. If it has left permanently, move its replicas and run {}.",
                       Command(fmt::format("cluster unregister {}", id)));
       Add({ProblemKind::kOfflineBroker, name + " is offline.", NodeAdvice(broker.id, advice), broker.id});
     } else if (broker.state == BrokerState::kSilent) {

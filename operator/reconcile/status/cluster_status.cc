@@ -119,7 +119,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   if (summary != nullptr && diagnosis.catches_up) {
     return {true, kReasonCatchingUp,
             fmt::format("The replicas of {} are catching up after a restart.",
-                        CountText(summary->under_replicated_partitions, "partition"))};
+                        CountText(summary->health.under_replicated_partitions, "partition"))};
   }
   const auto transient = std::ranges::find(diagnosis.problems, true, &ClusterProblem::transient);
   if (transient != diagnosis.problems.end() && s.in_grace_period)
@@ -161,7 +161,8 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
   if (outage != nullptr) return not_ready(outage->reason, outage->message);
   // The diagnosis ignores offline partitions during a start, even if something else degrades the Cluster.
   if (const ClusterSummary* summary = diagnosis.summary.get();
-      summary != nullptr && summary->offline_partitions + summary->below_min_in_sync_partitions > 0)
+      summary != nullptr &&
+      summary->health.offline_partitions + summary->health.below_min_in_sync_partitions > 0)
     return not_ready(kReasonWaiting, ReadyCountText(s) + " are ready.");
   // One failed request, for example during a change of controller, does not mean that clients are affected.
   if (!diagnosis.summary.known() && !(s.in_grace_period && s.was_ready))
@@ -308,8 +309,8 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
     for (const QuorumVoter& voter : s.topology.quorum.voters)
       status.last_known_voters.push_back(voter.id.value());
     std::ranges::sort(status.last_known_voters);
-    status.offline_partitions = api::Observed(summary->offline_partitions);
-    status.under_replicated_partitions = api::Observed(summary->under_replicated_partitions);
+    status.offline_partitions = api::Observed(summary->health.offline_partitions);
+    status.under_replicated_partitions = api::Observed(summary->health.under_replicated_partitions);
     status.fault_tolerance = FindTopicsAtRisk(s.topology);
   } else {
     // Only the identity of the cluster outlives an observation. Its health does not.

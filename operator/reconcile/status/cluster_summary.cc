@@ -3,27 +3,48 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
 #include <utility>
-
-#include "lib/kafka/volume_reserve.h"
-#include "operator/reconcile/kafka/canary.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// As in Apache Kafka, a partition never needs more in-sync replicas than it has replicas.
-bool IsBelowMinInSync(const Topology& topology, const PartitionInfo& partition) {
-  const TopicInfo& topic = topology.topics[partition.topic];
-  return partition.leader != kNoNode && topic.name != kCanaryTopic &&
-         std::ssize(partition.in_sync) < std::min(topic.min_in_sync_replicas, partition.replication_factor());
+// The operator judges the quorum by its Pods, so the result has no voters.
+kafka::health::Observation HealthObservationOf(const Topology& topology) {
+  using enum kafka::health::BrokerState;
+  kafka::health::Observation observed;
+  for (const BrokerInfo& broker : topology.brokers) {
+    observed.brokers.push_back({broker.id, broker.fenced ? kFenced : broker.silent ? kSilent : kOnline});
+    for (const LogDirInfo& dir : broker.log_dirs)
+      observed.brokers.back().log_dirs.push_back({dir.path, dir.online, dir.total_bytes, dir.free_bytes});
+  }
+  for (const TopicInfo& topic : topology.topics)
+    observed.topics.push_back({.name = topic.name, .min_in_sync = topic.min_in_sync_replicas});
+  for (const PartitionInfo& partition : topology.partitions) {
+    observed.topics[partition.topic].partitions.push_back({.index = partition.index,
+                                                           .leader = partition.leader,
+                                                           .replicas = partition.replicas,
+                                                           .in_sync = partition.in_sync,
+                                                           .adding = partition.adding,
+                                                           .bytes = partition.bytes});
+  }
+  return observed;
 }
 
 }  // namespace
 
-api::Observed<ClusterSummary> Summarize(const Topology* topology) {
+kafka::health::Deployment DeploymentOf(const ClusterObservation& observation) {
+  using Mode = kafka::health::Deployment::Mode;
+  const k8s::ObjectName& name = observation.cluster->meta.name;
+  if (observation.local_mode) return {.mode = Mode::kLocal, .cluster = name.name};
+  return {Mode::kKubernetes, "kubectl dohle", fmt::format(" --cluster {} -n {}", name.name, name.ns),
+          name.name};
+}
+
+api::Observed<ClusterSummary> Summarize(const ClusterObservation& observation) {
+  const Topology* topology = observation.observed_topology();
   if (topology == nullptr) return {};
   ClusterSummary summary;
+  summary.health = kafka::health::Assess(HealthObservationOf(*topology), DeploymentOf(observation));
   for (const BrokerInfo& broker : topology->brokers) {
     BrokerSummary& figures = summary.brokers[broker.id];
     if (!broker.fenced) ++summary.unfenced_brokers;
@@ -31,10 +52,6 @@ api::Observed<ClusterSummary> Summarize(const Topology* topology) {
       figures.bytes = api::Observed(broker.bytes);
   }
   for (const PartitionInfo& partition : topology->partitions) {
-    if (partition.leader == kNoNode) ++summary.offline_partitions;
-    // As in Apache Kafka, a replica that a reassignment is still adding does not count as missing.
-    if (std::ssize(partition.in_sync) < partition.replication_factor()) ++summary.under_replicated_partitions;
-    if (IsBelowMinInSync(*topology, partition)) ++summary.below_min_in_sync_partitions;
     for (const NodeId replica : partition.replicas) {
       const auto holder = summary.brokers.find(replica);
       if (holder == summary.brokers.end()) continue;
@@ -45,32 +62,18 @@ api::Observed<ClusterSummary> Summarize(const Topology* topology) {
   return api::Observed(std::move(summary));
 }
 
-const LogDirInfo* FindFullLogDir(const BrokerInfo& broker) {
-  // The broker refuses a batch that does not fit, so the free space stops just above the reserve.
-  constexpr int64_t kLargeBatchBytes = 1 << 20;
-  for (const LogDirInfo& dir : broker.log_dirs) {
-    if (!dir.online || dir.total_bytes <= 0 || dir.free_bytes < 0) continue;
-    const int64_t reserve = kafka::VolumeReserveBytes(static_cast<uint64_t>(dir.total_bytes));
-    if (dir.free_bytes < reserve + std::min(kLargeBatchBytes, reserve / 4)) return &dir;
-  }
-  return nullptr;
-}
-
 std::map<std::string, std::string> FindUnwritableTopics(const Topology& topology) {
-  std::set<NodeId> full;
-  for (const BrokerInfo& broker : topology.brokers) {
-    if (FindFullLogDir(broker) != nullptr) full.insert(broker.id);
-  }
+  kafka::health::Observation observed = HealthObservationOf(topology);
+  // A broker that does not answer the operator may still serve its clients.
+  for (kafka::health::Broker& broker : observed.brokers) broker.state = kafka::health::BrokerState::kUnknown;
   std::map<std::string, std::string> topics;
-  for (const PartitionInfo& partition : topology.partitions) {
-    const char* cause = partition.leader == kNoNode       ? "has no leader"
-                        : full.contains(partition.leader) ? "is led by a broker with a full volume"
-                        : IsBelowMinInSync(topology, partition)
-                            ? "has fewer in-sync replicas than min.insync.replicas"
-                            : nullptr;
-    if (cause == nullptr) continue;
-    topics.try_emplace(topology.topics[partition.topic].name,
-                       fmt::format("Partition {} {}.", partition.index, cause));
+  for (const kafka::health::Topic& topic : observed.topics) {
+    for (const kafka::health::Partition& partition : topic.partitions) {
+      const kafka::health::PartitionState state = StateOf(observed, topic, partition);
+      if (state < kafka::health::PartitionState::kBelowMinInSync) continue;
+      topics.try_emplace(topic.name, fmt::format("Partition {} {}.", partition.index, DescribeState(state)));
+      break;
+    }
   }
   return topics;
 }

@@ -1,12 +1,14 @@
-// Summarizes a Topology into the figures that appear in a Cluster's status. The functions are pure.
+// Summarizes a Topology into the figures and the problems that appear in a Cluster's status. The rules are those of
+// lib/kafka/health. The functions are pure.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
 
+#include "lib/kafka/health/health.h"
 #include "operator/api/observed.h"
-#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/status/cluster_observation.h"
 
 namespace dohle::reconcile {
 
@@ -18,18 +20,14 @@ struct BrokerSummary {
 struct ClusterSummary {
   std::map<NodeId, BrokerSummary> brokers;  // The registered brokers, including the fenced ones.
   size_t unfenced_brokers = 0;
-  // A partition is offline if it has no leader. It is under-replicated if it has fewer in-sync replicas than
-  // PartitionInfo::replication_factor().
-  int64_t offline_partitions = 0, under_replicated_partitions = 0;
-  int64_t below_min_in_sync_partitions = 0;  // These have a leader, which refuses writes with acks=all.
+  kafka::health::Assessment health;  // It omits the losses, which have a condition of their own.
 };
 
-// Counts the leaders, replicas and bytes of each broker, and the unhealthy partitions. The result is unknown
-// if `topology` is null.
-api::Observed<ClusterSummary> Summarize(const Topology* topology);
+// Counts the leaders, replicas and bytes of each broker, and judges the health. The result is unknown if the cluster
+// was not observed.
+api::Observed<ClusterSummary> Summarize(const ClusterObservation& observation);
 
-// Returns a log directory in which `broker` refuses records because only the reserve is left, or null.
-const LogDirInfo* FindFullLogDir(const BrokerInfo& broker);
+kafka::health::Deployment DeploymentOf(const ClusterObservation& observation);
 
 // Returns the topics with a partition that refuses writes, and for each of them a sentence with the cause.
 std::map<std::string, std::string> FindUnwritableTopics(const Topology& topology);

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
-#include "lib/base/byte_size_text.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -82,14 +81,10 @@ bool IsStopRequested(const ClusterObservation& s) {
           std::ranges::none_of(s.membership.brokers(), &resources::Member::runs));
 }
 
-// Returns the name of the topic that uses the most space on `broker`, or "" if no topic has records there.
-std::string LargestTopicOn(const Topology& topology, NodeId broker) {
-  std::vector<int64_t> bytes(topology.topics.size());
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (Has(partition.replicas, broker)) bytes[partition.topic] += partition.bytes;
-  }
-  const auto largest = std::ranges::max_element(bytes);
-  return largest == bytes.end() || *largest <= 0 ? "" : topology.topics[largest - bytes.begin()].name;
+using HealthKind = kafka::health::ProblemKind;
+
+std::string MessageOf(const kafka::health::Problem& problem) {
+  return problem.text + " " + problem.next_step;
 }
 
 class ProblemFinder {
@@ -106,6 +101,7 @@ class ProblemFinder {
     const bool hung = failure != nullptr && failure->reason == "BrokerHung";
     const ObjectStorageReport& store = s_.object_storage;
     const bool lacks_store = store.reason == "ObjectStorageRequired";
+    const bool refills = store.reason == "RefillPending";
 
     // These are causes that the user has to remove.
     if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
@@ -133,11 +129,12 @@ class ProblemFinder {
     AddBlockedSteps();
     AddSilentBrokers();
     AddPartitions();
+    if (refills) Add({store.reason, store.message, store.transient, /*stops_writes=*/true});
     AddOverdueNodes();
 
     // The cluster serves despite these.
     AddSuspendedUsers();
-    if (store.ready == false && !lacks_store) Add({store.reason, store.message, store.transient});
+    if (store.ready == false && !lacks_store && !refills) Add({store.reason, store.message, store.transient});
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
     if (const auto& routes = s_.routes_condition;
@@ -226,19 +223,11 @@ class ProblemFinder {
 
   void AddFullVolumes() {
     if (summary_ == nullptr) return;
-    for (const BrokerInfo& broker : s_.topology.brokers) {
-      const LogDirInfo* dir = FindFullLogDir(broker);
-      if (dir == nullptr) continue;
-      const std::string largest = LargestTopicOn(s_.topology, broker.id);
+    for (const kafka::health::Problem& problem : summary_->health.problems) {
+      if (problem.kind != HealthKind::kFullLogDir) continue;
       Add({.reason = kReasonVolumeFull,
-           .message = fmt::format(
-               "The volume of broker {} at {} ({}) is full, so the broker refuses new records. Raise its "
-               "size in spec.storage.volumes, or lower retention.ms in the spec.config of a Topic.{} "
-               "Deleting a Topic frees no space during its grace period, so set its "
-               "spec.deletionGracePeriodSeconds to 0 first.",
-               broker.id.value(), dir->path, BytesText(static_cast<double>(dir->total_bytes)),
-               largest.empty() ? "" : fmt::format(" The largest topic on this broker is {}.", largest)),
-           .stops_writes = summary_->brokers.at(broker.id).leaders > 0,
+           .message = MessageOf(problem),
+           .stops_writes = problem.stops_writes,
            .self_contained = true});
     }
   }
@@ -297,31 +286,15 @@ class ProblemFinder {
                               Message(s_.observe_status)),
                   /*transient=*/true});
     }
-    for (const BrokerInfo& broker : s_.topology.brokers) {
-      if (!broker.silent || !IsPodReady(broker.id)) continue;
+    for (const kafka::health::Problem& problem : summary_->health.problems) {
+      if (problem.kind != HealthKind::kSilentBroker || !IsPodReady(problem.node)) continue;
       Add({.reason = kReasonUnreachable,
            .message = fmt::format(
                "Pod {} is ready, but its broker does not answer the operator. Check its log and the network.",
-               PodNameOf(broker.id)),
+               PodNameOf(problem.node)),
            .transient = true,
-           .stops_writes = !s_.in_grace_period && summary_->brokers.at(broker.id).leaders > 0});
+           .stops_writes = !s_.in_grace_period && problem.stops_writes});
     }
-  }
-
-  std::string OfflineText() const {
-    std::set<int32_t> absent;
-    for (const PartitionInfo& partition : s_.topology.partitions) {
-      if (partition.leader != kNoNode) continue;
-      for (const NodeId replica : partition.replicas) absent.insert(replica.value());
-    }
-    std::erase_if(absent, [this](int32_t id) { return IsServing(s_.topology, NodeId(id)); });
-    std::string message = fmt::format("The cluster has {} without a leader.",
-                                      CountText(summary_->offline_partitions, "partition"));
-    if (absent.empty()) return message;
-    return message +
-           fmt::format(
-               " The election is waiting for broker {}, which may have records that no other replica has.",
-               fmt::join(absent, " and broker "));
   }
 
   void AddPartitions() {
@@ -329,27 +302,15 @@ class ProblemFinder {
     const bool starts = s_.starting && !s_.all_ready() && s_.overdue.empty();
     if (summary_ == nullptr || s_.cluster->spec.hibernated || starts) return;
     const bool changing = IsChangeInProgress(s_);
-    // A partition with a single replica is offline for as long as its broker restarts.
-    if (summary_->offline_partitions > 0) {
-      Add({.reason = kReasonOffline,
-           .message = OfflineText(),
-           .transient = changing || !s_.all_ready(),
-           .stops_writes = true});
-    }
-    if (summary_->below_min_in_sync_partitions > 0) {
-      Add({.reason = kReasonBelowMinInSync,
-           .message =
-               fmt::format("The cluster has {} with fewer in-sync replicas than min.insync.replicas, so "
-                           "writes with acks=all fail there. Bring back the brokers that are down or behind.",
-                           CountText(summary_->below_min_in_sync_partitions, "partition")),
-           .transient = true,
-           .stops_writes = true});
-    }
-    if (summary_->under_replicated_partitions > 0 && !diagnosis_.catches_up && !changing) {
-      Add({kReasonUnderReplicated,
-           fmt::format("The cluster has {} with a replica that is not in sync.",
-                       CountText(summary_->under_replicated_partitions, "partition")),
-           /*transient=*/true});
+    for (const kafka::health::Problem& problem : summary_->health.problems) {
+      if (problem.kind == HealthKind::kOfflinePartitions) {
+        // A partition with a single replica is offline for as long as its broker restarts.
+        Add({kReasonOffline, MessageOf(problem), changing || !s_.all_ready(), problem.stops_writes});
+      } else if (problem.kind == HealthKind::kBelowMinInSync) {
+        Add({kReasonBelowMinInSync, MessageOf(problem), /*transient=*/true, problem.stops_writes});
+      } else if (problem.kind == HealthKind::kUnderReplicated && !diagnosis_.catches_up && !changing) {
+        Add({kReasonUnderReplicated, MessageOf(problem), /*transient=*/true});
+      }
     }
   }
 
@@ -381,9 +342,9 @@ class ProblemFinder {
 }  // namespace
 
 Diagnosis Diagnose(const ClusterObservation& s, int64_t now_ms) {
-  Diagnosis diagnosis{Summarize(s.observed_topology())};
+  Diagnosis diagnosis{Summarize(s)};
   const ClusterSummary* summary = diagnosis.summary.get();
-  diagnosis.catches_up = summary != nullptr && summary->under_replicated_partitions > 0 &&
+  diagnosis.catches_up = summary != nullptr && summary->health.under_replicated_partitions > 0 &&
                          !s.cluster->spec.paused && OnlyRestartedBrokersLag(s, now_ms);
   ProblemFinder(s, now_ms, &diagnosis).AddAll();
   return diagnosis;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "operator/reconcile/kafka/canary.h"
+#include "operator/reconcile/status/cluster_summary.h"
 
 namespace dohle::reconcile {
 
@@ -16,24 +17,17 @@ std::string LossMessage(const ClusterObservation& observation) {
     const api::Condition* stored = api::FindCondition(cluster.status.conditions, kRecordsLost);
     return stored == nullptr ? "" : stored->message;
   }
+  const std::vector<kafka::health::Problem> problems =
+      kafka::health::Assess({.losses = *observation.losses}, DeploymentOf(observation)).problems;
+  if (problems.empty()) return "";
   int64_t count = 0;
-  const kafka::Loss* shown = nullptr;
-  for (const kafka::Loss& loss : *observation.losses) {
-    if (loss.acknowledged()) continue;
-    count += loss.count;
-    if (shown == nullptr) shown = &loss;
-  }
-  if (shown == nullptr) return "";
+  for (const kafka::health::Problem& problem : problems) count += problem.count;
   // The advice comes first, because a long path can make the message exceed its limit.
-  const std::string command = observation.local_mode
-                                  ? "dohle cluster losses"
-                                  : fmt::format("kubectl dohle cluster losses --cluster {} -n {}",
-                                                cluster.meta.name.name, cluster.meta.name.ns);
-  std::string description = DescribeLoss(*shown);
+  std::string description = problems.front().text;
   std::ranges::replace_if(description, [](char c) { return c < ' ' || c > '~'; }, '?');
-  return fmt::format("{} unacknowledged. Run `{}`, and follow the runbook DohleRecordsLost. {}",
+  return fmt::format("{} unacknowledged. {} {}",
                      count == 1 ? "1 loss of records is" : fmt::format("{} losses of records are", count),
-                     command, description);
+                     problems.front().next_step, description);
 }
 
 void EmitLossEvents(const ClusterResource& cluster, const std::vector<api::Condition>& before,
