@@ -90,6 +90,23 @@ std::string FirstCommit() {
   return EncodeCommit(commit);
 }
 
+// Returns metadata in which broker 1 was elected uncleanly.
+metadata::MetadataImage ImageOfElection(const std::string& archive_id) {
+  metadata::MetadataImage image;
+  metadata::BrokerRegistration broker{.id = NodeId(1)};
+  broker.features[std::string(metadata::kObjectStorageFeature)] = {};
+  image.cluster.brokers.Set(broker.id, broker);
+  metadata::TopicImage topic{.name = "t", .id = kId.topic_id};
+  topic.partitions.Set(kId.index, {.replicas = {NodeId(1)},
+                                   .leader = NodeId(1),
+                                   .leader_recovery_state = metadata::LeaderRecoveryState::kRecovering,
+                                   .leader_epoch = LeaderEpoch(kElectedEpoch)});
+  image.topics.by_id.Set(topic.id, topic);
+  image.configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
+                                metadata::ConfigMap{{std::string(kArchiveIdProperty), archive_id}});
+  return image;
+}
+
 class RefillTest : public replica::LeadTest {
  protected:
   RefillTest() { archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = FirstCommit(); }
@@ -312,6 +329,23 @@ TEST_F(RefillTest, ACompactedBackupReplacesTheWholeLog) {
   EXPECT_EQ(Describe(*follower), Describe(*partition));
 }
 
+TEST_F(RefillTest, OneUndecryptableObjectCostsOnlyItsRecords) {
+  AddExtent(SimpleBatch(1));
+  const std::string undecryptable = AddExtent(SimpleBatch(2));
+  AddExtent(SimpleBatch(1));
+  archive_.bucket.faults().decide = [&](object_store::SimOperation, const std::string& key) {
+    archive_.bucket.faults().outage =
+        key == undecryptable ? absl::UnauthenticatedError("another key") : OkStatus();
+    return object_store::SimOutcome::kSuccess;
+  };
+  const auto partition = Elect();
+  EXPECT_TRUE(absl::IsUnauthenticated(Refill(*partition)));
+  EXPECT_EQ(RefillPatiently(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 1-2:0 3-3:1 ");
+  EXPECT_EQ(reported_skips_, std::vector{Offset(1)});
+  archive_.bucket.faults().decide = nullptr;
+}
+
 TEST_F(RefillTest, SkipsNothingUntilTheLossIsDurable) {
   AddExtent(SimpleBatch(1));
   archive_.bucket.objects().erase(AddExtent(SimpleBatch(2)));
@@ -399,21 +433,10 @@ TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {
   Refiller refiller(options, node_.env(), partitions, archive_, *archive_.store, updates_);
   refiller.Start();
 
-  metadata::MetadataImage image;
-  metadata::BrokerRegistration broker{.id = NodeId(1)};
-  broker.features[std::string(metadata::kObjectStorageFeature)] = {};
-  image.cluster.brokers.Set(broker.id, broker);
-  metadata::TopicImage topic{.name = "t", .id = kId.topic_id};
-  topic.partitions.Set(kId.index, {.replicas = {NodeId(1)},
-                                   .leader = NodeId(1),
-                                   .leader_recovery_state = metadata::LeaderRecoveryState::kRecovering,
-                                   .leader_epoch = LeaderEpoch(kElectedEpoch)});
-  image.topics.by_id.Set(topic.id, topic);
   const auto publish = [&](const std::string& archive_id) {
-    image.configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
-                                  metadata::ConfigMap{{std::string(kArchiveIdProperty), archive_id}});
     metadata::MetadataUpdate update;
-    update.before = update.after = std::make_shared<const metadata::MetadataImage>(image);
+    update.before = update.after =
+        std::make_shared<const metadata::MetadataImage>(ImageOfElection(archive_id));
     update.changes.everything = true;
     env::RunInWorld(world_, downloads_.executor, refiller.Publish(update));
     world_.RunFor(absl::Seconds(10));
@@ -427,6 +450,71 @@ TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {
   EXPECT_FALSE(problem.has_value());
   env::RunInWorld(world_, downloads_.executor, refiller.Stop());
   world_.RunFor(absl::Seconds(10));
+}
+
+// An earlier job has copied the first two offsets of a compacted backup, and the broker has then crashed. If that job
+// has skipped an object, the followers must keep their copies, so the log must not make them rebuild.
+class InterruptedRefillTest : public RefillTest, public CatalogClient, public replica::LossRecorder {
+ protected:
+  std::shared_ptr<const Catalog> Current() const override {
+    Catalog catalog{.sequence = 0};
+    Catalog::BackupPartitions partitions;
+    partitions.Set(kId.index, std::make_shared<const BackupLog>(backup_));
+    catalog.backups.Set(kId.topic_id, partitions);
+    return std::make_shared<const Catalog>(catalog);
+  }
+  env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override { co_return Current(); }
+  env::Task<Status> Commit(LogChange) override { co_return OkStatus(); }
+  void SetRecordsMissing(bool) override {}
+  ArchiveHealth Health() const override { return {}; }
+  env::Task<Status> Record(kafka::Loss) override { co_return OkStatus(); }
+  std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return pending_; }
+
+  // Completes the refill, and returns the offset below which the followers must rebuild their logs.
+  Offset Continue() {
+    const std::string copied = archive_.bucket.objects()[AddExtent(SimpleBatch(2))];
+    backup_.extents[0].dense = false;
+    AddExtent(SimpleBatch(1));
+    const auto partition = Elect({copied});
+    replica::PartitionRegistry partitions;
+    partitions.Add({partition});
+    updates_.error = ErrorCode::kNone;
+    RefillerOptions options{
+        .node_id = NodeId(1), .report = [](std::optional<TieringProblem>) {}, .losses = this};
+    options.archive.backup_enabled = true;
+    options.archive.stored_losses = [this](const TopicId&, PartitionIndex) { return stored_; };
+    options.archive.report_loss = [](kafka::Loss) {};
+    Refiller refiller(options, node_.env(), partitions, *this, *archive_.store, updates_);
+    refiller.Start();
+    metadata::MetadataUpdate update;
+    update.before = update.after =
+        std::make_shared<const metadata::MetadataImage>(ImageOfElection("an archive"));
+    update.changes.everything = true;
+    env::RunInWorld(world_, downloads_.executor, refiller.Publish(update));
+    world_.RunFor(absl::Seconds(10));
+    env::RunInWorld(world_, downloads_.executor, refiller.Stop());
+    world_.RunFor(absl::Seconds(10));
+    EXPECT_EQ(Describe(*partition), "0-1:2 2-2:1 ");
+    return partition->local_log().log().compaction().removed_end;
+  }
+
+  const kafka::Loss skip_{"t", kId.topic_id, 0, kafka::LossCause::kMissingSegment, 0, 1};
+  std::vector<kafka::Loss> stored_;
+  std::vector<kafka::Loss> pending_;
+};
+
+TEST_F(InterruptedRefillTest, MakesTheFollowersRebuildIfNothingWasSkipped) {
+  EXPECT_EQ(Continue(), Offset(2));
+}
+
+TEST_F(InterruptedRefillTest, RecallsASkipFromTheMetadata) {
+  stored_ = {skip_};
+  EXPECT_EQ(Continue(), Offset(0));
+}
+
+TEST_F(InterruptedRefillTest, RecallsASkipThatOnlyTheLogDirectoriesHave) {
+  pending_ = {skip_};
+  EXPECT_EQ(Continue(), Offset(0));
 }
 
 }  // namespace
