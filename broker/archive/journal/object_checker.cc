@@ -282,9 +282,8 @@ Status DescribeUnusableObjects(const Catalog& catalog, const metadata::MetadataI
   }
   return DataLossError(
       "It needs {} object(s) that are missing, damaged or encrypted with an unknown key, including {}. "
-      "Brokers "
-      "that still have the records upload them again. If the problem stays, restore the object or its key{}. "
-      "Make sure that no lifecycle rule or other program changes the bucket.",
+      "Brokers that still have the records upload them again. If the problem stays, restore the object or "
+      "its key{}. Make sure that no lifecycle rule or other program changes the bucket.",
       count, example->key(), remedy);
 }
 

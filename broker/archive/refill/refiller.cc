@@ -208,14 +208,12 @@ struct Refiller::Driver {
         problem.kind != ProblemKind::kRefillPending && named->progress.failing_object.empty();
     problem.message = fmt::format(
         "{} is unavailable{}. Its leader was elected uncleanly, and must first get any records that only the "
-        "bucket "
-        "has. {}",
+        "bucket has. {}",
         ToString(named->name), waiting > 1 ? ", like other partitions of this broker" : "", problem.message);
     if (needs_bucket) {
       problem.message += fmt::format(
           " If the bucket is permanently lost, and only then, give up its records with `dohle cluster config "
-          "unset "
-          "{}`.",
+          "unset {}`.",
           kArchiveIdProperty);
     }
     // An outage of the store normally only delays uploads, and is reported as a passing problem.
