@@ -42,9 +42,7 @@
 #include "broker/server/monitoring/admin_endpoint.h"
 #include "broker/server/monitoring/broker_metrics_source.h"
 #include "broker/server/node/departed_brokers.h"
-#include "broker/server/node/ping_sender.h"
 #include "broker/server/node/progress_monitor.h"
-#include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/startup/archive_plane.h"
 #include "broker/startup/backup_plane.h"
@@ -56,6 +54,7 @@
 #include "broker/startup/listeners.h"
 #include "broker/startup/loss_plane.h"
 #include "broker/startup/node_authorization.h"
+#include "broker/startup/node_membership.h"
 #include "broker/startup/node_security.h"
 #include "broker/startup/recovery_file.h"
 #include "broker/startup/restore_plane.h"
@@ -68,7 +67,6 @@
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/run_and_wait.h"
-#include "lib/env/stop_signal.h"
 
 namespace dohle {
 namespace {
@@ -76,23 +74,12 @@ namespace {
 // The maximum time for which a Metadata response is delayed while the controller decides about a leader whose
 // connection was lost. It is long enough to elect a new active controller as well.
 constexpr absl::Duration kLostLeaderMaxWait = absl::Seconds(1);
-constexpr absl::Duration kFirstWaitLogDelay = absl::Seconds(2);
-constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
 // Returns the directories that the node writes to.
 std::set<std::string> UsedDirectories(const server::BrokerConfig& config) {
   std::set<std::string> directories{config.metadata_log_dir};
   if (config.broker_role) directories.insert(config.log_dirs.begin(), config.log_dirs.end());
   return directories;
-}
-
-// Periodically logs that the node is waiting for `what`, until `done` is signalled.
-env::Task<void> LogWhileWaiting(std::shared_ptr<env::StopSignal> done, std::string_view what) {
-  bool over = co_await done->SleepFor(kFirstWaitLogDelay);
-  while (!over) {
-    log::Info("broker", "Waiting for {}.", what);
-    over = co_await done->SleepFor(kWaitLogInterval);
-  }
 }
 
 }  // namespace
@@ -120,10 +107,7 @@ struct Broker::Parts {
   // Returns the table of all APIs. Each group of handlers receives the components that it uses.
   server::ApiTable MakeApiTable();
   env::Task<Status> JoinQuorum(const server::ApiTable& apis);
-  void StartPings();
   void OfferQuorumRecovery();
-  env::Task<Status> WaitForMetadata();
-  env::Task<Status> Register();
   void ServeMetrics();
   env::Task<std::string> Scrape(server::MetricsView view);
 
@@ -132,8 +116,10 @@ struct Broker::Parts {
   }
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
-  // Returns whether another active broker exists that could take over this broker's leaderships.
-  bool HasOtherBrokers() const;
+  // Returns null until the broker has begun to register.
+  server::Registration* registration() const {
+    return membership == nullptr ? nullptr : membership->registration();
+  }
   // Returns the servers that have bound their sockets.
   std::vector<const server::KafkaServer*> Servers() const;
 
@@ -190,8 +176,7 @@ struct Broker::Parts {
   std::unique_ptr<server::ClientMetrics> client_metrics;  // It is null without dohle.client.metrics.enable.
   std::vector<std::string> initial_users;
   env::Executor* ping_executor = env.executors.front();
-  std::unique_ptr<server::PingSender> ping_sender;
-  std::unique_ptr<server::Registration> registration;
+  std::unique_ptr<NodeMembership> membership;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
   // Clients can ask for the lag of share groups before the metrics are served, and even if they never are.
   std::unique_ptr<server::GroupLagMonitor> share_lag;
@@ -353,6 +338,9 @@ void Broker::Parts::MakeComponents() {
         rules.archive);
   }
 
+  membership = std::make_unique<NodeMembership>(
+      env, NodeMembership::Components{live_config, *metadata_log, *logs, *control, *data, progress},
+      cluster_id);
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().max_incremental_fetch_session_cache_slots), env.clock, env.random,
       server_metrics.fetch_session_evictions);
@@ -393,7 +381,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
   server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls(),
-                             [this] { return registration->ReportCordonedDirectories(); });
+                             [this] { return registration()->ReportCordonedDirectories(); });
   if (client_metrics != nullptr) server::AddClientMetricsApis(table, *client_metrics);
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
@@ -449,62 +437,6 @@ void Broker::Parts::OfferQuorumRecovery() {
   if (!config().controller_role) return;
   const auto restart = [this] { Fail(metadata::RestartForRecovery()); };
   env::Spawn(*env.executors.front(), recovery_file.Watch(metadata_log->quorum_api(), restart));
-}
-
-void Broker::Parts::StartPings() {
-  if (!config().pings_enabled) return;
-  const std::vector<std::string>& names = config().listeners.controller_listener_names;
-  server::PingSenderOptions options{config().node_id, cluster_id, names.empty() ? "" : names.front(),
-                                    ping_executor};
-  ping_sender = std::make_unique<server::PingSender>(std::move(options), control->broker_epoch, *metadata_log,
-                                                     security.controller_env());
-  ping_sender->Start();
-}
-
-env::Task<Status> Broker::Parts::WaitForMetadata() {
-  const auto done = std::make_shared<env::StopSignal>();
-  env::Spawn(*env.executors.front(), LogWhileWaiting(done, "the leader of the metadata quorum"));
-  Status caught_up = co_await metadata_log->WaitUntilCaughtUp();
-  done->Stop();
-  if (caught_up.ok() && metadata_log->leader()->is_local) co_return control->lifecycle.activated();
-  co_return caught_up;
-}
-
-env::Task<Status> Broker::Parts::Register() {
-  server::RegistrationOptions options;
-  options.node_id = config().node_id;
-  options.cluster_id = cluster_id;
-  options.rack = config().rack;
-  options.max_format_level = config().max_format_level;
-  options.object_storage = !config().dohle_object_storage_url.empty();
-  options.restore_source = !config().dohle_restore_url.empty();
-  options.endpoints = broker_listeners.AdvertisedEndpoints();
-  options.previous_broker_epoch = logs->previous_broker_epoch();
-  options.incarnation_id = incarnation_id;
-  for (const auto& directory : logs->directories()) {
-    options.log_dirs.push_back(directory->properties().directory_id);
-  }
-  options.cordoned_log_dirs = [this] {
-    const std::shared_ptr<const server::LoadedConfig> now = live_config.Current();
-    std::vector<DirectoryId> cordoned;
-    for (const auto& directory : logs->directories()) {
-      if (server::IsCordoned(now->config, directory->path()))
-        cordoned.push_back(directory->properties().directory_id);
-    }
-    return cordoned;
-  };
-  options.heartbeat_interval = absl::Milliseconds(config().broker_heartbeat_interval_ms);
-  options.registration_timeout = absl::Milliseconds(config().initial_broker_registration_timeout_ms);
-  options.controlled_shutdown = config().controlled_shutdown_enable;
-  options.on_registered = [this] { env::Spawn(*env.executors.front(), data->fetchers().WakeAll()); };
-  options.replicas = &data->replicas();
-  options.losses = &data->losses();
-  options.progress = &progress;
-  registration = std::make_unique<server::Registration>(std::move(options), control->broker_epoch,
-                                                        control->channel, *metadata_log, env);
-  Status registered = co_await registration->Register();
-  if (registered.ok()) registration->StartHeartbeats();
-  co_return registered;
 }
 
 std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
@@ -563,10 +495,10 @@ env::Task<Status> Broker::Parts::Start() {
   // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
   if (!status.ok() || stopping) co_return status;
   OfferQuorumRecovery();
-  StartPings();
+  membership->StartPings(security.controller_env(), *ping_executor);
   env::Spawn(*env.executors.front(), security.authentication().FollowMetadata(*metadata_log));
   if (config().broker_role) {
-    status = co_await WaitForMetadata();
+    status = co_await membership->WaitForMetadata();
     if (!status.ok()) co_return status;
     authorization.MarkLoaded();
     co_await security.tls().ApplyStoredSettings();
@@ -574,7 +506,8 @@ env::Task<Status> Broker::Parts::Start() {
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
     if (archive_plane != nullptr) archive_plane->Start();
     if (backup_plane != nullptr) backup_plane->Start();
-    status = co_await Register();
+    auto registered = membership->Register(broker_listeners.AdvertisedEndpoints(), incarnation_id);
+    status = co_await std::move(registered);
     if (!status.ok()) co_return status;
     co_await restore_plane->AwaitRestoredMetadata();
     if (stopping) co_return OkStatus();
@@ -601,24 +534,16 @@ env::Task<Status> Broker::Start() {
   co_return started;
 }
 
-bool Broker::Parts::HasOtherBrokers() const {
-  const metadata::ImagePtr image = metadata_log->cache().Current();
-  for (const auto& [id, broker] : image->cluster.brokers) {
-    if (id != config().node_id && broker.active()) return true;
-  }
-  return false;
-}
-
 // A broker that has not registered has accepted no writes, so it keeps the shutdown marker that it started
 // with. Otherwise a broker that is stopped while waiting for a controller would count as uncleanly shut down,
 // and as possibly having lost data (KIP-966). The controller may have accepted a registration whose response
 // never arrived, so the marker also stores the incarnation id for the next process to reuse.
 env::Task<Status> Broker::Parts::CloseLogs() {
-  if (registration != nullptr) {
+  if (registration() != nullptr) {
     const BrokerEpoch epoch = control->broker_epoch.Get();
     if (epoch > BrokerEpoch(-1)) co_return co_await data->replicas().directories().ShutDown(epoch);
     co_return co_await data->replicas().directories().ShutDown(logs->previous_broker_epoch(),
-                                                               registration->incarnation_id());
+                                                               registration()->incarnation_id());
   }
   if (logs == nullptr) co_return OkStatus();
   auto mark = [this]() -> Status {
@@ -640,7 +565,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (restore_plane != nullptr) restore_plane->Interrupt();
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
-    if (registration != nullptr) co_await registration->Stop();
+    if (registration() != nullptr) co_await registration()->Stop();
     // Until `control` exists, an I/O thread may be assigning `metadata_log`, and the log has not been started.
     if (control != nullptr) {
       control->channel.Stop();
@@ -651,18 +576,19 @@ env::Task<void> Broker::Parts::Stop() {
   // Normally the controlled shutdown moves the leaderships away while this broker still serves clients. That
   // is pointless if there is no other broker. If the metadata log has failed, this broker would not learn
   // about the new leaders and would keep acting as a leader, so the clients must be disconnected first.
-  const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
-  if (keeps_serving) co_await registration->Stop();
+  const bool keeps_serving =
+      registration() != nullptr && membership->HasOtherBrokers() && !metadata_log->Describe().failed;
+  if (keeps_serving) co_await registration()->Stop();
   if (participant != nullptr) co_await participant->coordinators.Stop();
   if (shares != nullptr) co_await shares->StopPersister();
   if (archive_plane != nullptr) co_await archive_plane->Stop();
   if (backup_plane != nullptr) co_await backup_plane->Stop();
   if (restore_plane != nullptr) co_await restore_plane->Stop();
   co_await broker_listeners.Stop();
-  if (registration != nullptr) co_await registration->Stop();
+  if (registration() != nullptr) co_await registration()->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
   if (loss_plane != nullptr) co_await loss_plane->Stop();
-  if (ping_sender != nullptr) co_await ping_sender->Stop();
+  if (membership != nullptr) co_await membership->StopPings();
   if (control != nullptr) {
     control->isr_updates.Stop();
     control->lifecycle.Stop();
