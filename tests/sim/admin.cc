@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "lib/kafka/messages/alter_partition_reassignments_request.h"
+#include "lib/kafka/messages/alter_partition_reassignments_response.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
 #include "lib/kafka/messages/create_topics_request.h"
@@ -160,6 +163,27 @@ env::Task<Status> CheckFullIsr(Client* client) {
     }
   }
   co_return OkStatus();
+}
+
+env::Task<Status> MoveReplicas(Client* client, TopicPartition partition, std::vector<int32_t> brokers) {
+  kafka::MetadataRequest describe;
+  describe.topics.emplace().emplace_back().name = kafka::Text::Copy(partition.topic);
+  const auto described =
+      co_await client->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(describe), 12);
+  if (!described.ok()) co_return described.status();
+  for (const auto& state : described->message.topics.at(0).partitions) {
+    if (state.partition_index == partition.partition.value() &&
+        std::ranges::is_permutation(state.replica_nodes, brokers))
+      co_return OkStatus();
+  }
+  kafka::AlterPartitionReassignmentsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = kafka::Text::Copy(partition.topic);
+  topic.partitions.emplace_back().partition_index = partition.partition.value();
+  topic.partitions[0].replicas = std::move(brokers);
+  (void)co_await client->Call<kafka::AlterPartitionReassignmentsResponse>(RequestTarget::Any(),
+                                                                          std::move(request), 0);
+  co_return UnavailableError("{} has other replicas", ToString(partition));
 }
 
 Admin::Admin(env::Env& env, std::vector<env::Endpoint> brokers, Control& control, ClusterModel& model)

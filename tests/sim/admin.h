@@ -49,6 +49,8 @@ env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::strin
 env::Task<bool> AlterGroup(Client* client, std::string id, std::map<std::string, std::string> configs);
 // Returns an error that describes the first partition without a leader or with an incomplete ISR, if there is one.
 env::Task<Status> CheckFullIsr(Client* client);
+// Succeeds if exactly `brokers` have the replicas of `partition`. Otherwise, it requests that reassignment and fails.
+env::Task<Status> MoveReplicas(Client* client, TopicPartition partition, std::vector<int32_t> brokers);
 
 class Admin {
  public:

@@ -140,6 +140,7 @@ INSTANTIATE_TEST_SUITE_P(
     testing::Values(ArchiveRule("DropOnlyCommitted", {.drop_only_committed = false}),
                     ArchiveRule("UploadOnlyStable", {.upload_only_stable = false}),
                     ArchiveRule("VerifyDownloads", {.verify_downloads = false}),
+                    ArchiveRule("VerifyBeforeMove", {.verify_before_move = false}),
                     ArchiveRule("ReadBackDoubtfulCommit", {.read_back_doubtful_commit = false}),
                     ArchiveRule("RefuseCollectedChunks", {.refuse_collected_chunks = false}),
                     ArchiveRule("CollectOrphans", {.collect_orphans = false})),

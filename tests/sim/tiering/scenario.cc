@@ -111,6 +111,7 @@ class TieringRun {
   Status RunUncleanElections();
   Status RunStranger();
   Status RunObjectDamage();
+  Status ReplaceAllReplicas();
   Status SetLocalRetention(const std::string& bytes, const std::string& ms);
   Status Verify();
   void SampleClocks();
@@ -313,6 +314,18 @@ Status TieringRun::SetLocalRetention(const std::string& bytes, const std::string
   return OkStatus();
 }
 
+// Moves kKept so that none of its replicas stays.
+Status TieringRun::ReplaceAllReplicas() {
+  faults_.Note("all replicas of kept are replaced");
+  for (const std::vector<int32_t>& brokers : {std::vector{1}, std::vector{2}, std::vector{1, 2, 3}}) {
+    DOHLE_RETURN_IF_ERROR(
+        Await("a move", [&] { return MoveReplicas(&client_, PartitionOf(kKept), brokers); }));
+    // The brokers that respond may still lack the metadata of this move.
+    RunFor(1, 1);
+  }
+  return OkStatus();
+}
+
 // Chunks of kKept are damaged while the replicas still have their records. The local retention then expires at a
 // random moment, before or after the controller has noticed the damage. The final read needs all these records.
 Status TieringRun::RunObjectDamage() {
@@ -342,6 +355,7 @@ Status TieringRun::RunObjectDamage() {
     ++workload_.counts.damaged_chunks;
   }
   faults_.SetStoreFaults(world_.random().Chance(0.5));
+  if (cluster_.size() > 2 && world_.random().Chance(0.6)) DOHLE_RETURN_IF_ERROR(ReplaceAllReplicas());
   if (world_.random().Chance(0.5))
     cluster_.RestartCleanly(world_.random().Below(cluster_.size()), absl::Seconds(2));
   RunFor(0, world_.random().Chance(0.5) ? 0 : 30);
