@@ -10,6 +10,7 @@
 #include "cli/core/version.h"
 #include "cli/direct/direct_target.h"
 #include "cli/kafka_scripts/translation.h"
+#include "cli/kubernetes/api_access.h"
 #include "cli/kubernetes/kubernetes_target.h"
 #include "cli/posix_terminal.h"
 #include "cli/profile/profiles.h"
@@ -25,7 +26,7 @@ namespace {
 
 // `line.invocation` also holds the flags that all commands accept, such as --namespace.
 std::unique_ptr<Target> MakeTarget(const CommandLine& line, env::Env& env, Terminal& terminal) {
-  if (line.on_kubernetes) return MakeKubernetesTarget(env, line.invocation);
+  if (line.on_kubernetes || line.for_operator) return MakeKubernetesTarget(env, line.invocation);
   return MakeDirectTarget(line.invocation, env, terminal, env::EnvironmentVariables());
 }
 
@@ -34,6 +35,7 @@ Status RunCommand(CommandLine line, Terminal& terminal) {
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
+  ApplyDefaultLocalMode(line, posix.env().file_system, terminal);
   const std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
   Status status;
   {

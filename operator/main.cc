@@ -226,7 +226,7 @@ env::Task<Status> StartLocally(env::Env* env, const OperatorCommand* command, Lo
   options.resources.addressing = resources::Addressing::kPodIp;
   options.resources.data_directory = DataDirectory(*command, env::AbsolutePath(*command->local_directory));
   AllowBootstrapServers(*command, options);
-  options.routes.push_back(local->ObjectsRoute());
+  options.routes = local->Routes();
   dohle->emplace(*env, *store, std::move(options));
   DOHLE_CO_RETURN_IF_ERROR(co_await (*dohle)->Start());
   co_return local->Start((*dohle)->http());

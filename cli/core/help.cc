@@ -82,9 +82,11 @@ std::string TopLevelHelp(std::string_view program, const std::vector<Subject>& s
   return fmt::format("Inspects and operates Dohle and Apache Kafka clusters.\n\nUsage: {} COMMAND [FLAGS]\n",
                      program) +
          DetailsText(
-             "A command acts on a Cluster on Kubernetes if you run it as `kubectl dohle` or pass a flag "
-             "for Kubernetes, unless you also pass --bootstrap-server.") +
-         HelpSection("Commands", named) + HelpSection("Commands for the operator on Kubernetes", unnamed) +
+             "A command acts on a Cluster on Kubernetes if you run it as `kubectl dohle`, or pass "
+             "--kubeconfig or --context. Otherwise it uses the local mode in ./dohle-local if that exists, "
+             "unless a flag, a variable or a profile names brokers. Without that directory, --namespace, "
+             "--cluster and --as-user also select Kubernetes.") +
+         HelpSection("Commands", named) + HelpSection("Commands for the operator", unnamed) +
          FlagSection("Flags of all commands", flags) +
          HelpSection("Exit codes", {{"0", "The command succeeded."},
                                     {"1", "The command failed, found a problem, or was not confirmed."},

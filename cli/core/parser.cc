@@ -31,14 +31,18 @@ constexpr Flag kCommonFlags[] = {
      "Limits each request and its retries. The default is 30s. With this flag, the command also waits that "
      "long "
      "for a cluster that is still starting."},
-    {"-n,--namespace", "NAMESPACE", "Selects the Kubernetes namespace. The default is that of the context."},
+    {"--local", "DIR",
+     "Selects the local mode that runs the manifests in DIR. The default is ./dohle-local."},
+    {"--data", "DIR", "Names the data directory of that local mode, if its operator has the same flag."},
+    {"-n,--namespace", "NAMESPACE",
+     "Selects the namespace. On Kubernetes, the default is that of the context."},
     {"--context", "CONTEXT", "Selects the context of the kubeconfig."},
     {"--kubeconfig", "FILE", "Reads this kubeconfig instead of $KUBECONFIG or ~/.kube/config."},
-    {"--cluster", "NAME", "Selects the Cluster on Kubernetes. The default is the only one in the namespace."},
-    {"--as-user", "NAME", "Logs in with the credentials of this User on Kubernetes."},
+    {"--cluster", "NAME", "Selects the Cluster. The default is the only one in the namespace."},
+    {"--as-user", "NAME", "Logs in with the credentials of this User of the Cluster."},
 };
-constexpr std::string_view kKubernetesFlags[] = {"--namespace", "--context", "--kubeconfig", "--cluster",
-                                                 "--as-user"};
+constexpr std::string_view kClusterFlags[] = {"--local",      "--data",    "--namespace", "--context",
+                                              "--kubeconfig", "--cluster", "--as-user"};
 
 const Flag* FindFlag(const std::vector<Flag>& flags, std::string_view name) {
   for (const Flag& flag : flags) {
@@ -127,7 +131,11 @@ Status ApplyCommonFlags(std::string_view program, CommandLine& line) {
     return common.Has(flag);
   };
   line.on_kubernetes = program == kPluginProgram;
-  for (const std::string_view flag : kKubernetesFlags) line.on_kubernetes |= repeat(flag);
+  for (const std::string_view flag : kClusterFlags) line.on_kubernetes |= repeat(flag);
+  if (common.Has("--local") &&
+      (common.Value("--local").empty() || common.Has("--kubeconfig") || common.Has("--context")))
+    return absl::InvalidArgumentError(
+        "--local needs a directory, and cannot be combined with --kubeconfig or --context.");
   if (repeat("--bootstrap-server")) line.on_kubernetes = false;
   repeat("--command-config");
   return OkStatus();
@@ -231,6 +239,7 @@ StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vect
   if (count_arguments && !AllowsArgumentCount(sorted.command->arguments, sorted.arguments.size()))
     return UsageError(name, "usage: " + JoinWords(name, sorted.command->arguments));
   line.command = sorted.command;
+  line.for_operator = CommandsAt(subjects, sorted.path).front().subject->name.empty();
   line.invocation.arguments = sorted.arguments;
   DOHLE_RETURN_IF_ERROR(ApplyCommonFlags(program, line));
   return line;

@@ -50,7 +50,8 @@ struct CommandLine {
   std::string path;
   const CommandSpec* command = nullptr;  // It is null if the user asks for the version or the help of `path`.
   bool version = false;
-  bool on_kubernetes = false;  // True if the target is a Cluster on Kubernetes.
+  bool on_kubernetes = false;  // True if the target is a Cluster, on Kubernetes or in local mode.
+  bool for_operator = false;  // True for a command such as `status`, which uses resources instead of brokers.
   Invocation invocation;
   SessionOptions options;
   std::optional<std::string> secret;  // A password, which only the command lines of Kafka's scripts contain.

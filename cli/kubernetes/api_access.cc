@@ -6,6 +6,7 @@
 #include "lib/env/posix/posix_process_launcher.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
+#include "operator/local_mode/local_api.h"
 
 namespace dohle::cli {
 namespace {
@@ -17,15 +18,50 @@ std::string SelectedKubeconfig(const Invocation& invocation) {
 
 }  // namespace
 
+void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
+  constexpr char kDirectoryOfMakeRun[] = "dohle-local";
+  if (line.options.program.starts_with(kPluginProgram) || !files.Exists(kDirectoryOfMakeRun)) return;
+  for (const char* flag : {"--local", "--kubeconfig", "--context", "--bootstrap-server"}) {
+    if (line.invocation.Has(flag)) return;
+  }
+  Invocation with_flag = line.invocation;
+  with_flag.flags["--local"] = {kDirectoryOfMakeRun};
+  if (!line.on_kubernetes && !line.for_operator) {
+    const bool names_brokers = with_flag.Has("--command-config") || with_flag.Has("-X") ||
+                               with_flag.Has("--controllers") ||
+                               !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
+                               !terminal.Variable("DOHLE_COMMAND_CONFIG").empty();
+    if (names_brokers || !files.Exists(ApiAccessFile(LocalDataDirectory(with_flag)))) return;
+  }
+  line.invocation = std::move(with_flag);
+  line.on_kubernetes = true;
+}
+
+std::string LocalDataDirectory(const Invocation& invocation) {
+  return invocation.Value("--data", env::JoinPath(invocation.Value("--local"), ".dohle"));
+}
+
+std::string LocalToolCommand(const Invocation& invocation) {
+  return "dohle " + LocalModeFlags(invocation.Value("--local"), invocation.Value("--data"));
+}
+
 StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocation) {
   std::string ns = invocation.Value("--namespace");
   if (!ns.empty()) return ns;
+  if (invocation.Has("--local")) return "default";
   DOHLE_ASSIGN_OR_RETURN(ns, k8s::KubeconfigNamespace(env.file_system, SelectedKubeconfig(invocation),
                                                       invocation.Value("--context")));
   return ns.empty() ? "default" : ns;
 }
 
 StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invocation& invocation) {
+  if (invocation.Has("--local")) {
+    LocalApiOptions options{.directory = invocation.Value("--local"),
+                            .data_directory = LocalDataDirectory(invocation)};
+    DOHLE_ASSIGN_OR_RETURN(options.timeout, invocation.Duration("--timeout", options.timeout));
+    return MakeLocalApiClient(env, std::move(options));
+  }
+  if (invocation.Has("--data")) return absl::InvalidArgumentError("--data needs --local");
   const k8s::PluginHost plugins{&env::RunAndCaptureOutput, env::StandardInputIsTerminal()};
   DOHLE_ASSIGN_OR_RETURN(const k8s::ServerAccess access,
                          k8s::ReadKubeconfig(env.file_system, SelectedKubeconfig(invocation),

@@ -1,4 +1,5 @@
-// Applies the flags --kubeconfig, --context and --namespace as kubectl does. Only the main thread may call these
+// Selects the API that holds the resources. That is the store of local mode if the invocation has the flag --local.
+// Otherwise the flags --kubeconfig, --context and --namespace apply as they do for kubectl. Only the main thread may call these
 // functions, because they read files and may run a credential plugin that prompts the user.
 #pragma once
 
@@ -6,11 +7,20 @@
 #include <string>
 #include <vector>
 
-#include "cli/core/command_spec.h"
+#include "cli/core/parser.h"
 #include "lib/env/env.h"
 #include "operator/k8s/client.h"
 
 namespace dohle::cli {
+
+// Adds `--local dohle-local` to `line` if that directory exists and nothing selects another cluster. A command for
+// brokers that has no flag for a Cluster uses the directory only while an operator runs for it.
+void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal);
+
+// These two require --local. They return the data directory, and the start of a command line that runs this tool
+// for the same local mode.
+std::string LocalDataDirectory(const Invocation& invocation);
+std::string LocalToolCommand(const Invocation& invocation);
 
 // Returns the selected namespace without reading any credentials.
 StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocation);

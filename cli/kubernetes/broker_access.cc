@@ -64,7 +64,8 @@ std::vector<BrokerPod> BrokerPodsOf(const std::vector<k8s::Json>& pods, std::str
       const auto addresses = kafka::client::ParseBootstrapServers(entry.substr(prefix.size()));
       if (!addresses.ok()) continue;
       const auto position = k8s::ReadyStatus(pod) == "True" ? found.begin() + ready++ : found.end();
-      found.insert(position, {k8s::NameOf(pod).name, addresses->front()});
+      found.insert(position,
+                   {k8s::NameOf(pod).name, addresses->front(), k8s::FindString(pod, "status.podIP")});
     }
   }
   return found;

@@ -28,6 +28,7 @@ StatusOr<ChosenListener> ChooseListener(const k8s::Json& cluster,
 struct BrokerPod {
   std::string name;
   env::Endpoint advertised;
+  std::string ip = {};
 };
 
 // Returns the running Pods that serve `listener`, with the ready ones first. The addresses come from the Pods'

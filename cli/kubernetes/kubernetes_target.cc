@@ -32,7 +32,8 @@ Status ExplainApiError(const Status& status, std::string_view permission, const 
       permission, ns, Message(status));
 }
 
-// Connects to the Pod that advertises an address. It must be used on the executor of the API client.
+// Connects to the Pod that advertises an address. It must be used on the executor of the API client. In local mode,
+// `kubectl` is empty, because every Pod has a loopback address of this machine.
 class PodTransport final : public env::Transport {
  public:
   PodTransport(env::Transport& tcp, k8s::Client& client, k8s::ObjectName cluster, ChosenListener listener,
@@ -52,6 +53,10 @@ class PodTransport final : public env::Transport {
     const auto listed = co_await k8s::ListAll(&client_, k8s::kPods, options);
     if (!listed.ok()) co_return ExplainApiError(listed.status(), "list pods", cluster_.ns);
     pods_ = BrokerPodsOf(*listed, listener_.name);
+    // Local mode replaces the DNS names in a Pod's arguments with addresses.
+    for (BrokerPod& pod : pods_) {
+      if (kubectl_.empty()) pod.advertised.host = pod.ip;
+    }
     stale_at_ = executor.clock().Now() + kMaxPodListAge;
     co_return OkStatus();
   }
@@ -59,6 +64,7 @@ class PodTransport final : public env::Transport {
   env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
                                                                 env::Endpoint endpoint,
                                                                 absl::Duration timeout) override {
+    if (kubectl_.empty()) co_return co_await tcp_.Connect(executor, endpoint, timeout);
     // The last list serves if the API client's token has expired, because kubectl renews its own token.
     const Status refreshed = co_await RefreshPods(executor);
     PortForward forward{.kubectl = kubectl_, .port = listener_.port};
@@ -113,14 +119,14 @@ class KubernetesTarget final : public Target {
       }
       DOHLE_ASSIGN_OR_RETURN(name_.name, ClusterName(k8s::FindString(user_, "spec.cluster")));
     }
-    return ClusterApi{.client = client_.get(), .ns = name_.ns, .cluster = name_.name};
+    return ClusterApi{client_.get(), name_.ns, name_.name, invocation_.Value("--local")};
   }
 
   StatusOr<Access> Open() override {
     // Ignoring the user's own credentials would silently run the command as a super user.
     if (invocation_.Has("--command-config") || invocation_.Has("-X")) {
       return absl::InvalidArgumentError(
-          "--command-config and -X need --bootstrap-server. On Kubernetes, choose the credentials with "
+          "--command-config and -X need --bootstrap-server. For a Cluster, choose the credentials with "
           "--as-user");
     }
     DOHLE_RETURN_IF_ERROR(Api().status());
@@ -132,13 +138,15 @@ class KubernetesTarget final : public Target {
     DOHLE_ASSIGN_OR_RETURN(const ChosenListener listener, ChooseListener(cluster, login));
     DOHLE_ASSIGN_OR_RETURN(const ClientSecurity security,
                            login ? UserSecurity(user_, *login, listener.tls) : NodeSecurity(listener.tls));
-    tcp_.emplace(env_.transport, *client_, name_, listener, KubectlCommand(invocation_, name_.ns));
+    const bool is_local = invocation_.Has("--local");
+    tcp_.emplace(env_.transport, *client_, name_, listener,
+                 is_local ? std::vector<std::string>() : KubectlCommand(invocation_, name_.ns));
     DOHLE_RETURN_IF_ERROR(env::RunAndWait(executor_, tcp_->RefreshPods(executor_)));
     if (tcp_->pods().empty()) {
       return UnavailableError(
-          "no broker of the Cluster {0} is running with the listener {2}. Run `kubectl dohle "
-          "status {0} -n {1}` to see why",
-          name_.name, name_.ns, listener.name);
+          "no broker of the Cluster {0} is running with the listener {2}. Run `{3} status {0} -n {1}` to see "
+          "why",
+          name_.name, name_.ns, listener.name, is_local ? LocalToolCommand(invocation_) : "kubectl dohle");
     }
     return AddSecurity(security);
   }
@@ -162,15 +170,20 @@ class KubernetesTarget final : public Target {
   }
 
  private:
+  // Such an error explains itself.
+  bool IsLocalModeDown(const Status& status) const {
+    return invocation_.Has("--local") && absl::IsUnavailable(status);
+  }
+
   StatusOr<Json> Get(const k8s::Resource& resource, const std::string& name) {
     StatusOr<Json> object = env::RunAndWait(executor_, client_->Get(resource, {name_.ns, name}));
-    if (object.ok()) return object;
+    if (object.ok() || IsLocalModeDown(object.status())) return object;
     return ExplainApiError(object.status(), fmt::format("get the {} {}", resource.kind, name), name_.ns);
   }
 
   StatusOr<std::vector<Json>> List(const k8s::Resource& resource) {
     auto listed = env::RunAndWait(executor_, k8s::ListAll(client_.get(), resource, {.ns = name_.ns}));
-    if (listed.ok()) return listed;
+    if (listed.ok() || IsLocalModeDown(listed.status())) return listed;
     return ExplainApiError(listed.status(), fmt::format("list {}.{}", resource.plural, resource.group),
                            name_.ns);
   }
@@ -212,8 +225,11 @@ class KubernetesTarget final : public Target {
     DOHLE_ASSIGN_OR_RETURN(SecretData data,
                            ReadSecret(resources::NodeSecretName(name_.name), {trust_store, key_store}));
     // The key store holds the key followed by its certificates.
-    return ClientSecurity{
+    ClientSecurity security{
         .tls = true, .trusted_certificates = data[trust_store], .private_key = data[key_store]};
+    // The certificate lacks the addresses of local mode. As among the nodes, the Cluster's own authority suffices.
+    security.verify_host_name = !invocation_.Has("--local");
+    return security;
   }
 
   StatusOr<ClientSecurity> UserSecurity(const Json& user, api::AuthenticationType login, bool tls) {

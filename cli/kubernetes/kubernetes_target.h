@@ -4,6 +4,8 @@
 // Pod with that address. TLS therefore verifies the real host names. The credentials come from the Secret of the User
 // that --as-user names, or else from the Secret of the nodes, which are super users. They stay in memory. Every
 // request to Kubernetes carries the caller's own identity, so RBAC decides who gets access.
+//
+// With --local, the target reads the same resources from the store of local mode, and connects to the Pods directly.
 #pragma once
 
 #include <memory>
@@ -14,7 +16,7 @@
 
 namespace dohle::cli {
 
-// Returns the target that --kubeconfig, --context, --namespace, --cluster and --as-user select. `env` must belong to
+// Returns the target that --local, --kubeconfig, --context, --namespace, --cluster and --as-user select. `env` must belong to
 // a PosixEnv. Destroy the target after the executors have stopped, and before `env` is destroyed.
 std::unique_ptr<Target> MakeKubernetesTarget(env::Env& env, Invocation invocation);
 

@@ -81,9 +81,9 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
                     fmt::format("{}: approved plan {}\n", name, command.plan_id)};
     case Action::kRoll:
       return Change{Annotate(resources::kRollAnnotation, k8s::FormatTime(now_ms)),
-                    fmt::format("{}: the brokers will be restarted. Run `kubectl dohle status {} --watch` to "
+                    fmt::format("{}: the brokers will be restarted. Run `{} status {} --watch` to "
                                 "follow the progress.\n",
-                                name, cluster.name.name)};
+                                name, command.program, cluster.name.name)};
     case Action::kOpenWindow: {
       if (command.window_length == absl::ZeroDuration()) {
         return Change{Annotate(resources::kOpenWindowAnnotation, ""),
@@ -180,18 +180,18 @@ env::Task<StatusOr<std::string>> RequestForNode(k8s::Client* client, PluginComma
   }
   if (uids.empty()) {
     co_return MakeStatus(StatusCode::kNotFound,
-                         "the Cluster {0} has no {1} for the id {2}. Run `kubectl dohle status {0}` to list "
+                         "the Cluster {0} has no {1} for the id {2}. Run `{3} status {0}` to list "
                          "its brokers and controllers",
-                         name.name, resource.kind, command.brokers.front());
+                         name.name, resource.kind, command.brokers.front(), command.program);
   }
   const Json patch = Annotate(
       restart ? resources::RestartAnnotation(id) : resources::ReplaceVolumesAnnotation(id), Joined(uids));
   DOHLE_CO_RETURN_IF_ERROR(co_await k8s::Patch(client, k8s::kClusters, name, patch));
   co_return fmt::format(
-      "{}: {} {} will {} as soon as that is safe. Run `kubectl dohle plan {}` to see what the operator is "
+      "{}: {} {} will {} as soon as that is safe. Run `{} plan {}` to see what the operator is "
       "waiting for.\n",
       ToString(name), resources::ComponentOf(id), id, restart ? "be restarted" : "get new volumes",
-      name.name);
+      command.program, name.name);
 }
 
 env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand command, std::string ns,
@@ -231,8 +231,8 @@ env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand co
 }
 
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns) {
-  std::vector<std::string> arguments = {"logs", "--namespace", ns, "--container",
-                                        std::string(resources::kBrokerContainer)};
+  std::vector<std::string> arguments = {"logs", "--namespace", ns, "--container", command.container};
+  if (command.previous) arguments.emplace_back("--previous");
   if (!command.kubeconfig.empty()) arguments.insert(arguments.end(), {"--kubeconfig", command.kubeconfig});
   if (!command.context.empty()) arguments.insert(arguments.end(), {"--context", command.context});
   if (command.follow) arguments.emplace_back("--follow");

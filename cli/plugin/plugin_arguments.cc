@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "operator/resources/names.h"
+
 namespace dohle::plugin {
 namespace {
 
@@ -32,7 +34,9 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
 // Ignoring one of these common flags could change another cluster than the user meant.
 Status RejectBrokerFlags(Action action, const cli::Invocation& invocation) {
   for (const char* flag : {"--bootstrap-server", "--command-config", "--cluster", "--as-user"}) {
-    if (!invocation.Has(flag)) continue;
+    const bool names_the_cluster =
+        std::string_view(flag) == "--cluster" && invocation.arguments.empty() && action != Action::kImport;
+    if (!invocation.Has(flag) || names_the_cluster) continue;
     return InvalidArgumentError("{} applies only to commands that connect to brokers", flag);
   }
   if (action == Action::kReport || invocation.Value("--output") != "json") return OkStatus();
@@ -49,10 +53,22 @@ StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
 
 }  // namespace
 
+std::optional<std::pair<std::string, std::string>> SplitPodName(std::string_view pod) {
+  for (const std::string_view role : {"-broker-", "-controller-"}) {
+    const size_t at = pod.rfind(role);
+    if (at == std::string_view::npos || !IsBrokerId(pod.substr(at + role.size()))) continue;
+    return std::pair(std::string(pod.substr(0, at)), std::string(pod.substr(at + role.size())));
+  }
+  return std::nullopt;
+}
+
 StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& invocation) {
   DOHLE_RETURN_IF_ERROR(RejectBrokerFlags(action, invocation));
   PluginCommand command{.action = action,
+                        .cluster = invocation.Value("--cluster"),
                         .follow = invocation.Has("--follow"),
+                        .previous = invocation.Has("--previous"),
+                        .container = invocation.Value("--container", resources::kBrokerContainer),
                         .watch = invocation.Has("--watch"),
                         .files = invocation.Values("--filename"),
                         .new_name = invocation.Value("--name"),
@@ -69,7 +85,10 @@ StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& 
         "file, use -f {}",
         command.cluster, command.cluster);
   }
-  if (command.action == Action::kApprove) {
+  if (const auto pod = SplitPodName(words[0]); pod && action == Action::kLogs && words.size() == 1) {
+    command.cluster = pod->first;
+    command.brokers = {pod->second};
+  } else if (command.action == Action::kApprove) {
     command.plan_id = words[1];
   } else if (command.action == Action::kOpenWindow && words.size() > 1) {
     DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words[1]));

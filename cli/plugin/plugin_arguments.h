@@ -1,7 +1,9 @@
 // Validates the arguments of the commands in plugin_commands.h.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -29,12 +31,19 @@ struct PluginCommand {
     kImport,
   };
   Action action = Action::kStatus;
-  std::string cluster;  // For import, it names a Kafka resource, and empty means all of them.
+  // The start of a command line that reaches the same API, for advice.
+  std::string program = "kubectl dohle";
+  // If it is empty, the only Cluster of the namespace is meant. For import, it names a Kafka resource, and empty
+  // means all of them.
+  std::string cluster;
   // For fence and unfence, a single "*" means all brokers. For other commands, there is at most one id.
   std::vector<std::string> brokers;
   std::string plan_id;  // Used only by approve.
-  bool follow = false;  // Used only by logs.
-  bool watch = false;   // Used only by status.
+  // The next three are used only by logs.
+  bool follow = false;
+  bool previous = false;
+  std::string container;
+  bool watch = false;  // Used only by status.
   // These are used only by import. Without files, it reads the API server. The file "-" is standard input.
   std::vector<std::string> files;
   std::string new_name;
@@ -45,6 +54,10 @@ struct PluginCommand {
   // Used only by open-window. Zero ends a window that the command has opened.
   absl::Duration window_length = absl::Hours(1);
 };
+
+// Splits the name of a node's Pod, such as "main-broker-2", into the name of its Cluster and its id. Returns nothing
+// for any other name.
+std::optional<std::pair<std::string, std::string>> SplitPodName(std::string_view pod);
 
 // Returns kInvalidArgument with a message for the user if an argument or a flag is invalid for `action`. The parser
 // must have checked the number of arguments. The function is pure.

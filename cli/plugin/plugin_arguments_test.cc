@@ -28,6 +28,14 @@ TEST(PluginArgumentsTest, ReadsBrokersAndPlans) {
   EXPECT_EQ(ReadPluginCommand(Action::kApprove, {{"main", "3f"}, {}})->plan_id, "3f");
 }
 
+TEST(PluginArgumentsTest, LogsAcceptsTheNameOfAPod) {
+  const PluginCommand command =
+      ReadPluginCommand(Action::kLogs, {{"a-broker-b-controller-1000"}, {}}).value();
+  EXPECT_EQ(command.cluster, "a-broker-b");
+  EXPECT_THAT(command.brokers, ElementsAre("1000"));
+  EXPECT_EQ(ReadPluginCommand(Action::kLogs, {{"a-broker-1", "2"}, {}})->cluster, "a-broker-1");
+}
+
 TEST(PluginArgumentsTest, ExplainsUsageErrors) {
   EXPECT_THAT(ErrorOf(Action::kImport, {{"strimzi.yaml"}, {}}), HasSubstr("use -f strimzi.yaml"));
   EXPECT_THAT(ErrorOf(Action::kFence, {{"main", "main-broker-0"}, {}}), HasSubstr("expected a broker id"));

@@ -8,8 +8,10 @@
 #include "cli/plugin/plugin.h"
 #include "cli/plugin/recover_command.h"
 #include "cli/plugin/status_watch.h"
+#include "lib/base/text_list.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/standard_streams.h"
+#include "operator/local/pod_plan.h"
 #include "operator/local/yaml_document.h"
 
 namespace dohle::cli {
@@ -22,6 +24,33 @@ using Verb = PluginCommand::Action;
 Status ShowLogs(const PluginCommand& command, const std::string& ns) {
   std::vector<std::string> arguments = LogsArguments(command, ns);
   arguments.insert(arguments.begin(), "kubectl");
+  return env::ExecProgram(arguments);
+}
+
+// Replaces this process with `tail`. Each file of local mode holds all runs of a container, so --previous changes
+// nothing, and the command also works while no operator runs.
+Status ShowLocalLogs(env::FileSystem& files, const std::string& data_directory, const PluginCommand& command,
+                     const std::string& ns) {
+  const std::string directory = env::ParentPath(local::ContainerLogFile(data_directory, {}, ""));
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, files.List(directory));
+  std::vector<std::string> paths;
+  for (const env::DirectoryEntry& entry : entries) {
+    const std::vector<std::string_view> parts = NonEmptyParts(entry.name, '_');
+    const auto pod = plugin::SplitPodName(parts.size() == 3 ? parts[1] : "");
+    if (!pod || (!command.cluster.empty() && pod->first != command.cluster) ||
+        (!command.brokers.empty() && pod->second != command.brokers.front()))
+      continue;
+    const std::string path =
+        local::ContainerLogFile(data_directory, {ns, std::string(parts[1])}, command.container);
+    if (path.ends_with("/" + entry.name)) paths.push_back(path);
+  }
+  if (paths.empty())
+    return MakeStatus(StatusCode::kNotFound, "{} has no such log. Run `{} status` to list the nodes",
+                      directory, command.program);
+  std::vector<std::string> arguments = {"tail", "-n", "+1"};
+  if (command.follow) arguments.emplace_back("-F");
+  arguments.emplace_back("--");
+  arguments.insert(arguments.end(), paths.begin(), paths.end());
   return env::ExecProgram(arguments);
 }
 
@@ -57,8 +86,8 @@ Status RecoverQuorum(Session& session, k8s::Client* client, PluginCommand comman
   DOHLE_ASSIGN_OR_RETURN(const std::string approved,
                          session.Wait(RunPlugin(client, command, ns, session.env().clock.WallTimeMs())));
   DOHLE_RETURN_IF_ERROR(session.Wait(AwaitRecoveryStart(client, name, plan)));
-  return session.terminal().Write(
-      fmt::format("{}Run `kubectl dohle status {} --watch` to follow the progress.\n", approved, name.name));
+  return session.terminal().Write(fmt::format("{}Run `{} status {} --watch` to follow the progress.\n",
+                                              approved, command.program, name.name));
 }
 
 std::optional<plugin::Screen> CurrentScreen() {
@@ -91,9 +120,20 @@ env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
 }
 
 Status RunVerb(Verb verb, const Invocation& invocation, Session& session) {
-  DOHLE_ASSIGN_OR_RETURN(const PluginCommand command, plugin::ReadPluginCommand(verb, invocation));
+  DOHLE_ASSIGN_OR_RETURN(PluginCommand command, plugin::ReadPluginCommand(verb, invocation));
+  command.program = session.options().program;
   if (!command.files.empty()) return ImportFiles(session.terminal(), command);
+  const bool is_local = invocation.Has("--local");
+  if (is_local && verb == Verb::kImport)
+    return absl::InvalidArgumentError(
+        "local mode has no resources of Strimzi. Use -f FILE, or `kubectl dohle import`");
   DOHLE_ASSIGN_OR_RETURN(const std::string ns, SelectedNamespace(session.env(), invocation));
+  if (is_local && verb == Verb::kLogs)
+    return ShowLocalLogs(session.env().file_system, LocalDataDirectory(invocation), command, ns);
+  if (invocation.arguments.empty() && verb != Verb::kImport) {
+    DOHLE_ASSIGN_OR_RETURN(const ClusterApi selected, session.Api());
+    command.cluster = selected.cluster;
+  }
   if (verb == Verb::kLogs) return ShowLogs(command, ns);
   DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
   const Status status = RunWithClient(session, client.get(), command, ns);
@@ -113,13 +153,13 @@ Status Handle(const Invocation& invocation, Session& session) {
 Subject PluginCommands() {
   return {
       "",
-      "Operates a Cluster on Kubernetes.",
+      "Operates a Cluster on Kubernetes or in local mode.",
       {{"status",
-        "CLUSTER",
+        "[CLUSTER]",
         "Shows the brokers, the conditions and the pending steps.",
         Handle<Verb::kStatus>,
         {{"-w,--watch", "", "Keeps showing the status, with progress bars for restarts and reassignments."}}},
-       {"plan", "CLUSTER", "Shows the operator's next steps and what blocks them.", Handle<Verb::kPlan>},
+       {"plan", "[CLUSTER]", "Shows the operator's next steps and what blocks them.", Handle<Verb::kPlan>},
        {"approve", "CLUSTER PLAN-ID", "Approves a plan that is waiting for approval.",
         Handle<Verb::kApprove>},
        {"roll", "CLUSTER", "Starts a rolling restart of all brokers.", Handle<Verb::kRoll>},
@@ -143,11 +183,14 @@ Subject PluginCommands() {
         {},
         "It shows what may be lost, and asks for confirmation unless you pass --yes."},
        {"logs",
-        "CLUSTER [BROKER]",
+        "[CLUSTER] [BROKER]",
         "Prints the logs of one broker or of all brokers.",
         Handle<Verb::kLogs>,
-        {{"-f,--follow", "", "Keeps printing new lines."}}},
-       {"report", "CLUSTER", "Prints a JSON report for support requests, with secrets redacted.",
+        {{"-f,--follow", "", "Keeps printing new lines."},
+         {"-p,--previous", "", "Prints the log of the previous run. In local mode, every log includes it."},
+         {"-c,--container", "NAME", "Selects another container than that of the broker."}},
+        "The name of a Pod, such as main-broker-0, may replace both arguments."},
+       {"report", "[CLUSTER]", "Prints a JSON report for support requests, with secrets redacted.",
         Handle<Verb::kReport>},
        {"import",
         "[KAFKA]",

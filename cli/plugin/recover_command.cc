@@ -23,7 +23,7 @@ env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::Ob
     if (!plan.id.empty()) co_return plan;
     if (plan.description.empty())
       plan.description =
-          "The operator has not seen a lost majority. `kubectl dohle status` shows what it has seen.";
+          "The operator has not seen a lost majority. The command `status` shows what it has seen.";
     if (k8s::FindString(*cluster, "status.quorumRecovery.phase") != "Observing" ||
         second == kMaxWaitSeconds) {
       co_return FailedPreconditionError("There is no recovery to approve for {}. {}", ToString(name),

@@ -131,7 +131,8 @@ Status RunProfileDelete(const Invocation& invocation, Session& session) {
 // Returns the profile that applies without --profile.
 std::string ImplicitProfile(const CommandLine& line, Terminal& terminal) {
   // A profile's credentials must not reach the brokers that something else has selected.
-  bool other = line.on_kubernetes || !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
+  bool other = line.on_kubernetes || line.for_operator ||
+               !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
                !terminal.Variable("DOHLE_COMMAND_CONFIG").empty();
   for (const char* flag : {"--bootstrap-server", "--command-config", "--local"})
     other |= line.invocation.Has(flag);

@@ -57,12 +57,14 @@ StatusOr<k8s::Client*> LocalMode::OpenStore() {
   return store_.get();
 }
 
-http::HttpRoute LocalMode::ObjectsRoute() {
+std::vector<http::HttpRoute> LocalMode::Routes() {
   k8s::Client* store = store_.get();
-  return {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive};
+  return {api_.Route(store),
+          {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive}};
 }
 
 Status LocalMode::Start(const env::Endpoint& http) {
+  DOHLE_RETURN_IF_ERROR(api_.Publish(env_.file_system, options_.data_directory, http));
   DOHLE_RETURN_IF_ERROR(
       env_.file_system.WriteFileAtomically(HttpAddressFile(options_.data_directory), ToString(http)));
   local::PodRunner::Options pods{options_.data_directory, options_.program_directory};
@@ -87,6 +89,7 @@ env::Task<void> LocalMode::Stop() {
   if (proxy_ != nullptr) proxy_->Stop();
   if (client_configs_ != nullptr) client_configs_->Stop();
   if (pods_ != nullptr) co_await pods_->Stop();
+  static_cast<void>(env_.file_system.Remove(ApiAccessFile(options_.data_directory)));
   static_cast<void>(env_.file_system.Remove(HttpAddressFile(options_.data_directory)));
 }
 

@@ -24,6 +24,7 @@
 #include "operator/local/pod_runner.h"
 #include "operator/local/service_proxy.h"
 #include "operator/local_mode/client_configs.h"
+#include "operator/local_mode/local_api.h"
 
 namespace dohle {
 
@@ -42,12 +43,12 @@ class LocalMode {
   // uses the data directory, or if the stored objects cannot be read. All other methods require that it has
   // succeeded.
   StatusOr<k8s::Client*> OpenStore();
-  // Returns the HTTP route from which the commands `get`, `describe` and `delete` read the stored objects.
-  // Every user of the machine can reach it, so it omits the values of Secrets.
-  http::HttpRoute ObjectsRoute();
+  // Returns the route of local_api.h, and the page /objects, which lists all stored objects for scripts. Every
+  // user of the machine can read that page, so it omits the values of Secrets.
+  std::vector<http::HttpRoute> Routes();
 
-  // Starts the other components. `http` is the address that serves ObjectsRoute(). Fails if that address
-  // cannot be written to HttpAddressFile().
+  // Starts the other components. `http` is the address that serves Routes(). Fails if that address cannot be
+  // written to the data directory.
   Status Start(const env::Endpoint& http);
   // Stops reading the manifest directory.
   void StopApplyingManifests();
@@ -65,6 +66,7 @@ class LocalMode {
   env::Executor& executor_;
   env::ProcessLauncher& launcher_;
   const Options options_;
+  const LocalApiServer api_;
   std::unique_ptr<env::FileLock> lock_;
   std::unique_ptr<local::ApiStore> store_;
   std::unique_ptr<local::PodRunner> pods_;
