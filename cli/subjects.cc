@@ -8,6 +8,7 @@
 #include "cli/group/group_commands.h"
 #include "cli/log/log_commands.h"
 #include "cli/plugin/plugin_commands.h"
+#include "cli/plugin/resource_commands.h"
 #include "cli/profile/profiles.h"
 #include "cli/security/acl_commands.h"
 #include "cli/security/quota_commands.h"
@@ -31,6 +32,7 @@ std::vector<Subject> AllSubjects() {
   subjects.push_back(LogCommands());
   subjects.push_back(DoctorCommands());
   subjects.push_back(PluginCommands());
+  subjects.push_back(ResourceCommands());
   subjects.push_back(ProfileCommands());
   subjects.push_back(CompletionCommands());
   return subjects;

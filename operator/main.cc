@@ -23,7 +23,6 @@
 #include "operator/api/user.h"
 #include "operator/commands/check.h"
 #include "operator/commands/command_line.h"
-#include "operator/commands/local_commands.h"
 #include "operator/k8s/credentials.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
@@ -272,21 +271,23 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   return 0;
 }
 
-int RunCommand(env::PosixEnv& posix, const OperatorCommand& command) {
+int Check(env::PosixEnv& posix, const OperatorCommand& command) {
+  log::LogToStderr();
   posix.Start();
   env::Env& env = posix.env();
-  StatusOr<std::string> text = MakeStatus(StatusCode::kInternal, "the command did not run");
-  if (command.action == OperatorCommand::Action::kCheck) {
-    text = env::RunAndWait(*env.executors[0], RunCheck(&env, command));
-  } else {
-    const std::string directory = env::AbsolutePath(*command.local_directory);
-    text = env::RunAndWait(*env.executors[0],
-                           RunLocalCommand(&env, command, directory, DataDirectory(command, directory)));
-  }
+  const StatusOr<std::string> text = env::RunAndWait(*env.executors[0], RunCheck(&env, command));
   posix.Stop();
   if (!text.ok()) return Fail(text.status());
   std::fwrite(text->data(), 1, text->size(), stdout);
   return 0;
+}
+
+// Keeps the scripts working that were written when this program had the commands of local mode. They expect no
+// question before a deletion.
+int ForwardToTool(int argc, char** argv) {
+  std::vector<std::string> words = {env::JoinPath(env::ParentPath(env::OwnProgramPath()), "dohle"), "--yes"};
+  words.insert(words.end(), argv + 1, argv + argc);
+  return Fail(env::ExecProgram(words));
 }
 
 // Makes glibc return large blocks, such as a metrics page or a snapshot of thousands of topics, to the kernel
@@ -310,16 +311,14 @@ int Main(int argc, char** argv) {
     std::printf("dohle-operator %s\n", kOperatorVersion);
     return 0;
   }
+  if (command->action == OperatorCommand::Action::kForward) return ForwardToTool(argc, argv);
   SetUpLog(*command);
-  // The stored objects hold Secrets, and so may the manifests that `apply` and `delete` write.
+  // The stored objects hold Secrets, and another file holds the token that gives access to them.
   if (command->local_directory) env::CreateFilesPrivately();
   // The whole operator runs on one executor, so one event loop is enough.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
-  if (command->action != OperatorCommand::Action::kServe) {
-    log::LogToStderr();
-    return RunCommand(posix, *command);
-  }
+  if (command->action == OperatorCommand::Action::kCheck) return Check(posix, *command);
   return command->local_directory ? ServeLocally(posix, *command) : ServeOnKubernetes(posix, *command);
 }
 

@@ -16,6 +16,11 @@ std::string SelectedKubeconfig(const Invocation& invocation) {
                              env::EnvironmentVariable("HOME"));
 }
 
+env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
+  client.reset();
+  co_return;
+}
+
 }  // namespace
 
 void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
@@ -69,6 +74,14 @@ StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invoca
   k8s::RestClient::Options options{.version = kToolVersion};
   DOHLE_ASSIGN_OR_RETURN(options.request_timeout, invocation.Duration("--timeout", options.request_timeout));
   return k8s::RestClient::Open(access, std::move(options), env);
+}
+
+Status WithApiClient(Session& session, const Invocation& invocation,
+                     const std::function<Status(k8s::Client*)>& use) {
+  DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
+  const Status status = use(client.get());
+  session.Wait(DestroyOnExecutor(client));
+  return status;
 }
 
 std::vector<std::string> KubectlCommand(const Invocation& invocation, const std::string& ns) {

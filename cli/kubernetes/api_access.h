@@ -28,6 +28,9 @@ StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocat
 // Returns a client of the selected API server without connecting. The client must be destroyed on the first
 // executor of `env`, or after that executor has stopped.
 StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invocation& invocation);
+// Opens such a client, and calls `use` with it on the main thread.
+Status WithApiClient(Session& session, const Invocation& invocation,
+                     const std::function<Status(k8s::Client*)>& use);
 
 // Returns the start of a command line that runs kubectl in the namespace `ns` of the selected API server.
 std::vector<std::string> KubectlCommand(const Invocation& invocation, const std::string& ns);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/plugin/cluster_progress.h"
+#include "cli/plugin/events.h"
 #include "cli/plugin/plugin_text.h"
 #include "lib/base/text_list.h"
 #include "operator/api/kinds.h"
@@ -34,9 +35,6 @@ constexpr std::array<const k8s::Resource*, 7> kReported = {
     &k8s::kPods,           &k8s::kPersistentVolumeClaims, &k8s::kServices,
     &k8s::kConfigMaps,     &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets,
     &k8s::kNetworkPolicies};
-
-// The same events as k8s::kEvents, in the core API group.
-constexpr k8s::Resource kCoreEvents{"", "v1", "Event", "events"};
 
 std::string Joined(const std::set<std::string>& words) { return fmt::format("{}", fmt::join(words, ",")); }
 
@@ -113,8 +111,7 @@ StatusOr<Change> ChangeFor(const PluginCommand& command, const k8s::ObjectMeta& 
 }
 
 bool RegardsOneOf(const Json& event, const std::vector<Json>& objects) {
-  // The two API groups have different names for this field.
-  const Json* subject = k8s::Find(event, event.contains("regarding") ? "regarding" : "involvedObject");
+  const Json* subject = k8s::Find(event, "regarding");
   if (subject == nullptr) return false;
   return std::any_of(objects.begin(), objects.end(), [&](const Json& object) {
     return k8s::FindString(*subject, "kind") == k8s::FindString(object, "kind") &&
@@ -149,11 +146,7 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
       if (k8s::FindString(object, "spec.cluster") == name.name) objects.push_back(std::move(object));
     }
   }
-  StatusOr<std::vector<Json>> events = co_await k8s::ListAll(client, k8s::kEvents, everything);
-  if (absl::IsPermissionDenied(events.status())) {
-    // The built-in roles view, edit and admin may list events only in the core API group.
-    events = co_await k8s::ListAll(client, kCoreEvents, everything);
-  }
+  StatusOr<std::vector<Json>> events = co_await ListEvents(client, name.ns);
   if (!events.ok()) co_return events.status();
   std::erase_if(*events, [&](const Json& event) { return !RegardsOneOf(event, objects); });
   std::move(events->begin(), events->end(), std::back_inserter(objects));

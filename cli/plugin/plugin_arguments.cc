@@ -31,17 +31,12 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
   return words;
 }
 
-// Ignoring one of these common flags could change another cluster than the user meant.
-Status RejectBrokerFlags(Action action, const cli::Invocation& invocation) {
-  for (const char* flag : {"--bootstrap-server", "--command-config", "--cluster", "--as-user"}) {
-    const bool names_the_cluster =
-        std::string_view(flag) == "--cluster" && invocation.arguments.empty() && action != Action::kImport;
-    if (!invocation.Has(flag) || names_the_cluster) continue;
-    return InvalidArgumentError("{} applies only to commands that connect to brokers", flag);
-  }
+Status RejectUnusedFlags(Action action, const cli::Invocation& invocation) {
+  DOHLE_RETURN_IF_ERROR(
+      RejectFlagsForBrokers(invocation, invocation.arguments.empty() && action != Action::kImport));
   if (action == Action::kReport || invocation.Value("--output") != "json") return OkStatus();
   return absl::InvalidArgumentError(
-      "this command has no JSON output. Use `kubectl get clusters.dohle.dev -o json`");
+      "this command has no JSON output. Use the command `get clusters -o json`");
 }
 
 StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
@@ -53,6 +48,14 @@ StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
 
 }  // namespace
 
+Status RejectFlagsForBrokers(const cli::Invocation& invocation, bool accepts_cluster) {
+  for (const std::string_view flag : {"--bootstrap-server", "--command-config", "--cluster", "--as-user"}) {
+    if (!invocation.Has(flag) || (flag == "--cluster" && accepts_cluster)) continue;
+    return InvalidArgumentError("{} applies only to commands that connect to brokers", flag);
+  }
+  return OkStatus();
+}
+
 std::optional<std::pair<std::string, std::string>> SplitPodName(std::string_view pod) {
   for (const std::string_view role : {"-broker-", "-controller-"}) {
     const size_t at = pod.rfind(role);
@@ -63,7 +66,7 @@ std::optional<std::pair<std::string, std::string>> SplitPodName(std::string_view
 }
 
 StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& invocation) {
-  DOHLE_RETURN_IF_ERROR(RejectBrokerFlags(action, invocation));
+  DOHLE_RETURN_IF_ERROR(RejectUnusedFlags(action, invocation));
   PluginCommand command{.action = action,
                         .cluster = invocation.Value("--cluster"),
                         .follow = invocation.Has("--follow"),

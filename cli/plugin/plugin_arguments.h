@@ -55,6 +55,10 @@ struct PluginCommand {
   absl::Duration window_length = absl::Hours(1);
 };
 
+// Returns kInvalidArgument for a common flag that selects brokers, because a command that ignored it could act on
+// another cluster than the user meant. `accepts_cluster` exempts --cluster.
+Status RejectFlagsForBrokers(const cli::Invocation& invocation, bool accepts_cluster);
+
 // Splits the name of a node's Pod, such as "main-broker-2", into the name of its Cluster and its id. Returns nothing
 // for any other name.
 std::optional<std::pair<std::string, std::string>> SplitPodName(std::string_view pod);

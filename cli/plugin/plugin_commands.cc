@@ -114,11 +114,6 @@ Status RunWithClient(Session& session, k8s::Client* client, const PluginCommand&
   return terminal.Write(text);
 }
 
-env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
-  client.reset();
-  co_return;
-}
-
 Status RunVerb(Verb verb, const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(PluginCommand command, plugin::ReadPluginCommand(verb, invocation));
   command.program = session.options().program;
@@ -135,10 +130,8 @@ Status RunVerb(Verb verb, const Invocation& invocation, Session& session) {
     command.cluster = selected.cluster;
   }
   if (verb == Verb::kLogs) return ShowLogs(command, ns);
-  DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
-  const Status status = RunWithClient(session, client.get(), command, ns);
-  session.Wait(DestroyOnExecutor(client));
-  return status;
+  return WithApiClient(session, invocation,
+                       [&](k8s::Client* client) { return RunWithClient(session, client, command, ns); });
 }
 
 // As with kubectl, every failure has the exit code 1, except that a usage error has 2.

@@ -15,10 +15,10 @@ using Action = OperatorCommand::Action;
 
 constexpr std::string_view kProgram = "dohle-operator";
 constexpr cli::Command<Action> kCommands[] = {
-    {"get", Action::kGet, 1, 2, "KIND [NAME] --local DIR"},
-    {"describe", Action::kDescribe, 2, 2, "KIND NAME --local DIR"},
-    {"apply", Action::kApply, 1, 1, "FILE --local DIR"},
-    {"delete", Action::kDelete, 1, 2, "KIND NAME --local DIR, or delete FILE --local DIR"},
+    {"get", Action::kForward, 1, 2, "KIND [NAME] --local DIR"},
+    {"describe", Action::kForward, 2, 2, "KIND NAME --local DIR"},
+    {"apply", Action::kForward, 1, 1, "FILE --local DIR"},
+    {"delete", Action::kForward, 1, 2, "KIND NAME --local DIR, or delete FILE --local DIR"},
     {"check", Action::kCheck, 0, 0, "--ready HOST:PORT, or check --bootstrap HOST:PORT [--topics A,B]"},
     {"remove-finalizers", Action::kRemoveFinalizers, 0, 0, "[--watch-namespace NAME]"},
 };
@@ -85,23 +85,8 @@ Status SetAction(const std::vector<std::string>& words, OperatorCommand& command
     if (!command.local_directory) return OkStatus();
     return InvalidArgumentError("remove-finalizers works only on Kubernetes, so it does not accept --local");
   }
-  if (!command.local_directory) {
-    return InvalidArgumentError(
-        "this command works only in local mode. Specify the directory with --local DIR, or use "
-        "kubectl on Kubernetes");
-  }
-  const bool deletes_file = command.action == Action::kDelete && words.size() == 2;
-  // A file name has an extension, and a kind has none.
-  if (deletes_file && words[1].find('.') == std::string::npos) {
-    return cli::UsageError(kProgram, "delete requires either KIND NAME or the name of a manifest file");
-  }
-  if (command.action == Action::kApply || deletes_file) {
-    command.file = words[1];
-  } else {
-    command.kind = words[1];
-  }
-  if (words.size() > 2) command.name = words[2];
-  return OkStatus();
+  if (command.local_directory) return OkStatus();
+  return InvalidArgumentError("use `dohle {}` instead", words[0]);
 }
 
 }  // namespace
@@ -176,11 +161,6 @@ std::string_view OperatorHelpText() {
 
   dohle-operator [flags]                          Manages Clusters, Topics and Users on Kubernetes.
   dohle-operator --local DIR [flags]              Runs the resources that DIR describes on this machine.
-  dohle-operator get KIND [NAME] --local DIR      Lists resources, such as clusters, topics, users or pods.
-  dohle-operator describe KIND NAME --local DIR   Shows a resource with its status and events.
-  dohle-operator apply FILE --local DIR           Validates a manifest and copies it into DIR.
-  dohle-operator delete KIND NAME --local DIR     Deletes a resource and removes its document from DIR.
-  dohle-operator delete FILE --local DIR          Deletes all resources that the file describes.
   dohle-operator check --ready HOST:PORT          Waits up to 30 seconds for /readyz to report success.
   dohle-operator check --bootstrap HOST:PORT [--topics A,B]
       Waits up to 30 seconds until the cluster responds and all partitions of the given topics have leaders.

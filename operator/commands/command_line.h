@@ -13,10 +13,10 @@
 namespace dohle {
 
 struct OperatorCommand {
-  // kServe runs the operator. kGet, kDescribe, kApply and kDelete require `local_directory` (see
-  // local_commands.h). kCheck waits for an operator or a cluster (see check.h). kRemoveFinalizers removes the
+  // kServe runs the operator. kForward passes the command line to `dohle`, which has the commands get, describe,
+  // apply and delete. kCheck waits for an operator or a cluster (see check.h). kRemoveFinalizers removes the
   // operator's finalizer from the Topics on Kubernetes, so that they can be deleted without an operator.
-  enum class Action { kServe, kGet, kDescribe, kApply, kDelete, kCheck, kRemoveFinalizers, kHelp, kVersion };
+  enum class Action { kServe, kForward, kCheck, kRemoveFinalizers, kHelp, kVersion };
   Action action = Action::kServe;
 
   // The directory of manifests. If it is set, the operator runs in local mode, without Kubernetes.
@@ -56,10 +56,6 @@ struct OperatorCommand {
   bool check_tls = false;  // The parser also sets it if an authority or a certificate is given.
   std::string check_ca_file, check_certificate_file, check_key_file;
   std::string check_sasl_mechanism, check_user, check_password_file;
-
-  // The arguments of `get KIND [NAME]`, `describe KIND NAME`, `delete KIND NAME`, `delete FILE` and
-  // `apply FILE`.
-  std::string kind, name, file;
 };
 
 // Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user

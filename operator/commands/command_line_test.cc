@@ -68,28 +68,11 @@ TEST(OperatorCommandTest, RejectsUnknownLogLevelAndFormat) {
 }
 
 TEST(OperatorCommandTest, ParsesPositionalArguments) {
-  const auto get = Parse({"get", "topics", "--local", "d"});
-  ASSERT_TRUE(get.ok());
-  EXPECT_EQ(get->action, Action::kGet);
-  EXPECT_EQ(get->kind, "topics");
-  const auto describe = Parse({"--local", "d", "describe", "topic", "orders"});
-  ASSERT_TRUE(describe.ok());
-  EXPECT_EQ(describe->name, "orders");
-  const auto apply = Parse({"apply", "x.yaml", "--local", "d"});
-  ASSERT_TRUE(apply.ok());
-  EXPECT_EQ(apply->file, "x.yaml");
+  EXPECT_EQ(Parse({"get", "topics", "--local", "d"})->action, Action::kForward);
+  EXPECT_EQ(Parse({"--local", "d", "describe", "topic", "orders"})->action, Action::kForward);
   const auto check = Parse({"check", "--bootstrap", "h:1", "--topics=a,b"});
   ASSERT_TRUE(check.ok());
   EXPECT_EQ(check->check_topics, "a,b");
-}
-
-TEST(OperatorCommandTest, DeletesResourceOrFile) {
-  const auto resource = Parse({"delete", "topic", "a.b", "--local", "d"});
-  ASSERT_TRUE(resource.ok());
-  EXPECT_EQ(resource->kind + " " + resource->name + " " + resource->file, "topic a.b ");
-  const auto file = Parse({"delete", "a.yaml", "--local", "d"});
-  ASSERT_TRUE(file.ok());
-  EXPECT_EQ(file->kind + " " + file->name + " " + file->file, "  a.yaml");
 }
 
 TEST(OperatorCommandTest, AcceptsEmptyValues) {
@@ -116,7 +99,6 @@ TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
                                              {"frobnicate"},
                                              {"get", "--local", "d"},
                                              {"get", "topics"},
-                                             {"delete", "topic", "--local", "d"},
                                              {"check"},
                                              {"check", "--ready", "a:1", "--bootstrap", "b:1"}}) {
     const auto command = Parse(bad);

@@ -38,7 +38,7 @@ bool IsTransient(const Status& status) {
 std::string KeptNotice(const Kind& kind, const k8s::ObjectName& name, const std::string& directory) {
   return fmt::format(
       "{0} {1} is kept, although no manifest describes it any more. Restore its document, or delete it with "
-      "`dohle-operator delete {2} {1} --local {3}`.",
+      "`dohle delete {2} {1} --local {3}`.",
       kind.resource.kind, CommandLineName(name), absl::AsciiStrToLower(std::string(kind.resource.kind)),
       directory);
 }

@@ -17,7 +17,11 @@
 namespace dohle {
 namespace {
 
-// Serves all objects in the store, for `get` and `describe`.
+// The file holds "host:port" while the operator runs.
+std::string HttpAddressFile(const std::string& data_directory) {
+  return env::JoinPath(data_directory, "http-address");
+}
+
 env::Task<http::HttpResponse> AllObjects(k8s::Client* store) {
   k8s::Json all = k8s::Json::array();
   for (const local::Kind& kind : local::AllKinds()) {
@@ -103,10 +107,6 @@ std::vector<std::string> LocalMode::errors() const {
 
 std::vector<std::string> LocalMode::hints() const {
   return client_configs_ == nullptr ? std::vector<std::string>() : client_configs_->hints();
-}
-
-std::string HttpAddressFile(const std::string& data_directory) {
-  return env::JoinPath(data_directory, "http-address");
 }
 
 }  // namespace dohle

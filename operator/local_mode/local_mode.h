@@ -75,7 +75,4 @@ class LocalMode {
   std::unique_ptr<ClientConfigWriter> client_configs_;
 };
 
-// Returns the path of the file in which a running local operator stores its HTTP address as "host:port".
-std::string HttpAddressFile(const std::string& data_directory);
-
 }  // namespace dohle

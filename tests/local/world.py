@@ -165,7 +165,9 @@ class World:
         )
 
     def command(self, *words, ok=True):
-        code, out, err = run([executable(), *words, "--local", self.directory], check=False)
+        """Runs `dohle` for this World, and returns its output."""
+        tool = executable().with_name("dohle")
+        code, out, err = run([tool, *words, "--local", self.directory, "--yes"], check=False)
         check((code == 0) == ok, f"{words} exited with the unexpected code {code}\n{out}{err}")
         return out + err
 

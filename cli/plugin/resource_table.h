@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "operator/api/kinds.h"
 #include "operator/k8s/json.h"
+#include "operator/k8s/resource.h"
 
-namespace dohle {
+namespace dohle::plugin {
 
-// Returns a table of `objects` with their names and the printer columns of `kind`. Columns that kubectl shows
+// Returns a table of `objects` with their names and the printer columns of their kind. Columns that kubectl shows
 // only with `-o wide` are left out. `now_ms` is the Unix time, from which ages are computed.
-std::string ResourceTable(const api::Kind& kind, const std::vector<const k8s::Json*>& objects,
+std::string ResourceTable(const k8s::Resource& resource, const std::vector<k8s::Json>& objects,
                           int64_t now_ms);
 
-}  // namespace dohle
+}  // namespace dohle::plugin

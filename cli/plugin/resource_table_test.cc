@@ -1,4 +1,4 @@
-#include "operator/commands/resource_table.h"
+#include "cli/plugin/resource_table.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include "operator/api/encode.h"
 #include "operator/api/time_text.h"
 
-namespace dohle {
+namespace dohle::plugin {
 namespace {
 
 using k8s::Json;
@@ -23,7 +23,7 @@ TEST(ResourceTableTest, ShowsTheThroughputAndTheLagOfTopics) {
       R"({"metadata":{"name":"orders","creationTimestamp":"1970-01-01T00:00:01Z"},"spec":{"cluster":"main"}})");
   orders["status"] = api::EncodeStatus(status);
   const Json fresh = k8s::ReadJson(R"({"metadata":{"name":"new"},"status":{"conditions":7}})");
-  EXPECT_EQ(ResourceTable(*api::FindKind(k8s::kTopics), {&orders, &fresh}, 46'000),
+  EXPECT_EQ(ResourceTable(k8s::kTopics, {orders, fresh}, 46'000),
             "NAME    CLUSTER  PARTITIONS  REPLICAS  READY  IN         OUT      LAG    AGE\n"
             "orders  main     6           3         True   1.5 MiB/s  Unknown  3m20s  45s\n"
             "new" +
@@ -38,4 +38,4 @@ TEST(ResourceTableTest, DurationsLookLikeThoseOfKubectl) {
 }
 
 }  // namespace
-}  // namespace dohle
+}  // namespace dohle::plugin

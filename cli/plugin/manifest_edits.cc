@@ -1,4 +1,4 @@
-#include "operator/commands/local_delete.h"
+#include "cli/plugin/manifest_edits.h"
 
 #include <fmt/format.h>
 
@@ -9,14 +9,18 @@
 #include <utility>
 #include <vector>
 
+#include "operator/api/kinds.h"
 #include "operator/k8s/object.h"
 #include "operator/local/deletion_request.h"
 #include "operator/local/manifest_directory.h"
+#include "operator/local/schema_validator.h"
 #include "operator/local/yaml_document.h"
 
-namespace dohle {
+namespace dohle::plugin {
 namespace {
 
+using k8s::FindString;
+using k8s::Json;
 using ResourceKey = std::pair<const local::Kind*, k8s::ObjectName>;
 
 struct ParsedManifest {
@@ -126,7 +130,87 @@ StatusOr<std::string> DeleteResources(env::Env& env, const std::string& director
   return report;
 }
 
+// Returns a text such as "Topic orders" for each object in `documents`.
+std::set<std::string> Described(const std::vector<local::YamlDocument>& documents) {
+  std::set<std::string> objects;
+  for (const local::YamlDocument& document : documents) {
+    const k8s::ObjectName name = k8s::NameOf(*document.value);
+    objects.insert(FindString(*document.value, "kind") + " " + local::CommandLineName(name));
+  }
+  return objects;
+}
+
+// Refuses to replace a file of the same name if that would leave resources without a manifest.
+Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination, const std::string& file,
+                          const std::vector<local::YamlDocument>& documents) {
+  const StatusOr<std::string> text = files.ReadFileToString(destination);
+  if (absl::IsNotFound(text.status())) return OkStatus();
+  DOHLE_RETURN_IF_ERROR(text.status());
+  std::vector<local::YamlDocument> before;
+  std::vector<local::YamlError> errors;
+  local::ParseYaml(*text, &before, &errors);
+  if (!errors.empty()) {
+    return FailedPreconditionError(
+        "{}:{}: {}; correct or remove that file first, because it may describe other resources", destination,
+        errors[0].line, errors[0].message);
+  }
+  std::set<std::string> lost = Described(before);
+  for (const std::string& object : Described(documents)) lost.erase(object);
+  if (lost.empty()) return OkStatus();
+  return FailedPreconditionError(
+      "{} describes {}, which {} does not. Give your file another name, or delete those "
+      "resources first with `dohle delete`.",
+      destination, fmt::join(lost, ", "), file);
+}
+
+// Validates the custom resources in `documents`, and returns the errors that the operator would report.
+Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
+  std::string wrong;
+  for (const api::Kind& custom : api::Kinds()) {
+    const local::SchemaValidator validator = local::SchemaValidator::For(custom.resource);
+    for (const local::YamlDocument& document : documents) {
+      const local::Kind* kind =
+          local::FindKind(FindString(*document.value, "apiVersion"), FindString(*document.value, "kind"));
+      if (kind == nullptr || kind->resource != custom.resource) continue;
+      Json object = *document.value;
+      for (const local::AdmissionError& error : validator.Admit(object, nullptr)) {
+        wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(error.path),
+                             error.path, error.message);
+      }
+    }
+  }
+  return wrong.empty() ? OkStatus() : InvalidArgumentError("{}", wrong);
+}
+
 }  // namespace
+
+StatusOr<std::string> ApplyLocalManifest(env::FileSystem& files, const std::string& directory,
+                                         const std::string& file) {
+  DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadFileToString(file));
+  std::vector<local::YamlDocument> documents;
+  std::vector<local::YamlError> errors;
+  local::ParseYaml(text, &documents, &errors);
+  if (!errors.empty()) {
+    return InvalidArgumentError("{}:{}: {}", file, errors[0].line, errors[0].message);
+  }
+  DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
+  const std::string name = file.substr(file.rfind('/') + 1);
+  if (!local::IsManifestName(name)) {
+    return InvalidArgumentError(
+        "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
+  }
+  const std::string destination = env::JoinPath(directory, name);
+  DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, destination, file, documents));
+  DOHLE_RETURN_IF_ERROR(files.CreateDirectories(directory));
+  DOHLE_RETURN_IF_ERROR(files.WriteFileAtomically(destination, text));
+  std::string report;
+  for (const local::YamlDocument& document : documents) {
+    for (const local::YamlError& warning : document.warnings)
+      report +=
+          local::ToString(local::ManifestError{file, warning.line, warning.field, warning.message}) + "\n";
+  }
+  return report + fmt::format("Copied {} resources to {}.\n", documents.size(), destination);
+}
 
 StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const local::Kind& kind,
@@ -177,4 +261,4 @@ StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& dire
   return DeleteResources(env, directory, stored, manifests, targets);
 }
 
-}  // namespace dohle
+}  // namespace dohle::plugin

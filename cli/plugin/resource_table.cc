@@ -1,4 +1,4 @@
-#include "operator/commands/resource_table.h"
+#include "cli/plugin/resource_table.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -9,7 +9,7 @@
 #include "operator/api/time_text.h"
 #include "operator/k8s/object.h"
 
-namespace dohle {
+namespace dohle::plugin {
 namespace {
 
 using k8s::FindString;
@@ -38,7 +38,7 @@ const Json* Evaluate(const Json& object, std::string_view path) {
   return item == nullptr ? nullptr : Evaluate(*item, path.substr(close + 1));
 }
 
-std::string Cell(const Json& object, const api::Column& column, int64_t now_ms) {
+std::string ColumnText(const Json& object, const api::Column& column, int64_t now_ms) {
   const Json* value = Evaluate(object, column.json_path);
   if (value == nullptr) return "";
   if (!value->is_string()) return k8s::WriteJson(*value);
@@ -47,17 +47,33 @@ std::string Cell(const Json& object, const api::Column& column, int64_t now_ms) 
   return api::ShortDuration((now_ms - k8s::ParseTime(text).value_or(now_ms)) / 1000);
 }
 
+std::vector<api::Column> ColumnsOf(const k8s::Resource& resource) {
+  if (const api::Kind* kind = api::FindKind(resource)) return {kind->columns.begin(), kind->columns.end()};
+  const api::Column age{"Age", "date", ".metadata.creationTimestamp"};
+  if (resource != k8s::kPods) return {age};
+  return {{"Ready", "string", R"(.status.conditions[?(@.type=="Ready")].status)"},
+          {"Restarts", "integer", ".status.containerStatuses[0].restartCount"},
+          {"Address", "string", ".status.podIP"},
+          age};
+}
+
 }  // namespace
 
-std::string ResourceTable(const api::Kind& kind, const std::vector<const Json*>& objects, int64_t now_ms) {
+std::string ResourceTable(const k8s::Resource& resource, const std::vector<Json>& objects, int64_t now_ms) {
+  // Local mode lists the objects of all namespaces together.
+  const bool several_namespaces = std::ranges::any_of(
+      objects, [&](const Json& object) { return k8s::NameOf(object).ns != k8s::NameOf(objects.front()).ns; });
   std::vector<TextRow> rows = {{"NAME"}};
-  for (const Json* object : objects) rows.push_back({FindString(*object, "metadata.name")});
-  for (const api::Column& column : kind.columns) {
+  for (const Json& object : objects) {
+    const k8s::ObjectName name = k8s::NameOf(object);
+    rows.push_back({several_namespaces ? k8s::ToString(name) : name.name});
+  }
+  for (const api::Column& column : ColumnsOf(resource)) {
     if (column.wide) continue;
     rows[0].push_back(absl::AsciiStrToUpper(std::string(column.name)));
-    for (size_t i = 0; i < objects.size(); ++i) rows[i + 1].push_back(Cell(*objects[i], column, now_ms));
+    for (size_t i = 0; i < objects.size(); ++i) rows[i + 1].push_back(ColumnText(objects[i], column, now_ms));
   }
   return AlignedText(rows);
 }
 
-}  // namespace dohle
+}  // namespace dohle::plugin

@@ -1,6 +1,6 @@
-// Implements `dohle-operator delete`, which is the only way to delete a resource in local mode.
+// Implements `dohle apply` and `dohle delete`, which edit the manifest directory of local mode.
 //
-// The command removes the resource's document from the manifest directory, so that it is not applied again,
+// `delete` is the only way to delete a resource there. It removes the resource's document from the manifest directory, so that it is not applied again,
 // and then stores a request for the operator (local/deletion_request.h). If the command is interrupted
 // between the two steps, the resource is kept. The functions block on the file system.
 #pragma once
@@ -12,7 +12,13 @@
 #include "operator/k8s/json.h"
 #include "operator/local/kinds.h"
 
-namespace dohle {
+namespace dohle::plugin {
+
+// Validates the manifest `file`, copies it into `directory`, and returns the text to print. Fails with
+// kInvalidArgument if the file has an error, and with kFailedPrecondition if it would replace a file that describes
+// other resources.
+StatusOr<std::string> ApplyLocalManifest(env::FileSystem& files, const std::string& directory,
+                                         const std::string& file);
 
 // Deletes the resource `name`, which is NAME or NAMESPACE/NAME, and returns the text to print. A NAME alone
 // refers to the namespace "default". `stored` is the array of the running operator's objects, or JSON null if
@@ -29,4 +35,4 @@ StatusOr<std::string> DeleteLocalResource(env::Env& env, const std::string& dire
 StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& directory,
                                           const k8s::Json& stored, const std::string& file);
 
-}  // namespace dohle
+}  // namespace dohle::plugin

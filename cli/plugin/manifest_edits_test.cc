@@ -1,4 +1,4 @@
-#include "operator/commands/local_commands.h"
+#include "cli/plugin/manifest_edits.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,10 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/env/sim/run_in_world.h"
-#include "operator/commands/local_delete.h"
 #include "operator/local/deletion_request.h"
 
-namespace dohle {
+namespace dohle::plugin {
 namespace {
 
 using ::testing::HasSubstr;
@@ -29,24 +28,12 @@ class FileCommandsTest : public ::testing::Test {
     ASSERT_TRUE(files_.WriteFileAtomically(path, text).ok());
   }
   // Returns the output of the command, or "REFUSED " and the error message.
-  std::string Run(const OperatorCommand& command) {
-    env::Env& env = node_.env();
-    const auto result =
-        env::RunInWorld(world_, *env.executors[0], RunLocalCommand(&env, command, "/d", "/d")).value();
+  static std::string Outcome(const StatusOr<std::string>& result) {
     return result.ok() ? *result : "REFUSED " + std::string(Message(result.status()));
   }
-  std::string Apply(const std::string& file) {
-    OperatorCommand command;
-    command.action = OperatorCommand::Action::kApply;
-    command.file = file;
-    return Run(command);
-  }
+  std::string Apply(const std::string& file) { return Outcome(ApplyLocalManifest(files_, "/d", file)); }
   std::string Delete(const std::string& name) {
-    OperatorCommand command;
-    command.action = OperatorCommand::Action::kDelete;
-    command.kind = "topic";
-    command.name = name;
-    return Run(command);
+    return Outcome(DeleteLocalResource(node_.env(), "/d", k8s::Json(), *local::FindKind(k8s::kTopics), name));
   }
   // Returns "NAMESPACE/NAME=UID " for each deletion that has been requested since the last call.
   std::string Requested() {
@@ -130,10 +117,8 @@ TEST_F(FileCommandsTest, DeleteDoesNotCutAListApart) {
   EXPECT_THAT(Delete("a"), HasSubstr("REFUSED /d/topics.yaml:4: The resource cannot be removed"));
   EXPECT_EQ(There(), list);
   EXPECT_EQ(Requested(), "");
-  OperatorCommand whole_file;
-  whole_file.action = OperatorCommand::Action::kDelete;
-  whole_file.file = "/d/topics.yaml";
-  EXPECT_THAT(Run(whole_file), HasSubstr("Removed /d/topics.yaml"));
+  EXPECT_THAT(Outcome(DeleteLocalManifest(node_.env(), "/d", k8s::Json(), "/d/topics.yaml")),
+              HasSubstr("Removed /d/topics.yaml"));
   EXPECT_EQ(Requested(), "default/a= default/b= ");
 }
 
@@ -149,4 +134,4 @@ TEST_F(FileCommandsTest, DeleteFindsAResourceWithoutAManifest) {
 }
 
 }  // namespace
-}  // namespace dohle
+}  // namespace dohle::plugin
