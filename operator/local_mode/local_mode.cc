@@ -64,7 +64,8 @@ StatusOr<k8s::Client*> LocalMode::OpenStore() {
 std::vector<http::HttpRoute> LocalMode::Routes() {
   k8s::Client* store = store_.get();
   return {api_.Route(store),
-          {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive}};
+          {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive,
+           http::RequireLoopbackHost}};
 }
 
 Status LocalMode::Start(const env::Endpoint& http) {

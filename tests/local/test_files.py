@@ -4,6 +4,8 @@ commands.
 
 import json
 import re
+import urllib.error
+import urllib.request
 
 import pytest
 
@@ -127,6 +129,14 @@ def test_commands_apply_and_delete(world, tmp_path):
         "does not exist",
         "the output of `delete` for a missing Topic",
     )
+
+
+def test_web_sites_and_other_users_cannot_use_the_store(world):
+    address = (world.state / "http-address").read_text()
+    for path, host in [("/objects", "attacker.example"), ("/api?e30", address)]:
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", headers={"Host": host}))
+    equal(0o600, (world.state / "api-access").stat().st_mode & 0o777, "the mode of the token's file")
 
 
 def test_second_operator_is_refused(world):
