@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "lib/base/log_rewriter.h"
 #include "lib/base/screen_text.h"
+#include "lib/base/shell_word.h"
 #include "lib/base/text_list.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
@@ -26,6 +28,7 @@
 #include "operator/k8s/credentials.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
+#include "operator/local_mode/local_advice.h"
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
 #include "operator/reconcile/ownership/finalizers.h"
@@ -183,10 +186,10 @@ env::Task<bool> Show(env::BlockingPool* pool, std::string text) {
 }
 
 env::Task<void> ShowTable(env::BlockingPool* pool, const LocalMode* local, const Operator* dohle,
-                          env::StopSignal* stop) {
+                          std::function<std::string(std::string_view)> adapt_advice, env::StopSignal* stop) {
   std::string drawn;
   while (!stop->stopped()) {
-    TableInput input = {dohle->clusters(), dohle->topics(), local->errors(), local->hints()};
+    TableInput input = {dohle->clusters(), dohle->topics(), local->errors(), local->hints(), adapt_advice};
     input.hints.emplace_back("Press Ctrl-C to stop the brokers. Their data is kept.");
     const env::TerminalSize size = env::StandardOutputTerminal().value_or(env::TerminalSize());
     std::string frame = Repaint(StatusTable(input, size.columns, size.rows), size.columns);
@@ -237,12 +240,26 @@ env::Task<void> StopLocally(LocalMode* local, Operator* dohle) {
   co_await local->Stop();
 }
 
-int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
+// Returns the path of `dohle` in the form in which the user has started this program as `own_name`.
+std::string ToolPath(env::FileSystem& files, std::string_view own_name,
+                     const std::string& program_directory) {
+  if (own_name.find('/') == std::string_view::npos) return "dohle";
+  const std::string beside = env::JoinPath(env::ParentPath(own_name), "dohle");
+  return files.Exists(beside) ? beside : env::JoinPath(program_directory, "dohle");
+}
+
+int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command, std::string_view own_name) {
   env::Env& env = posix.env();
   LocalMode::Options options;
   options.directory = env::AbsolutePath(*command.local_directory);
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
+  options.tool = ShellWord(ToolPath(env.file_system, own_name, options.program_directory));
+  options.tool_flags = LocalModeFlags(*command.local_directory, command.data_directory);
+  const auto adapt_advice = [tool = options.tool + " " + options.tool_flags](std::string_view text) {
+    return LocalAdvice(text, tool);
+  };
+  log::SetRewriter(adapt_advice);
   const bool table = !command.plain && env::StandardOutputTerminal().has_value();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;
@@ -259,7 +276,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
             "It serves metrics and health on http://{}/metrics",
             kOperatorVersion, options.directory, ToString(dohle->http()));
   env::StopSignal stop;
-  env::Spawn(*env.executors[0], table ? ShowTable(&env.blocking_pool, &local, &*dohle, &stop)
+  env::Spawn(*env.executors[0], table ? ShowTable(&env.blocking_pool, &local, &*dohle, adapt_advice, &stop)
                                       : ShowLines(&local, &*dohle, &stop));
   posix.WaitForTermination();
   stop.Stop();
@@ -319,7 +336,8 @@ int Main(int argc, char** argv) {
   env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
   if (command->action == OperatorCommand::Action::kCheck) return Check(posix, *command);
-  return command->local_directory ? ServeLocally(posix, *command) : ServeOnKubernetes(posix, *command);
+  return command->local_directory ? ServeLocally(posix, *command, argv[0])
+                                  : ServeOnKubernetes(posix, *command);
 }
 
 }  // namespace

@@ -62,7 +62,8 @@ StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocat
 StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invocation& invocation) {
   if (invocation.Has("--local")) {
     LocalApiOptions options{.directory = invocation.Value("--local"),
-                            .data_directory = LocalDataDirectory(invocation)};
+                            .data_directory = LocalDataDirectory(invocation),
+                            .tool = LocalToolCommand(invocation)};
     DOHLE_ASSIGN_OR_RETURN(options.timeout, invocation.Duration("--timeout", options.timeout));
     return MakeLocalApiClient(env, std::move(options));
   }

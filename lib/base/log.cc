@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log_limits.h"
+#include "lib/base/log_rewriter.h"
 
 namespace dohle::log {
 namespace {
@@ -22,6 +23,7 @@ constexpr std::string_view kAuditModule = "kafka.authorizer.logger";
 std::atomic<Level> g_level{Level::kInfo};
 std::atomic<Format> g_form{Format::kText};
 std::atomic<bool> g_stderr{false};
+const std::function<std::string(std::string_view)>* g_rewrite = nullptr;
 
 spdlog::level::level_enum ToSpdlog(Level level) {
   switch (level) {
@@ -77,10 +79,15 @@ void SetFormat(Format form) {
   Logger().set_pattern(Pattern());
 }
 void LogToStderr() { g_stderr = true; }
+void SetRewriter(std::function<std::string(std::string_view)> rewrite) {
+  g_rewrite = new std::function<std::string(std::string_view)>(std::move(rewrite));
+}
 Level CurrentLevel() { return g_level.load(std::memory_order_relaxed); }
 bool Enabled(Level level) { return level >= g_level.load(std::memory_order_relaxed); }
 
 void Write(Level level, std::string_view module, std::string_view message) {
+  std::string rewritten;
+  if (g_rewrite != nullptr) message = rewritten = (*g_rewrite)(message);
   message = message.substr(0, kMaxMessageBytes);
   const std::optional<int64_t> omitted = AdmitLine(module, message);
   if (!omitted) return;

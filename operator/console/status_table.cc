@@ -115,7 +115,8 @@ std::string ProblemLines(const TableInput& input) {
                                    message));
   }
   std::string text = problems.empty() ? "" : "\n";
-  for (const std::string& problem : problems) text += WithoutControls(problem) + "\n";
+  for (const std::string& problem : problems)
+    text += WithoutControls(input.adapt_advice ? input.adapt_advice(problem) : problem) + "\n";
   return text;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -33,6 +34,8 @@ struct TableInput {
   std::vector<std::string> errors;
   // Commands and links for the user. They are never broken or cut, so that they can be copied.
   std::vector<std::string> hints = {};
+  // If it is set, the table passes the text of each problem through it.
+  std::function<std::string(std::string_view)> adapt_advice = {};
 };
 
 // Returns lines of text that fit a terminal of the given positive size, and leave its last row free. The Clusters

@@ -35,12 +35,11 @@ bool IsTransient(const Status& status) {
          status.code() == StatusCode::kResourceExhausted;
 }
 
-std::string KeptNotice(const Kind& kind, const k8s::ObjectName& name, const std::string& directory) {
+std::string KeptNotice(const Kind& kind, const k8s::ObjectName& name) {
   return fmt::format(
       "{0} {1} is kept, although no manifest describes it any more. Restore its document, or delete it with "
-      "`dohle delete {2} {1} --local {3}`.",
-      kind.resource.kind, CommandLineName(name), absl::AsciiStrToLower(std::string(kind.resource.kind)),
-      directory);
+      "`dohle delete {2} {1}`.",
+      kind.resource.kind, CommandLineName(name), absl::AsciiStrToLower(std::string(kind.resource.kind)));
 }
 
 }  // namespace
@@ -283,7 +282,7 @@ env::Task<void> ManifestDirectory::FindKeptResources() {
       if (!meta.ok() || meta->deleting() || described.contains({&kind, meta->name})) return;
       const std::string file(meta->Annotation(kManifestAnnotation));
       if (file.empty() || ++count > kMaxListedKeptResources) return;
-      kept_.push_back({file, 1, "", KeptNotice(kind, meta->name, directory_)});
+      kept_.push_back({file, 1, "", KeptNotice(kind, meta->name)});
     };
     const k8s::ListOptions all;
     const auto listed = co_await k8s::ListEach(&client_, kind.resource, all, note);

@@ -1,5 +1,5 @@
 # The connection between `dohle` and a running local mode.
-dohle_library(operator_local_api SRCS local_api.cc DEPS operator_local kafka_scram http)
+dohle_library(operator_local_api SRCS local_advice.cc local_api.cc DEPS operator_local kafka_scram http)
 
 # Assembles the components of operator/local into a replacement for Kubernetes.
 dohle_library(operator_local_mode SRCS client_configs.cc local_mode.cc DEPS operator_local_api operator_resources http)

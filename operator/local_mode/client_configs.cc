@@ -176,24 +176,23 @@ std::vector<std::string> FirstRecordHints(const Objects& clusters, const std::ve
   for (const Json& topic : topics) {
     const auto cluster = clusters.find({k8s::NameOf(topic).ns, FindString(topic, "spec.cluster")});
     if (cluster == clusters.end() || FindString(topic, "status.topicId").empty()) continue;
-    for (const Json& listener : k8s::FindList(*cluster->second, "status.listeners")) {
-      const std::string bootstrap = FindString(listener, "bootstrap");
-      if (bootstrap.empty() || FindString(listener, "protocol", "PLAINTEXT") != "PLAINTEXT") continue;
-      const std::string target = FindString(topic, "status.topicName") + " -b " + ShellWord(bootstrap);
-      return {fmt::format("Write a record: echo hello | {} topic produce {}", tool, target),
-              fmt::format("Read it:        {} topic consume {}", tool, target)};
-    }
+    std::string target = FindString(topic, "status.topicName");
+    if (cluster->first.ns != "default") target += " -n " + cluster->first.ns;
+    if (clusters.size() > 1) target += " --cluster " + cluster->first.name;
+    return {fmt::format("Write: echo hello | {} topic produce {}", tool, target),
+            fmt::format("Read:  {} topic consume {}", tool, target)};
   }
   return {};
 }
 
 ClientConfigWriter::ClientConfigWriter(env::Env& env, env::Executor& executor, k8s::Client& client,
-                                       std::string data_directory, std::string tool)
+                                       std::string data_directory, std::string tool, std::string tool_flags)
     : file_system_(env.file_system),
       executor_(executor),
       client_(client),
       data_directory_(std::move(data_directory)),
       tool_(std::move(tool)),
+      tool_flags_(std::move(tool_flags)),
       clusters_(client, env.random, k8s::kClusters, [this](const auto&...) { changed_ = true; }),
       users_(client, env.random, k8s::kUsers, [this](const auto&...) { changed_ = true; }),
       secrets_(client, env.random, k8s::kSecrets, [this](const auto&...) { changed_ = true; }) {}
@@ -208,7 +207,8 @@ env::Task<void> ClientConfigWriter::Run() {
     // One short page suffices for an example, whereas a follower would copy thousands of Topics.
     const k8s::ListOptions options{.limit = 5};
     const StatusOr<k8s::ListPage> topics = co_await client_.List(k8s::kTopics, options);
-    if (topics.ok()) first_record_hints_ = FirstRecordHints(clusters_.objects(), topics->items, tool_);
+    if (topics.ok())
+      first_record_hints_ = FirstRecordHints(clusters_.objects(), topics->items, tool_ + " " + tool_flags_);
     co_await stop_.SleepFor(kClientConfigInterval);
   }
 }

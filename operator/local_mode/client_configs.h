@@ -29,7 +29,8 @@ ClientConfigs PlanClientConfigs(const k8s::Json& cluster, const local::ObjectFol
                                 const std::string& data_directory, const std::string& tool);
 
 // Returns a line that shows how to write a record and one that shows how to read it, for the first of `topics`
-// whose Cluster has a plaintext listener. Returns no lines if there is no such Topic. The function is pure.
+// that exists in one of `clusters`. Returns no lines if there is no such Topic. `tool` must include the flags that
+// select this local mode, so that no profile or variable redirects the commands. The function is pure.
 std::vector<std::string> FirstRecordHints(const local::ObjectFollower::Objects& clusters,
                                           const std::vector<k8s::Json>& topics, const std::string& tool);
 
@@ -38,7 +39,7 @@ class ClientConfigWriter {
  public:
   // `env`, `executor` and `client` must outlive this object.
   ClientConfigWriter(env::Env& env, env::Executor& executor, k8s::Client& client, std::string data_directory,
-                     std::string tool);
+                     std::string tool, std::string tool_flags);
 
   // Runs until Stop(). Call it only once. This object must outlive the executor's tasks.
   env::Task<void> Run();
@@ -54,7 +55,7 @@ class ClientConfigWriter {
   env::FileSystem& file_system_;
   env::Executor& executor_;
   k8s::Client& client_;
-  const std::string data_directory_, tool_;
+  const std::string data_directory_, tool_, tool_flags_;
   local::ObjectFollower clusters_, users_, secrets_;
   std::map<k8s::ObjectName, local::FileSet> files_;
   std::vector<std::string> hints_, first_record_hints_;

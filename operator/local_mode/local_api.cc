@@ -9,6 +9,7 @@
 #include "lib/kafka/scram.h"
 #include "operator/k8s/object.h"
 #include "operator/local/kinds.h"
+#include "operator/local_mode/local_advice.h"
 
 namespace dohle {
 namespace {
@@ -61,7 +62,7 @@ class LocalApiClient final : public k8s::Client {
     DOHLE_CO_ASSIGN_OR_RETURN(const Json list, co_await Send("list", std::move(call)));
     const Json& items = k8s::FindList(list, "items");
     k8s::ListPage page;
-    for (const Json& item : items) page.items.push_back(item);
+    for (const Json& item : items) AdaptAdviceIn(page.items.emplace_back(item), options_.tool);
     page.resource_version = FindString(list, "resourceVersion");
     page.continue_token = FindString(list, "continue");
     co_return page;
@@ -124,7 +125,9 @@ class LocalApiClient final : public k8s::Client {
       co_return NotRunning();
     if (const int64_t code = k8s::FindInt(*body, "code", 0); code != 0)
       co_return MakeStatus(static_cast<StatusCode>(code), "{}", FindString(*body, "message"));
-    co_return std::move((*body)["result"]);
+    Json& result = (*body)["result"];
+    AdaptAdviceIn(result, options_.tool);
+    co_return std::move(result);
   }
 
   env::Env& env_;

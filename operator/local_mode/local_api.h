@@ -41,6 +41,7 @@ class LocalApiServer {
 struct LocalApiOptions {
   std::string directory;  // The directory of the manifests. It appears only in errors.
   std::string data_directory;
+  std::string tool = "dohle";  // The advice in the returned objects names this command (see local_advice.h).
   absl::Duration timeout = absl::Seconds(30);  // The limit for each request.
 };
 

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/shell_word.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
 #include "operator/local/schema_validator.h"
 #include "operator/local/secret_rules.h"
+#include "operator/local_mode/local_advice.h"
 
 namespace dohle {
 namespace {
@@ -22,7 +22,7 @@ std::string HttpAddressFile(const std::string& data_directory) {
   return env::JoinPath(data_directory, "http-address");
 }
 
-env::Task<http::HttpResponse> AllObjects(k8s::Client* store) {
+env::Task<http::HttpResponse> AllObjects(k8s::Client* store, std::string tool) {
   k8s::Json all = k8s::Json::array();
   for (const local::Kind& kind : local::AllKinds()) {
     const k8s::ListOptions options;
@@ -30,6 +30,7 @@ env::Task<http::HttpResponse> AllObjects(k8s::Client* store) {
     if (!items.ok()) continue;
     for (k8s::Json& item : *items) {
       if (kind.resource == k8s::kSecrets) local::RedactSecret(item);
+      AdaptAdviceIn(item, tool);
       all.push_back(std::move(item));
     }
   }
@@ -63,8 +64,9 @@ StatusOr<k8s::Client*> LocalMode::OpenStore() {
 
 std::vector<http::HttpRoute> LocalMode::Routes() {
   k8s::Client* store = store_.get();
+  const std::string tool = options_.tool + " " + options_.tool_flags;
   return {api_.Route(store),
-          {"/objects", [store] { return AllObjects(store); }, http::RouteCost::kExpensive,
+          {"/objects", [store, tool] { return AllObjects(store, tool); }, http::RouteCost::kExpensive,
            http::RequireLoopbackHost}};
 }
 
@@ -77,9 +79,8 @@ Status LocalMode::Start(const env::Endpoint& http) {
   env::Spawn(executor_, pods_->Run());
   proxy_ = std::make_unique<local::ServiceProxy>(env_, executor_, *store_);
   env::Spawn(executor_, proxy_->Run());
-  client_configs_ =
-      std::make_unique<ClientConfigWriter>(env_, executor_, *store_, options_.data_directory,
-                                           ShellWord(env::JoinPath(options_.program_directory, "dohle")));
+  client_configs_ = std::make_unique<ClientConfigWriter>(env_, executor_, *store_, options_.data_directory,
+                                                         options_.tool, options_.tool_flags);
   env::Spawn(executor_, client_configs_->Run());
   manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory);
   env::Spawn(executor_, manifests_->Run());

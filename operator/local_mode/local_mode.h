@@ -34,6 +34,8 @@ class LocalMode {
     std::string directory;          // The absolute path of the manifest directory.
     std::string data_directory;     // The absolute path of the data directory.
     std::string program_directory;  // The directory that contains dohle-broker.
+    std::string tool;               // The word that starts `dohle` in the user's shell.
+    std::string tool_flags;         // The flags with which it reaches this local mode.
   };
 
   // `env` and `launcher` must outlive this object.

@@ -73,7 +73,7 @@ def test_lost_records_are_reported_until_they_are_given_up(world, store):
         LONG,
     )
     (store.path / min(store.objects("chunks/"))).unlink()
-    command = re.search(r"`dohle (.*?)`", _await_condition(world, "False", "topic trim logs"))[1]
+    command = re.search(r"`\S*dohle (.*?)`", _await_condition(world, "False", "topic trim logs"))[1]
     tool(*command.split(), "--yes")
     _await_condition(world, "True")
 

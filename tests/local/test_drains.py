@@ -44,7 +44,7 @@ def test_a_forgotten_rate_of_one_broker_is_named(world, tmp_path):
     with contextlib.closing(Tool(tmp_path, world.bootstrap)) as dohle:
         dohle("cluster", "config", "set", *(f"{rate}=1000" for rate in RATES), "--broker", 3, "--yes")
         _await_warning(world, "on broker 3")
-        contains(world.event("main", "ForeignThrottle"), "dohle cluster throttle off", "the advice")
+        contains(world.event("main", "ForeignThrottle"), " cluster throttle off`", "the advice")
         dohle("cluster", "throttle", "off")
     world.until("Cluster", "main", lambda c: not condition(c, "ThrottleOverridden"), "the warning ends")
 

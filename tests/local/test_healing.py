@@ -72,7 +72,9 @@ def test_healing_keeps_data_that_is_not_understood(world):
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-2")
     damage_volume(world, 2)
     _await_restarts(world, 2, 3)
-    contains(world.event("main", "DataDamaged"), "kubectl dohle replace-volumes", "the event")
+    contains(
+        world.event("main", "DataDamaged"), f"dohle --local {world.directory} replace-volumes", "the event"
+    )
     equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the UID of the claim")
     world.command("delete", "persistentvolumeclaim", "data-main-2")
     _another(world, "PersistentVolumeClaim", "data-main-2", claim)

@@ -69,9 +69,14 @@ def test_printed_commands_list_the_topics(secured):
         contains(run(["bash", "-c", command])[1], "orders", command)
 
 
+def test_tool_finds_the_credentials(secured):
+    for login in ([], ["--as-user", "alice"], ["--as-user", "bob"]):
+        contains(secured.command("topic", "describe", "orders", *login), "orders", f"the output with {login}")
+
+
 def test_printed_commands_write_and_read_a_record(world):
     world.up(topic("orders", partitions=1))
-    write, read = (world.wait_for_log(label).split(label)[1].strip() for label in ("a record:", "Read it:"))
+    write, read = (world.wait_for_log(label).split(label)[1].strip() for label in ("Write:", "Read:"))
     contains(run(["bash", "-c", f"{write} && {read}"])[1], "hello", read)
 
 
@@ -209,7 +214,7 @@ def test_topics_with_credentials_use_their_own_identity(secured, world):
     world.start()
     contains(
         world.not_ready("by-password", "CredentialsUnavailable"),
-        f"{ANNOTATION}={scram}",
+        f"{ANNOTATION} with the value {scram}",
         "the remedy for a Secret that permits no servers",
     )
     world.write("bob.yaml", secret("bob", {"password": password}, annotations={ANNOTATION: scram}))

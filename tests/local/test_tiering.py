@@ -135,7 +135,7 @@ def test_tiering_needs_a_takeover_after_a_deletion(world, store):
 def test_tiering_is_removed_only_after_a_recall(world, tmp_path):
     before = pod_uids(world)
     edit_cluster(world)
-    contains(await_store(world, "ObjectStorageInUse"), "dohle topic recall", "the condition")
+    contains(await_store(world, "ObjectStorageInUse"), " topic recall`", "the condition")
     tool = Tool(tmp_path, world.bootstrap)
     tool("topic", "recall", "orders", "moving", "--yes")
     cluster_until(

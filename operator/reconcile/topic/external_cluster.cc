@@ -103,8 +103,8 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
   if (!IsMeantForServers(secret, cluster_.bootstrap)) {
     co_return FailedPreconditionError(
         "The Secret {0} does not exist, or does not permit these servers. To permit them, "
-        "run: kubectl annotate secret {0} -n {1} --overwrite {2}={3}",
-        authentication_->secret_name, ns_, kBootstrapServersAnnotation, cluster_.bootstrap);
+        "give it the annotation {1} with the value {2}",
+        authentication_->secret_name, kBootstrapServersAnnotation, cluster_.bootstrap);
   }
   DOHLE_CO_RETURN_IF_ERROR(ReadClientCredentials(*authentication_, secret, security));
   co_return security;
