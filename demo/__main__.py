@@ -74,7 +74,7 @@ Dashboards  {demo.grafana_url or NO_GRAFANA}
 Graphs      {demo.prometheus_url}/graph?{graphs}
 Alerts      {demo.alerts_url}
 Kafka       {demo.bootstrap}
-Resources   build/bin/dohle-operator get topics --local {demo.cluster.directory}
+Status      build/bin/dohle status --local {demo.cluster.directory}
 
 The story takes six minutes, and the load then continues. The indented lines are events of the operator.
 Press Ctrl-C to stop everything.

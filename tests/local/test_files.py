@@ -70,6 +70,22 @@ def test_files_mistakes_are_reported_with_their_line(world):
     world.write("quickstart.yaml", good)
 
 
+def test_tool_finds_the_directory_of_make_run(world, tmp_path):
+    """The commands for the Cluster and those for its brokers need no flags beside ./dohle-local."""
+    (tmp_path / "dohle-local").symlink_to(world.directory)
+
+    def dohle(*words):
+        return run([executable().with_name("dohle"), *words], cwd=tmp_path)[1]
+
+    contains(dohle("status"), "1 of 1 ready", "the status")
+    equal(100, len(dohle("topic", "consume", "orders").splitlines()), "the number of records")
+    contains(dohle("logs", "quickstart-broker-0"), "quickstart", "the log")
+    contains(dohle("report"), "quickstart-broker-0", "the report")
+    contains(dohle("open-window", "quickstart"), "are open until", "the output of a change")
+    ages = [event["age"] for event in json.loads(dohle("events", "quickstart", "-o", "json"))]
+    check(ages and ages == sorted(ages, reverse=True), f"the events have the ages {ages}")
+
+
 def test_commands_get_and_describe(world):
     contains(
         " ".join(world.command("get", "clusters").split()),
@@ -98,6 +114,8 @@ def test_commands_get_and_describe(world):
         "the Topic nothing does not exist",
         "the output of `describe` for a missing Topic",
     )
+    old_spelling = run([executable(), "get", "pods", "--local", world.directory])[1]
+    contains(old_spelling, "quickstart-broker-0", "the output of `dohle-operator get pods`")
     contains(world.command("get", "widgets", ok=False), "widgets", "the output of `get` for an unknown kind")
 
 
