@@ -106,6 +106,40 @@ def test_damaged_object_is_replaced_from_the_local_copy(shared):
     topic.await_remote().check_records()
 
 
+def test_move_loses_no_records_of_a_damaged_object(cluster):
+    cluster.overrides |= {
+        "follower.fetch.last.tiered.offset.enable": "true",
+        "log.local.retention.bytes": None,
+    }
+    topic = cluster.start().topic("orders", replicas=[1]).produce()
+    eventually(lambda: topic.offset(LAST_TIERED) > 300, "the segments are uploaded")
+    second = cluster.store.path / sorted(cluster.store.objects(topic.prefix()))[1]
+    intact = second.read_bytes()
+    second.write_bytes(intact[:500] + bytes([intact[500] ^ 1]) + intact[501:])
+    topic.reassign([2])
+    eventually(lambda: topic.leader().node_id == 2, "the new replica leads")
+    cluster.nodes[1].stop()  # A scale-in removes the old broker at once.
+    check(topic.offset(LOCAL_START) > 0, "The new replica has not skipped the intact object.")
+    topic.check_records()
+    cluster.nodes[1].start()
+    eventually(lambda: not list(cluster.nodes[1].data.glob("orders-0*")), "the old copy is removed", 60)
+
+
+def test_lost_segment_does_not_block_the_uploads(cluster):
+    topic = cluster.start().topic("orders", {"segment.bytes": 1 << 20}, replicas=[1], tiered=False)
+    for _ in range(3):
+        topic.produce(1000)
+    node = cluster.nodes[1]
+    node.stop()
+    _, lost, following, *_ = topic.segments(node)
+    lost.unlink()
+    node.start()
+    cluster.await_whole()
+    topic.alter("remote.storage.enable=true")
+    expected = [*range(int(lost.stem)), *range(int(following.stem), topic.count)]
+    equal(expected, topic.await_remote().read(), "the remaining records")
+
+
 def test_wrong_bucket_is_refused(cluster, tmp_path):
     topic = cluster.start().topic("orders").produce().await_remote()
     local_start, wrong = topic.offset(LOCAL_START), Directory(tmp_path / "wrong")
