@@ -16,6 +16,7 @@
 #include "operator/reconcile/cluster/cluster_controller.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/marks/mark_controller.h"
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
 #include "operator/reconcile/topic/topic_controller.h"
@@ -105,6 +106,9 @@ struct Operator::Parts {
         users(context, kafka, Lookup()),
         backups(context, {kafka, control, topics.topics(), users.users(), Lookup(),
                           std::bind_front(&ClusterController::Wake, &clusters)}),
+        marks(context, {kafka, topics.topics(), users.users(), Lookup(),
+                        std::bind_front(&ClusterController::LiveOf, &clusters),
+                        options.resources.addressing == resources::Addressing::kPodIp}),
         measurements({.env = environment,
                       .executor = executor,
                       .kafka = kafka,
@@ -230,7 +234,8 @@ struct Operator::Parts {
   TopicController topics;
   UserController users;
   reconcile::BackupController backups;
-  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users, &backups};
+  reconcile::MarkController marks;
+  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users, &backups, &marks};
   Measurements measurements;
   PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;

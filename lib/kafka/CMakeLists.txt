@@ -81,6 +81,10 @@ dohle_test(kafka_loss_test
   SRCS loss_test.cc
   DEPS kafka_loss)
 
+dohle_library(kafka_manager_mark PROFILE compact
+  SRCS manager_mark.cc
+  DEPS base)
+
 dohle_library(kafka_scram PROFILE plain
   SRCS scram.cc
   DEPS base OpenSSL::Crypto)

@@ -10,4 +10,11 @@ namespace dohle::kafka {
 // leader must copy records from the bucket before it serves clients.
 inline constexpr std::string_view kRefillsViewPrefix = "refills/";
 
+// Each of these views has the attachment with the same name as its only entry, if that exists (see manager_mark.h).
+inline constexpr std::string_view kMarkViewPrefix = "managed/";
+inline constexpr std::string_view kClusterMarkView = "managed/cluster";
+inline constexpr std::string_view kTopicMarkViewPrefix = "managed/topics/";
+// The name without "User:" follows.
+inline constexpr std::string_view kUserMarkViewPrefix = "managed/users/";
+
 }  // namespace dohle::kafka

@@ -16,6 +16,7 @@
 #include "broker/server/dynamic_config/loggers.h"
 #include "lib/base/parse_number.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/attachments.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/list_config_resources_request.h"
@@ -96,10 +97,19 @@ std::vector<ConfigEntry> DescribeRefills(const MetadataImage& image, std::string
   return entries;
 }
 
+std::vector<ConfigEntry> DescribeMark(const MetadataImage& image, std::string_view name) {
+  const metadata::ConfigMap& attachments =
+      image.configs.Find(ConfigResourceType::kUserRegistry, kafka::kAttachmentsResourceName);
+  const auto found = attachments.find(name);
+  if (found == attachments.end()) return {};
+  return {{found->first, found->second, ConfigSource::kUnknown}};
+}
+
 AclResource DescribedAclResource(int8_t type, std::string_view name) {
   if (type == static_cast<int8_t>(ConfigResourceType::kUserRegistry)) {
-    if (name.starts_with(kafka::kRefillsViewPrefix))
-      return AclResource::Topic(name.substr(kafka::kRefillsViewPrefix.size()));
+    for (const std::string_view prefix : {kafka::kRefillsViewPrefix, kafka::kTopicMarkViewPrefix}) {
+      if (name.starts_with(prefix)) return AclResource::Topic(name.substr(prefix.size()));
+    }
   }
   return AclResourceOfConfig(type, name);
 }
@@ -144,6 +154,7 @@ std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, co
     case ConfigResourceType::kUserRegistry:
       if (name.starts_with(kafka::kRefillsViewPrefix))
         return DescribeRefills(image, name.substr(kafka::kRefillsViewPrefix.size()), requested);
+      if (name.starts_with(kafka::kMarkViewPrefix)) return DescribeMark(image, name);
       return DescribeUserRegistry(image.configs.Find(ConfigResourceType::kUserRegistry, name));
     default:
       RefuseResource(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), result);

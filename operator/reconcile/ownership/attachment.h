@@ -18,6 +18,9 @@ inline constexpr char kUserAttachments[] = "users/";
 inline constexpr char kSecretAttachments[] = "secrets/";
 inline constexpr char kAuthoritiesAttachment[] = "secrets/authorities";
 
+// Local mode records the file of each resource in this annotation.
+inline constexpr std::string_view kManifestFileAnnotation = "dohle.dev/manifest";
+
 struct AttachedResource {
   std::string ns;    // It is empty for the namespace of the Cluster, which a restore may change.
   std::string mark;  // The id of the topic, or the CredentialMark of the User.

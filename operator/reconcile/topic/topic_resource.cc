@@ -19,6 +19,7 @@ StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
   resource.annotated_id = resource.meta.Annotation(kTopicIdAnnotation);
   resource.approved_partitions =
       ParseNumber<int32_t>(resource.meta.Annotation(kApprovePartitionsAnnotation)).value_or(0);
+  resource.file = resource.meta.Annotation(kManifestFileAnnotation);
   resource.manifest = ManifestOf(object);
   resource.meta.labels = {};
   resource.meta.annotations = {};

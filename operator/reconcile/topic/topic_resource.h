@@ -25,6 +25,7 @@ struct TopicResource {
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
   std::string annotated_id;         // The value of kTopicIdAnnotation. The author of the Topic can forge it.
   std::string manifest;             // The result of ManifestOf(), for the backup.
+  std::string file;                 // The value of kManifestFileAnnotation.
   int32_t approved_partitions = 0;  // The value of kApprovePartitionsAnnotation, or 0.
 
   // Returns the name of the topic in Kafka.

@@ -53,6 +53,7 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
   }
   user.mark = CredentialMark::Of(user.meta, user.meta.name.name);
   user.annotations_hash = std::hash<std::string>()(annotations);
+  user.file = user.meta.Annotation(kManifestFileAnnotation);
   user.manifest = ManifestOf(object);
   user.meta.labels = {};
   user.meta.annotations = {};

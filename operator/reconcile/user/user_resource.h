@@ -39,6 +39,7 @@ struct UserResource {
   api::UserStatus status;
   std::string errors;    // The validation errors of the spec, or "" if it is valid.
   std::string manifest;  // The result of ManifestOf(), for the backup.
+  std::string file;      // The value of kManifestFileAnnotation.
 
   api::UserAuthenticationType type() const { return spec.authentication.type; }
   // Returns true if the operator writes a Secret for this type of authentication.
