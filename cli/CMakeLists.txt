@@ -13,6 +13,7 @@ set(parts
   kafka_scripts
   kubernetes
   log
+  managed
   plugin
   profile
   security

@@ -8,6 +8,7 @@
 #include "cli/configs/propagation.h"
 #include "cli/configs/setting_review.h"
 #include "cli/configs/settings.h"
+#include "cli/managed/managed_changes.h"
 #include "lib/base/java_text.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
@@ -56,7 +57,7 @@ Status ChangeBrokerSettings(const Invocation& invocation, Session& session,
     DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
     resource.name = ToString(id);
   }
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  DOHLE_RETURN_IF_ERROR(CheckSettingChanges(session, resource, changes));
   DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, resource, changes));
   return AlterSettingsAndReport(session, resource, changes);
 }
@@ -131,7 +132,10 @@ Status RunSetFeature(const Invocation& invocation, Session& session) {
   const Report report{{{"feature", name}, {"previous_level", feature->finalized}, {"level", level}}};
   if (feature->finalized == level)
     return session.Done(fmt::format("{} already has level {}.", name, level), report);
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  // The operator raises the levels only once after an upgrade, and it never lowers one.
+  const auto mark = level < feature->finalized ? ClusterMark(session) : std::nullopt;
+  if (mark && mark->fields.contains(kafka::ManagerMark::kRaisesFeatures))
+    return RefuseManagedChange(*mark, "lower the level of " + name);
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"feature", "level", "new_level"}, {{name, feature->finalized, level}}},
       level > feature->finalized ? "Some levels can never be lowered again. Raise this level?"

@@ -5,6 +5,7 @@
 #include "cli/cluster/cluster_state.h"
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
+#include "cli/managed/managed_changes.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
@@ -84,7 +85,9 @@ Status RunUnregister(const Invocation& invocation, Session& session) {
     ++replicas;
     offline += partition.leader == kNoNode;
   }
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  if (const auto mark = ClusterMark(session);
+      mark && mark->fields.contains(kafka::ManagerMark::kBroker + ToString(id)))
+    return RefuseManagedChange(*mark, action);
   if (offline > 0) session.Note("The offline partitions may lose the records that only this broker has.");
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"broker", "replicas", "offline_partitions"}, {{id, replicas, offline}}}, "Unregister this broker?"));
@@ -147,7 +150,7 @@ Status RunAddVoter(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const QuorumDescription quorum, ReadQuorum(session));
   const StatusOr<DirectoryId> directory = DirectoryOfNewVoter(quorum, id);
   DOHLE_RETURN_IF_ERROR(WithAction(action, directory.status()));
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  if (const auto mark = ClusterMark(session)) return RefuseManagedChange(*mark, action);
   const kafka::client::VoterEndpoint voter{id, *directory, invocation.Value("--listener", "CONTROLLER"),
                                            endpoints[0]};
   DOHLE_RETURN_IF_ERROR(RetryAction(session, action, [&](ClusterClient& client) {
@@ -176,7 +179,7 @@ Status RunRemoveVoter(const Invocation& invocation, Session& session) {
         absl::FailedPreconditionError(
             "the other voters would have no majority that has caught up. Start or add a voter first"));
   }
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  if (const auto mark = ClusterMark(session)) return RefuseManagedChange(*mark, action);
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"voter", "remaining_voters", "tolerated_failures"}, {{id, remaining, (remaining.size() - 1) / 2}}},
       "Remove this voter?"));

@@ -5,6 +5,7 @@
 #include "cli/cluster/cluster_state.h"
 #include "cli/cluster/throttle.h"
 #include "cli/configs/admin_calls.h"
+#include "cli/managed/managed_changes.h"
 
 namespace dohle::cli {
 namespace {
@@ -140,7 +141,9 @@ Status RunReassign(const Invocation& invocation, Session& session) {
     moves[name] = {topic, partition.index, adding, removing};
     changes.push_back({topic, partition.index, target});
   }
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, topic));
+  const Placements placements = {{topic, std::vector<std::vector<NodeId>>(1, target)}};
+  DOHLE_RETURN_IF_ERROR(
+      CheckPlacements(session, "move the topic " + topic + " to these brokers", placements));
   DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Reassign these partitions?"));
   if (rate > 0) DOHLE_RETURN_IF_ERROR(ApplyThrottle(session, rate, moves, partitions));
   DOHLE_RETURN_IF_ERROR(
@@ -160,14 +163,17 @@ Status RunCancelReassignments(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const ReassignmentStates moves, ReadReassignments(session));
   Table effect{{"topic", "partition", "adding", "removing"}};
   std::vector<Reassignment> changes;
+  Placements placements;
   for (const auto& [name, move] : moves) {
     if (topic && !partitions.contains(name)) continue;
+    if (partitions.contains(name))
+      placements[move.topic].push_back(NodesWithout(partitions.at(name).replicas, move.adding));
     effect.rows.push_back({move.topic, move.partition, move.adding, move.removing});
     changes.push_back({move.topic, move.partition, {}});
   }
   const Report report{{}, {{"cancelled", effect}}};
   if (changes.empty()) return session.Done("There is no reassignment to cancel.", report);
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  DOHLE_RETURN_IF_ERROR(CheckPlacements(session, "cancel these reassignments", placements));
   DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Cancel these reassignments, and delete the new replicas?"));
   DOHLE_RETURN_IF_ERROR(SubmitReassignments(session, "cancel every selected reassignment", changes));
   if (changes.size() == moves.size()) RemindOfThrottle(session);

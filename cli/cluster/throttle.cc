@@ -62,7 +62,6 @@ Status RunThrottle(const Invocation& invocation, Session& session) {
     return session.Done("Removed the throttle.", {{{"bytes_per_second", Cell()}}});
   }
   DOHLE_ASSIGN_OR_RETURN(const int64_t rate, ParseThrottleRate(invocation.arguments[0]));
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
   DOHLE_ASSIGN_OR_RETURN(const ReassignmentStates moves, ReadReassignments(session));
   DOHLE_ASSIGN_OR_RETURN(const PartitionStates partitions, ReadPartitionStates(session));
   DOHLE_RETURN_IF_ERROR(ApplyThrottle(session, rate, moves, partitions));

@@ -27,6 +27,7 @@ constexpr Flag kCommonFlags[] = {
      "$DOHLE_PROFILE or the choice of `profile use`."},
     {"-o,--output", "FORMAT", "Selects table, which is the default, or json."},
     {"-y,--yes", "", "Makes a destructive change without asking."},
+    {"--ignore-operator", "", "Makes a change even if the operator would undo it."},
     {"--timeout", "DURATION",
      "Limits each request and its retries. The default is 30s. With this flag, the command also waits that "
      "long "
@@ -118,6 +119,7 @@ Status ApplyCommonFlags(std::string_view program, CommandLine& line) {
                                 hint);
   options.json = output == "json";
   options.yes = common.Has("--yes");
+  options.ignore_operator = common.Has("--ignore-operator");
   options.await_broker = common.Has("--timeout");
   DOHLE_ASSIGN_OR_RETURN(options.timeout, common.Duration("--timeout", options.timeout));
   // Requests carry their timeout in milliseconds of 32 bits.

@@ -170,12 +170,4 @@ Status Session::Confirm(const Table& effect, std::string_view question) {
   return options_.yes ? OkStatus() : terminal_.Confirm(Printable(question));
 }
 
-Status Session::ConfirmIfManaged(Managed kind, std::string_view name) {
-  DOHLE_RETURN_IF_ERROR(Open().status());
-  const std::string manager = target_.ManagerOf(kind, name);
-  if (manager.empty()) return OkStatus();
-  Note(manager + "\nThe operator may revert a change that is made with this command.");
-  return Confirm({}, "Change it anyway?");
-}
-
 }  // namespace dohle::cli

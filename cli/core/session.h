@@ -30,6 +30,7 @@ struct SessionOptions {
   bool yes = false;                            // True for --yes.
   absl::Duration timeout = absl::Seconds(30);  // Limits each request, and each call of Retry().
   bool await_broker = false;                   // If true, Connect() waits up to `timeout` for a broker.
+  bool ignore_operator = false;                // True for --ignore-operator.
   // If this is set, it formats the results. It receives a Table as a report whose only table has no name.
   std::function<std::string(const Report&)> format = {};
 };
@@ -101,9 +102,6 @@ class Session {
   // Shows the `effect` of a destructive command on standard error, and fails unless the user agrees. With
   // --yes, it still shows the effect, but succeeds without asking.
   Status Confirm(const Table& effect, std::string_view question);
-  // Call this before a change. If a resource manages the object, it points to that resource, warns that the
-  // operator may revert the change, and asks as Confirm() does.
-  Status ConfirmIfManaged(Managed kind, std::string_view name);
 
  private:
   Status MakeFirstContact();

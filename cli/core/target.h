@@ -16,13 +16,6 @@ class Client;
 
 namespace dohle::cli {
 
-// The parts of a Kafka cluster that a resource of the operator can manage.
-enum class Managed {
-  kTopic,    // A topic's existence, partitions and settings. The name is the topic's.
-  kUser,     // Credentials, ACLs and quotas. The name is the principal without "User:".
-  kCluster,  // The brokers' settings, the features and the quorum. The name is empty.
-};
-
 // The transports belong to the target, and must be used on the first executor.
 struct Access {
   std::vector<env::Endpoint> bootstrap;
@@ -56,11 +49,6 @@ class Target {
   virtual StatusOr<ClusterApi> Api() { return absl::UnimplementedError("the target is not a Cluster"); }
   // Ends the background work while the executors still run. The target is destroyed after they have stopped.
   virtual void Close() {}
-
-  // Returns a sentence that names the resource that manages an object and explains how to edit that
-  // resource. It is empty if no such resource is known. If the lookup fails, the sentence may report that
-  // instead. Open() must have succeeded.
-  virtual std::string ManagerOf(Managed kind, std::string_view name) = 0;
 };
 
 }  // namespace dohle::cli

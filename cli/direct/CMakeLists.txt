@@ -1,4 +1,4 @@
 # Reaches a cluster through its bootstrap addresses.
 dohle_library(cli_direct
-  SRCS direct_target.cc operator_marks.cc
+  SRCS direct_target.cc
   DEPS cli_configs broker_client_security)

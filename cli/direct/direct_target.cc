@@ -2,7 +2,6 @@
 
 #include "broker/client_security/client_security.h"
 #include "broker/server/config/properties.h"
-#include "cli/direct/operator_marks.h"
 #include "lib/base/text_list.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/kafka/client/cluster_client.h"
@@ -57,12 +56,6 @@ class DirectTarget : public Target {
                      security_.sasl_mechanism(),
                      invocation_.Has("--controllers")};
     return *access_;
-  }
-
-  std::string ManagerOf(Managed kind, std::string_view name) override {
-    // This session has its own connections, because Apache Kafka may close one after a request for the user registry.
-    Session session(env_, terminal_, *this, {.timeout = absl::Seconds(5)});
-    return ManagerKnownToBrokers(session, kind, name);
   }
 
  private:

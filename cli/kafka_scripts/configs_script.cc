@@ -10,6 +10,7 @@
 #include "cli/group/group_requests.h"
 #include "cli/kafka_scripts/script_output.h"
 #include "cli/kafka_scripts/script_steps.h"
+#include "cli/managed/managed_changes.h"
 #include "cli/security/quota_commands.h"
 #include "cli/security/user_commands.h"
 #include "lib/base/java_text.h"
@@ -167,6 +168,20 @@ StatusOr<std::string> GroupDescriptionText(Session& session, const ScriptEntity&
   return SettingDescriptions(group, settings, all);
 }
 
+// The removals are the second step, so the first one must not happen if they would be refused.
+Status CheckScriptRemovals(Session& session, const ScriptEntities& entities,
+                           const std::vector<std::string>& keys) {
+  const ScriptEntity& entity = entities[0];
+  if (entity.type == "broker") {
+    DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges({}, keys));
+    return CheckSettingChanges(session, {ConfigResource::Kind::kBroker, entity.name.value_or("")}, changes);
+  }
+  if (keys.empty() || entities.size() != 1 || entity.type != "user" || !entity.name) return OkStatus();
+  QuotaChanges changes;
+  for (const std::string& key : keys) changes[key] = std::nullopt;
+  return CheckQuotaChanges(session, *entity.name, changes);
+}
+
 Status AlterScriptEntity(Session& session, const ScriptEntities& entities,
                          const std::vector<std::string>& settings, bool remove) {
   if (settings.empty()) return OkStatus();
@@ -217,6 +232,7 @@ Status AlterConfigsScript(const Invocation& invocation, Session& session) {
         "--alter needs --entity-name or --entity-default for each --entity-type.");
   if (!invocation.Has("--add-config") && !invocation.Has("--delete-config"))
     return absl::InvalidArgumentError("--alter needs --add-config or --delete-config.");
+  DOHLE_RETURN_IF_ERROR(CheckScriptRemovals(session, entities, invocation.Values("--delete-config")));
   DOHLE_RETURN_IF_ERROR(
       AlterScriptEntity(session, entities, invocation.Values("--add-config"), /*remove=*/false));
   DOHLE_RETURN_IF_ERROR(

@@ -151,24 +151,6 @@ class KubernetesTarget final : public Target {
     return AddSecurity(security);
   }
 
-  std::string ManagerOf(Managed kind, std::string_view name) override {
-    if (kind == Managed::kCluster) return EditAdvice(k8s::kClusters, name_.name, "this cluster");
-    const bool topic = kind == Managed::kTopic;
-    const k8s::Resource resource = topic ? k8s::kTopics : k8s::kUsers;
-    const std::string object = fmt::format("the {} {}", topic ? "topic" : "user", name);
-    const auto listed = List(resource);
-    if (!listed.ok())
-      return fmt::format("A {} may manage {}, but the check failed: {}.", resource.kind, object,
-                         Message(listed.status()));
-    for (const Json& item : *listed) {
-      const std::string own_name = k8s::NameOf(item).name;
-      if (k8s::FindString(item, "spec.cluster") == name_.name &&
-          k8s::FindString(item, topic ? "spec.topicName" : "status.username", own_name) == name)
-        return EditAdvice(resource, own_name, object);
-    }
-    return "";
-  }
-
  private:
   // Such an error explains itself.
   bool IsLocalModeDown(const Status& status) const {
@@ -267,14 +249,6 @@ class KubernetesTarget final : public Target {
                   .sasl_mechanism = security.sasl_mechanism};
     for (const BrokerPod& pod : tcp_->pods()) access.bootstrap.push_back(pod.advertised);
     return access;
-  }
-
-  std::string EditAdvice(const k8s::Resource& resource, const std::string& name,
-                         std::string_view object) const {
-    return fmt::format("The {0} {1}/{2} manages {3}. Change its manifest, or run `{4} edit {5}.{6} {2}`.",
-                       resource.kind, name_.ns, name, object,
-                       fmt::join(KubectlCommand(invocation_, name_.ns), " "), resource.plural,
-                       resource.group);
   }
 
   env::Env& env_;

@@ -6,6 +6,7 @@
 
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
+#include "cli/managed/managed_changes.h"
 #include "cli/security/acl_selection.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/messages/describe_acls_request.h"
@@ -38,16 +39,6 @@ StatusOr<std::vector<Acl>> MatchingAcls(const Invocation& invocation, Session& s
                     acl.operation, acl.host);
   });
   return acls;
-}
-
-Status ConfirmManagedPrincipals(Session& session, const std::vector<Acl>& acls) {
-  constexpr std::string_view kPrefix = "User:";
-  std::set<std::string> users;
-  for (const Acl& acl : acls) {
-    if (acl.principal.starts_with(kPrefix)) users.insert(acl.principal.substr(kPrefix.size()));
-  }
-  for (const std::string& user : users) DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kUser, user));
-  return OkStatus();
 }
 
 // Creates or deletes exactly `acls`, and prints the outcome.
@@ -88,7 +79,7 @@ Status RunAclList(const Invocation& invocation, Session& session) {
 
 Status RunAclCreate(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<Acl> acls, AclsToCreate(invocation));
-  DOHLE_RETURN_IF_ERROR(ConfirmManagedPrincipals(session, acls));
+  DOHLE_RETURN_IF_ERROR(CheckAclChanges(session, acls, /*create=*/true));
   return ChangeAcls(session, acls, /*create=*/true);
 }
 
@@ -99,7 +90,7 @@ Status RunAclDelete(const Invocation& invocation, Session& session) {
                       "No ACL matches. Compare --pattern and --permission with the output of `{} acl list`.",
                       session.options().program);
   }
-  DOHLE_RETURN_IF_ERROR(ConfirmManagedPrincipals(session, acls));
+  DOHLE_RETURN_IF_ERROR(CheckAclChanges(session, acls, /*create=*/false));
   DOHLE_RETURN_IF_ERROR(session.Confirm(AclTable(acls), "Delete these ACLs?"));
   return ChangeAcls(session, acls, /*create=*/false);
 }

@@ -6,6 +6,7 @@
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
 #include "cli/configs/settings.h"
+#include "cli/managed/managed_changes.h"
 #include "lib/base/java_text.h"
 #include "lib/kafka/messages/alter_client_quotas_request.h"
 #include "lib/kafka/messages/alter_client_quotas_response.h"
@@ -85,9 +86,11 @@ Table QuotaTable(const QuotasByOwner& quotas) {
 }
 
 // A User manages only the quotas that name its principal and nothing else.
-Status ConfirmManagedQuota(Session& session, const QuotaOwner& owner) {
+Status CheckQuotaOwner(Session& session, const QuotaOwner& owner, const QuotaValues& values, bool remove) {
   if (owner.size() != 1 || !owner.contains("user") || !owner.at("user")) return OkStatus();
-  return session.ConfirmIfManaged(Managed::kUser, *owner.at("user"));
+  QuotaChanges changes;
+  for (const auto& [key, value] : values) changes[key] = remove ? std::nullopt : std::optional<double>(value);
+  return CheckQuotaChanges(session, *owner.at("user"), changes);
 }
 
 Status ChangeQuotas(Session& session, const QuotaOwner& owner, const QuotaValues& values, bool remove) {
@@ -124,7 +127,7 @@ Status RunQuotaSet(const Invocation& invocation, Session& session) {
       return InvalidArgumentError("{} must be a positive number, not '{}'.", key, *text);
     values[key] = value;
   }
-  DOHLE_RETURN_IF_ERROR(ConfirmManagedQuota(session, owner));
+  DOHLE_RETURN_IF_ERROR(CheckQuotaOwner(session, owner, values, /*remove=*/false));
   DOHLE_RETURN_IF_ERROR(ChangeQuotas(session, owner, values, /*remove=*/false));
   return session.Print(Report{{}, {{"quotas", QuotaTable({{owner, values}})}}});
 }
@@ -143,7 +146,7 @@ Status RunQuotaDelete(const Invocation& invocation, Session& session) {
   }
   if (values.empty()) return missing("quota");
   const Table effect = QuotaTable({{owner, values}});
-  DOHLE_RETURN_IF_ERROR(ConfirmManagedQuota(session, owner));
+  DOHLE_RETURN_IF_ERROR(CheckQuotaOwner(session, owner, values, /*remove=*/true));
   DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Delete these quotas?"));
   DOHLE_RETURN_IF_ERROR(ChangeQuotas(session, owner, values, /*remove=*/true));
   return session.Done(fmt::format("Deleted {} quota{}.", values.size(), values.size() == 1 ? "" : "s"),

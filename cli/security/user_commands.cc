@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
+#include "cli/managed/managed_changes.h"
 #include "cli/security/token_commands.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_request.h"
@@ -74,6 +75,14 @@ void AwaitCredential(Session& session, const std::string& user, ScramMechanism m
   });
 }
 
+Status CheckPasswordChange(Session& session, const std::string& user) {
+  const auto mark = UserMark(session, user);
+  if (!mark || !(mark->fields.contains(kafka::ManagerMark::kPassword) ||
+                 mark->fields.contains(kafka::ManagerMark::kTruncated)))
+    return OkStatus();
+  return RefuseManagedChange(*mark, "change the password of the user " + user);
+}
+
 Status RunUserList(const Invocation&, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const ScramUsers users, ReadScramUsers(session));
   return session.Print(CredentialTable(users));
@@ -86,7 +95,7 @@ Status RunSetPassword(const Invocation& invocation, Session& session) {
       invocation.Integer("--iterations", 0, kafka::kMinScramIterations, kafka::kMaxScramIterations));
   DOHLE_ASSIGN_OR_RETURN(ScramIterations credentials, SelectedCredentials(invocation, session));
   if (credentials.empty()) credentials[ScramMechanism::kSha512] = 0;
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kUser, user));
+  DOHLE_RETURN_IF_ERROR(CheckPasswordChange(session, user));
   DOHLE_ASSIGN_OR_RETURN(const std::string password, session.terminal().ReadSecret("New password: "));
   if (password.empty())
     return absl::InvalidArgumentError("The password is empty. Type it, or write it to standard input.");
@@ -115,7 +124,9 @@ Status RunUserDelete(const Invocation& invocation, Session& session) {
                       user, kind, session.options().program);
   }
   const Table effect = CredentialTable({{user, credentials}});
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kUser, user));
+  // The operator itself removes the other mechanism.
+  if (credentials.contains(ScramMechanism::kSha512))
+    DOHLE_RETURN_IF_ERROR(CheckPasswordChange(session, user));
   DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Delete these credentials?"));
   for (const auto& [mechanism, iterations] : credentials)
     DOHLE_RETURN_IF_ERROR(ChangeCredential(session, {user, mechanism}));

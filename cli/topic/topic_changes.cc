@@ -9,6 +9,8 @@
 #include "cli/configs/setting_review.h"
 #include "cli/configs/settings.h"
 #include "cli/configs/topic_client.h"
+#include "cli/managed/managed_changes.h"
+#include "cli/managed/undone_changes.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/client/topic_readers.h"
@@ -102,6 +104,9 @@ Status ConfirmGrowth(Session& session, ClusterClient& client, const TopicClient&
     session.Note(fmt::format("Warning: More partitions for {} may stop an application, because {}.",
                              topic.name(), obstacle->cause));
   }
+  // Partitions cannot be removed, so the operator only reports the difference.
+  if (const auto mark = TopicMark(session, topic.name()))
+    session.Note(fmt::format("The topic will no longer match its spec. {}", ManagerText(*mark)));
   return session.Confirm(
       {{"topic", "partitions", "new_partitions"}, {{topic.name(), topic.partition_count(), partitions}}},
       "Keys will move to other partitions, and this cannot be undone. Add the partitions?");
@@ -125,7 +130,7 @@ Status RunTopicAlter(const Invocation& invocation, Session& session) {
         "new topic instead.",
         name, topic.partition_count());
   }
-  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
+  DOHLE_RETURN_IF_ERROR(CheckSettingChanges(session, {.name = name}, changes));
   DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, {.name = name}, changes));
   if (partitions > topic.partition_count())
     DOHLE_RETURN_IF_ERROR(ConfirmGrowth(session, *client, topic, partitions));
@@ -162,7 +167,9 @@ Status RunTopicDelete(const Invocation& invocation, Session& session) {
     const Status status = topic.Open();
     if (absl::IsNotFound(status) && invocation.Has("--if-exists")) continue;
     DOHLE_RETURN_IF_ERROR(status);
-    DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
+    if (const auto mark = TopicMark(session, name);
+        mark && !mark->fields.contains(kafka::ManagerMark::kKeepsDeleted))
+      return RefuseManagedChange(*mark, "delete the topic " + name);
     effect.rows.push_back({name, topic.partition_count(), CountTopicRecords(topic)});
     topics.push_back(std::move(topic));
   }

@@ -7,6 +7,7 @@
 
 #include "cli/cluster/cluster_state.h"
 #include "cli/configs/settings.h"
+#include "cli/managed/managed_changes.h"
 #include "cli/topic/recall_progress.h"
 
 namespace dohle::cli {
@@ -146,7 +147,7 @@ Status RunTopicRecall(const Invocation& invocation, Session& session) {
       untiered.push_back(name);
       continue;
     }
-    DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
+    DOHLE_RETURN_IF_ERROR(CheckSettingChanges(session, {.name = name}, {{kTieredKey, "false"}}));
     DOHLE_ASSIGN_OR_RETURN(std::vector<Cell> row, EstimateRecall(session, topic, downloads));
     effect.rows.push_back(std::move(row));
     tiered.push_back(std::move(topic));

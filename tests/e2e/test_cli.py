@@ -106,9 +106,9 @@ def test_cli_points_to_the_managing_resource(editor):
     for words, resource in (
         ("topic alter shop.events --config retention.ms=1", "topics.dohle.dev events"),
         ("user delete billing", "users.dohle.dev billing"),
-        ("cluster config set log.retention.ms=1", "clusters.dohle.dev main"),
+        ("cluster config set min.insync.replicas=1", "clusters.dohle.dev main"),
     ):
-        contains(plugin(editor, words, stdin="no\n", code=1).err, f"edit {resource}", "the warning")
+        contains(plugin(editor, words, stdin="no\n", code=1).err, f"edit {resource}", "the refusal")
 
 
 def test_cli_asks_which_cluster_is_meant(editor, world):

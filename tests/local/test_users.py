@@ -128,8 +128,8 @@ def test_users_and_their_cluster_are_known_to_the_tool(site):
     )
     tool = Tool(site.directory, site.bootstrap("scram"), properties)
     for words, warning in (
-        ("user delete admin", "The User resource admin manages"),
-        ("cluster config set log.retention.ms=1", "A Cluster resource manages"),
+        ("user delete admin", "The User default/admin manages"),
+        ("cluster config set min.insync.replicas=1", "The Cluster default/main manages"),
     ):
         contains(tool.run(*words.split(), stdin="no\n", code=1).err, warning, "the warning")
 

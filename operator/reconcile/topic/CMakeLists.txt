@@ -1,13 +1,18 @@
+# The tool also uses these rules, to predict which settings the operator would restore.
+dohle_library(reconcile_topic_config
+  SRCS topic_config.cc
+  DEPS operator_api kafka_client)
+
 # Reconciles Topics through the Kafka protocol, and measures their throughput and consumer lag.
 dohle_library(reconcile_topic
   SRCS consumer_lag.cc external_cluster.cc growth_fallback.cc growth_plan.cc
        growth_review.cc partition_growth.cc
        deletion_checks.cc deletion_store.cc deletion_sweeper.cc pending_deletion.cc
-       topic_actions.cc topic_brokers.cc topic_config.cc topic_controller.cc topic_decision.cc topic_deletion.cc
+       topic_actions.cc topic_brokers.cc topic_controller.cc topic_decision.cc topic_deletion.cc
        topic_observer.cc topic_owners.cc topic_plan.cc topic_reassigner.cc topic_reconciler.cc
        topic_record.cc topic_replication.cc topic_resource.cc topic_scaling.cc topic_status.cc topic_throttle.cc
        topic_restore.cc topic_throughput.cc topic_tracker.cc topic_writer.cc
-  DEPS reconcile_ownership operator_api operator_runtime reconcile_autoscaling reconcile_balancing reconcile_kafka reconcile_scraping reconcile_tiering k8s
+  DEPS reconcile_topic_config reconcile_ownership operator_api operator_runtime reconcile_autoscaling reconcile_balancing reconcile_kafka reconcile_scraping reconcile_tiering k8s
        kafka_client kafka_cluster_lag kafka_topic_readers nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
