@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from harness.guide_commands import shell_commands
 from harness.packages import ROOT
 from harness.scenario import contains, equal
 
@@ -40,6 +41,12 @@ def test_every_alert_has_a_runbook():
             re.findall(r"^## (.*)", runbook, re.MULTILINE),
             f"the sections of the runbook of {name}",
         )
+
+
+def test_runbooks_need_kubectl_only_for_the_operator_itself():
+    for path in RUNBOOKS.glob("Dohle*.md"):
+        for command in shell_commands(path, inline=False):
+            assert "kubectl" not in command or "-n dohle-system" in command, f"{path.name}: {command}"
 
 
 def test_runbooks_use_existing_metrics():
