@@ -1,7 +1,7 @@
 """Runs the commands of docs/getting-started.md, and compares their output with the guide.
 
 The test runs each line that starts with `$ ` in a `console` block. The following lines are the expected
-output. Differences in white space and in the measurements of `dohle-operator get` are ignored. A comment
+output. Differences in white space and in the measurements of `dohle get` are ignored. A comment
 before a block changes how it runs:
 
     <!-- test: background -->   The command keeps running until the block that is marked `stop`.
@@ -47,7 +47,6 @@ class Checkout:
         self._create("cmake/install_dependencies.sh").symlink_to("/bin/true")
         flags = f"NINJA=true CONFIGURE_PROGRAMS=true ARGS=--metrics-port={self._ports[METRICS_PORT]}"
         self._environment = {**os.environ, "MAKEFLAGS": flags, "LC_ALL": "C", "no_proxy": "localhost"}
-        self._environment["DOHLE_BOOTSTRAP_SERVER"] = f"localhost:{self._ports[CLIENT_PORT]}"
 
     def _create(self, path):
         (self._directory / path).parent.mkdir(parents=True, exist_ok=True)
