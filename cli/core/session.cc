@@ -50,7 +50,7 @@ Session::~Session() {
 }
 
 StatusOr<Access> Session::Open() {
-  if (!access_) access_ = target_.Open();
+  if (!access_ || IsTransient(access_->status())) access_ = target_.Open();
   return *access_;
 }
 
@@ -61,6 +61,8 @@ StatusOr<kafka::client::ClusterClient*> Session::Connect() {
 }
 
 Status Session::MakeFirstContact() {
+  // A Cluster that is starting has no addresses until its first Pod runs.
+  if (options_.await_broker) DOHLE_RETURN_IF_ERROR(Retry([this] { return Open().status(); }));
   DOHLE_ASSIGN_OR_RETURN(const Access access, Open());
   kafka::client::ClusterClientOptions options;
   options.connection.client_id = "dohle";

@@ -48,7 +48,7 @@ class Session {
   Terminal& terminal() { return terminal_; }
   const SessionOptions& options() const { return options_; }
 
-  // Opens the target on the first call, without contacting a broker.
+  // Opens the target on the first call, and again after a transient error, without contacting a broker.
   StatusOr<Access> Open();
   // Returns the resources of the target's Cluster, as Target::Api() does.
   StatusOr<ClusterApi> Api() { return target_.Api(); }

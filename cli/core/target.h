@@ -42,7 +42,7 @@ class Target {
   virtual ~Target() = default;
 
   // Loads the addresses and the credentials, but contacts no broker. Commands use Session::Open() instead,
-  // because a target need not support a second call.
+  // because a target supports a second call only after a transient error.
   virtual StatusOr<Access> Open() = 0;
   // Selects the Cluster without contacting a broker, so it also works while no broker runs. It may be called
   // repeatedly, and before Open(). Returns kUnimplemented if the target is only a list of addresses.
