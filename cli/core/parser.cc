@@ -243,6 +243,8 @@ StatusOr<CommandLine> ParseCommandLine(std::string_view program, const std::vect
   line.command = sorted.command;
   line.for_operator = CommandsAt(subjects, sorted.path).front().subject->name.empty();
   line.invocation.arguments = sorted.arguments;
+  if (!line.for_operator && sorted.command->arguments == "[CLUSTER]" && !sorted.arguments.empty())
+    line.invocation.flags["--cluster"] = sorted.arguments;
   DOHLE_RETURN_IF_ERROR(ApplyCommonFlags(program, line));
   return line;
 }

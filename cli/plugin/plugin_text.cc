@@ -142,17 +142,6 @@ std::string YesOrNoAt(const Json& object, std::string_view path) {
   return k8s::FindBool(object, path, false) ? "yes" : "no";
 }
 
-// The plan is also empty if the operator could not make one.
-std::string_view EmptyPlanText(const Json& cluster) {
-  const std::string phase = FindString(cluster, "status.phase", "Unknown");
-  if (phase == api::kUnknown) return "Unknown, because no operator is reporting on this Cluster";
-  if (phase == "Invalid") return "Unknown, because the spec is invalid";
-  if (phase != "Hibernated" && !FigureAt(cluster, "status.offlinePartitions").known())
-    return "Unknown, because the operator cannot observe the cluster";
-  if (phase == "Degraded") return "the operator has no step that would help; see the condition Degraded";
-  return "nothing to do";
-}
-
 // Returns a table of the dedicated controllers, or an empty string if there are none.
 std::string ControllersText(const Json& cluster) {
   std::vector<TextRow> rows = {{"CONTROLLER", "POD", "NODE", "READY", "VOTES", "ACTIVE", "VERSION"}};
@@ -264,6 +253,16 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
   if (!warnings.empty()) warnings += "\n";
   return warnings + AlignedText(facts) + "\n" + BrokersText(cluster) + "\n" + ControllersText(cluster) +
          PlanText(cluster);
+}
+
+std::string_view EmptyPlanText(const Json& cluster) {
+  const std::string phase = FindString(cluster, "status.phase", "Unknown");
+  if (phase == api::kUnknown) return "Unknown, because no operator is reporting on this Cluster";
+  if (phase == "Invalid") return "Unknown, because the spec is invalid";
+  if (phase != "Hibernated" && !FigureAt(cluster, "status.offlinePartitions").known())
+    return "Unknown, because the operator cannot observe the cluster";
+  if (phase == "Degraded") return "the operator has no step that would help; see the condition Degraded";
+  return "nothing to do";
 }
 
 std::string PlanText(const Json& cluster) {
