@@ -1,0 +1,62 @@
+// Shows the operator's phase, its plan and its events.
+import { $, counted, duration, element, inWords, sentence, update } from "./view.js";
+
+const SHOWN_STEPS = 3;
+const PHASE_CLASSES = new Map([
+  ["Ready", "healthy"], ["Creating", "change"], ["Updating", "change"], ["Degraded", "degraded"],
+  ["Invalid", "unavailable"],
+]);
+let allSteps = false;
+
+const warning = (text) => element("p", "warning", sentence(text));
+
+// The operator's reasons are clauses, which lack the capital and the period.
+const completed = (text) => text.replace(/^./, (letter) => letter.toUpperCase()).replace(/(?<![.!?])$/, ".");
+
+function entry(className, title, subject, time, ...paragraphs) {
+  const line = element("div", "line", element("b", "", inWords(title ?? "")), element("span", "note", subject), time);
+  const texts = paragraphs.filter(Boolean).map((text) => element("p", "", sentence(completed(text))));
+  return element("li", className, line, texts);
+}
+
+function planOf(status) {
+  const { plan, progress } = status;
+  const steps = (allSteps ? plan : plan.slice(0, SHOWN_STEPS)).map((step) => {
+    const blocked = step.blockedBy && `Waiting: ${step.blockedBy}`;
+    return entry(blocked ? "" : "change", step.action, step.object, null, step.reason, blocked);
+  });
+  const more = element("button", "more", `Show ${counted(plan.length - steps.length, "more step")}`);
+  more.onclick = () => {
+    allSteps = true;
+    update($("plan"), planOf(status));
+  };
+  const faults = status.conditions.filter(
+    ({ type, status }) => (type === "Degraded" && status === "True") || (type === "Ready" && status === "False"),
+  );
+  return [
+    [...new Set([...status.warnings, ...faults.map((condition) => condition.message)])].filter(Boolean).map(warning),
+    element("h3", "", "Plan"),
+    progress && [
+      element("div", "line", element("b", "", progress.operation), element("span", "note", progress.text)),
+      Object.assign(element("progress"), { max: 100, value: progress.percent }),
+    ],
+    element("ol", "", steps),
+    steps.length < plan.length && more,
+    !plan.length && element("p", "", completed(status.emptyPlan)),
+  ];
+}
+
+function eventOf(event) {
+  const age = element("time", "", `${duration(Math.max(Math.round((Date.now() - event.time) / 1000), 1))} ago`);
+  return entry(event.warning ? "degraded" : "", event.reason, event.object, age, event.message);
+}
+
+// `status` is the operator's part of the snapshot. It is missing if it is unknown.
+export function showOperator(status) {
+  const known = status && !status.error;
+  const phase = known ? status.phase : "Unknown";
+  $("phase").className = `chip ${PHASE_CLASSES.get(phase) ?? "unknown"}`;
+  update($("phase"), phase);
+  update($("plan"), known ? planOf(status) : warning(`The plan is unknown${status ? `: ${status.error}` : "."}`));
+  update($("events"), known && status.events.map(eventOf));
+}
