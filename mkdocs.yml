@@ -63,6 +63,7 @@ nav:
           - how-to/volumes.md
           - how-to/tiered-storage.md
       - Maintain a cluster:
+          - how-to/ui.md
           - how-to/monitor.md
           - how-to/client-metrics.md
           - how-to/restart.md

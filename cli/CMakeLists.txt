@@ -19,6 +19,7 @@ set(parts
   security
   topic
   transaction
+  ui
 )
 foreach(part IN LISTS parts)
   add_subdirectory(${part})

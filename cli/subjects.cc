@@ -15,6 +15,7 @@
 #include "cli/security/user_commands.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/transaction/transaction_commands.h"
+#include "cli/ui/ui_command.h"
 
 namespace dohle::cli {
 
@@ -31,6 +32,7 @@ std::vector<Subject> AllSubjects() {
   subjects.push_back(BackupCommands());
   subjects.push_back(LogCommands());
   subjects.push_back(DoctorCommands());
+  subjects.push_back(UiCommands());
   subjects.push_back(PluginCommands());
   subjects.push_back(ResourceCommands());
   subjects.push_back(ProfileCommands());

@@ -41,6 +41,8 @@ set_target_properties(PkgConfig::KRB5 PROPERTIES
 find_package(CLI11 REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)  # The library consists of headers.
+# `dohle ui` embeds this script. It is the same for all architectures, so it does not come from a sysroot.
+find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_CMAKE_FIND_ROOT_PATH REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(cpprestsdk REQUIRED)  # target cpprestsdk::cpprest

@@ -14,7 +14,7 @@ import sysroot
 LIBCURL = "libcurl.so.4"
 
 # The programs contain code from these packages, but load none of their files.
-COMPILED_IN = ["libprotozero-dev"]
+COMPILED_IN = ["libjs-chart.js", "libprotozero-dev"]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -43,7 +43,7 @@ def location(architecture):
 def required_packages():
     """Returns the libraries of the build, Clang's C++ library, and the utilities of dohle-kafka."""
     compiler_dependencies = output("dpkg-query", "--show", "--showformat=${Depends}", "clang-19")
-    libraries = re.findall(r"^build +(\S+-dev) ", DEPENDENCIES.read_text(), re.MULTILINE)
+    libraries = re.findall(r"^build +(\S+-dev|libjs-\S+) ", DEPENDENCIES.read_text(), re.MULTILINE)
     utilities = re.findall(r"^image +(\S+) ", DEPENDENCIES.read_text(), re.MULTILINE)
     return ["libc6-dev", *re.findall(r"libstdc\+\+-\d+-dev", compiler_dependencies), *libraries, *utilities]
 

@@ -1,0 +1,128 @@
+#include "cli/ui/collector.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "cli/plugin/events.h"
+#include "cli/plugin/plugin.h"
+#include "cli/ui/snapshot.h"
+#include "lib/base/check.h"
+#include "lib/env/sleep.h"
+
+namespace dohle::ui {
+namespace {
+
+constexpr absl::Duration kMinRefreshPause = absl::Seconds(1);
+constexpr absl::Duration kMaxRefreshPause = absl::Seconds(5);
+// The page shows a part as unknown if its collection began longer ago than this.
+constexpr absl::Duration kMaxPartAge = absl::Seconds(25);
+constexpr absl::Duration kBrokerPatience = absl::Seconds(3);
+constexpr absl::Duration kPageRequestTimeout = absl::Seconds(5);
+constexpr absl::Duration kRefreshPoll = absl::Milliseconds(50);
+constexpr int kRefreshPolls = 20;
+constexpr int kMaxRecordReads = 2;
+
+}  // namespace
+
+Collector::Collector(env::Env& env, kafka::health::Deployment deployment, std::optional<cli::ClusterApi> api)
+    : env_(env), started_(env.clock.Now()), deployment_(std::move(deployment)), api_(std::move(api)) {
+  observation_.status = absl::UnavailableError("the brokers have not been contacted yet");
+}
+
+void Collector::SetAccess(const StatusOr<cli::Access>& access) {
+  DOHLE_CHECK(client_ == nullptr);
+  if (!access.ok()) {
+    observation_.status = access.status();
+    return;
+  }
+  // The session's client would wait half a minute for a frozen broker, and its first failure is final.
+  kafka::client::ClusterClientOptions options;
+  // Brokers know this id, and do not take its requests for the start position of a consumer.
+  options.connection.client_id = "dohle-lag-monitor";
+  options.connection.request_timeout = kPageRequestTimeout;
+  options.max_backoff = kMinRefreshPause;
+  client_ = std::make_shared<kafka::client::ClusterClient>(*access->transport, *env_.executors[0],
+                                                           access->bootstrap, options);
+  observer_.emplace(client_);
+  meter_.emplace(client_, env_.clock);
+}
+
+env::Task<std::string> Collector::Snapshot() {
+  for (Part* part : {&cluster_, &lag_, &operator_}) {
+    if (!part->running && env_.clock.Now() >= part->due) env::Spawn(*env_.executors[0], Refresh(part));
+  }
+  for (int i = 0; i < kRefreshPolls && (cluster_.running || lag_.running || operator_.running); ++i)
+    co_await env::Sleep(kRefreshPoll);
+  co_return fmt::format(R"({{"name":{},"namespace":{},"managed":{},"cluster":{},"lag":{},"operator":{}}})",
+                        Quoted(api_ ? api_->cluster : observation_.cluster_id),
+                        Quoted(api_ && api_->local_directory.empty() ? api_->ns : ""), api_.has_value(),
+                        JsonOf(cluster_), JsonOf(lag_), JsonOf(operator_));
+}
+
+env::Task<void> Collector::Refresh(Part* part) {
+  DOHLE_CHECK(!part->running);
+  part->running = true;
+  const env::MonotonicTime began = env_.clock.Now();
+  part->json = co_await (this->*part->collect)();
+  part->began = began;
+  part->ended = env_.clock.Now();
+  // A cluster that responds slowly is asked less often.
+  part->due = part->ended + std::clamp(2 * (part->ended - began), kMinRefreshPause, kMaxRefreshPause);
+  part->running = false;
+}
+
+std::string Collector::JsonOf(const Part& part) const {
+  if (part.json.empty() || env_.clock.Now() - part.began > kMaxPartAge) return "null";
+  // The page computes rates from this time, so it must not jump as the wall clock may. It is the end,
+  // because an observation reads the offsets last.
+  return fmt::format(R"({{"time":{},"data":{}}})", absl::ToInt64Milliseconds(part.ended - started_),
+                     part.json);
+}
+
+env::Task<std::string> Collector::CollectCluster() {
+  if (observer_) observation_ = co_await observer_->Observe(kBrokerPatience);
+  co_return ClusterJson(observation_, deployment_);
+}
+
+env::Task<std::string> Collector::CollectLag() {
+  if (!meter_) co_return std::string();
+  const kafka::lag::ClusterLag lag = co_await meter_->Measure(kBrokerPatience);
+  co_return LagJson(lag);
+}
+
+env::Task<std::string> Collector::CollectOperator() {
+  if (!api_) co_return std::string();
+  const k8s::ObjectName name{api_->ns, api_->cluster};
+  const StatusOr<k8s::Json> cluster = co_await plugin::GetCluster(api_->client, name);
+  if (!cluster.ok()) co_return ErrorJson(Message(cluster.status()));
+  const auto events = co_await plugin::ListClusterEvents(api_->client, name);
+  co_return OperatorJson(*cluster, events, env_.clock.WallTimeMs());
+}
+
+env::Task<std::string> Collector::Records(RecordQuery query) {
+  if (record_reads_ == kMaxRecordReads) co_return ErrorJson("Other records are being read. Try again.");
+  // The leaders come from the last observation, because a Metadata request for one topic may create it.
+  std::vector<kafka::client::PartitionWithLeader> partitions;
+  for (const kafka::health::Topic& topic : observation_.topics) {
+    if (topic.name != query.topic) continue;
+    for (const kafka::health::Partition& partition : topic.partitions) {
+      if (query.partition.value_or(partition.index) != partition.index) continue;
+      // Waiting for a silent leader would leave no time for the other partitions.
+      const bool silent =
+          StateOf(observation_, topic, partition) == kafka::health::PartitionState::kLeaderSilent;
+      partitions.push_back({topic.name, partition.index, silent ? kNoNode : partition.leader});
+    }
+  }
+  if (partitions.empty())
+    co_return ErrorJson("The last observation of the cluster has no such topic or partition.");
+  DOHLE_CHECK(client_ != nullptr);
+  ++record_reads_;
+  std::string json = co_await SampleRecords(client_.get(), &env_.clock, std::move(partitions), query.offset);
+  --record_reads_;
+  co_return json;
+}
+
+}  // namespace dohle::ui
