@@ -43,7 +43,7 @@ run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, 
 	@$(CONFIGURE_PROGRAMS)
 	@$(NINJA) -C build dohle-operator dohle-broker dohle
 	@[[ -e dohle-local ]] || { mkdir dohle-local && cp manifests/samples/quickstart.yaml dohle-local/; }
-	@exec build/bin/dohle-operator --local dohle-local $(ARGS)
+	@exec build/bin/dohle-operator --local dohle-local --ui $(ARGS)
 
 demo: deps-demo programs  ## Starts three brokers, a sample load, Prometheus and, if installed, Grafana (ARGS=--help)
 	@PYTHONDONTWRITEBYTECODE=1 exec python3 -m demo $(ARGS)

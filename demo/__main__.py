@@ -52,7 +52,7 @@ def parse_arguments():
         "--programs",
         type=pathlib.Path,
         default=PROGRAMS,
-        help="The directory of dohle-operator and dohle-broker (default: build/bin).",
+        help="The directory of dohle, dohle-operator and dohle-broker (default: build/bin).",
     )
     arguments = parser.parse_args()
     if arguments.directory and (arguments.directory.is_file() or any(arguments.directory.glob("*"))):
@@ -70,6 +70,7 @@ def introduce(demo):
         safe=":",
     )
     say(f"""
+Cluster     {demo.page_url}
 Dashboards  {demo.grafana_url or NO_GRAFANA}
 Graphs      {demo.prometheus_url}/graph?{graphs}
 Alerts      {demo.alerts_url}

@@ -1,6 +1,7 @@
 """Runs the operator in local mode."""
 
 import json
+import re
 
 from .processes import DemoError, Process, choose_port, http_get
 
@@ -19,7 +20,7 @@ class LocalCluster:
     """
 
     def __init__(self, directory, programs, resources, logs):
-        for name in ("dohle-operator", "dohle-broker"):
+        for name in ("dohle-operator", "dohle-broker", "dohle"):
             if not (programs / name).exists():
                 raise DemoError(f"{programs} does not contain {name}. Build it with `make programs`.")
         # Each broker listens on these ports of its own loopback address, so they conflict only with a program
@@ -30,7 +31,7 @@ class LocalCluster:
         self.apply(resources)
         self.process = Process(
             "operator",
-            [programs / "dohle-operator", "--local", directory, "--plain", "--metrics-port", "0"],
+            [programs / "dohle-operator", "--local", directory, "--plain", "--ui", "--metrics-port", "0"],
             logs,
         )
 
@@ -42,6 +43,11 @@ class LocalCluster:
         """Returns the host:port of the operator's HTTP server, or None if it has not started yet."""
         path = self.directory / ".dohle/http-address"
         return path.read_text() if path.exists() else None
+
+    def page_url(self):
+        """Returns the address of the page of `dohle ui`, or None if the operator has not printed it yet."""
+        printed = re.findall(r"http://[\d.:]+/#\w+(?=\s)", self.process.output())
+        return printed[-1] if printed else None
 
     def objects(self, *kinds):
         """Returns the resources of these kinds, or an empty list if the operator does not respond."""

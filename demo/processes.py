@@ -72,6 +72,9 @@ class Process:
                 **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **options},
             )
 
+    def output(self):
+        return self._log.read_text(errors="replace")
+
     def check(self):
         """Raises DemoError if the program has ended."""
         if self.popen.poll() is not None:
@@ -100,7 +103,4 @@ class Process:
             self.popen.wait()
 
     def _error(self, message):
-        return DemoError(
-            f"{message} The log of {self.name} ends as follows:\n"
-            f"{self._log.read_text(errors='replace')[-2000:]}"
-        )
+        return DemoError(f"{message} The log of {self.name} ends as follows:\n{self.output()[-2000:]}")

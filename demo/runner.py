@@ -22,9 +22,9 @@ class Demo:
     `report` receives a sentence for each step of the story and each event of the operator. All methods can
     raise DemoError.
 
-    Entering the context sets `bootstrap`, `prometheus_url`, `alerts_url`, `grafana_url` (None without
-    Grafana) and `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and keeps
-    the files.
+    Entering the context sets `bootstrap`, `page_url`, `prometheus_url`, `alerts_url`, `grafana_url` (None
+    without Grafana) and `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and
+    keeps the files.
     """
 
     def __init__(
@@ -43,7 +43,7 @@ class Demo:
         self._servers, self._seen_events = [], set()
         self._started = None
         self.bootstrap = self.prometheus_url = self.prometheus_data = self.grafana_url = None
-        self.alerts_url = None
+        self.alerts_url = self.page_url = None
 
     def __enter__(self):
         with contextlib.ExitStack() as cleanup:
@@ -88,7 +88,8 @@ class Demo:
         for name in PACKAGES:
             find_program(name)
         logs = self.directory / "logs"
-        logs.mkdir(parents=True, exist_ok=True)
+        # The operator's log contains the token of the page.
+        logs.mkdir(mode=0o700, parents=True, exist_ok=True)
         if (free := shutil.disk_usage(logs).free) < NEEDED_BYTES:
             raise DemoError(
                 f"The demo needs {NEEDED_BYTES // 10**6} MB in {self.directory}, but only {free // 10**6} "
@@ -110,6 +111,7 @@ class Demo:
             started.wait_until_ready()
             self.grafana_url = started.url
         self.cluster.wait_until_ready(len(resources))
+        self.page_url = self.cluster.process.wait_until(self.cluster.page_url, "the page of `dohle ui`")
         self._prometheus.discover(self.cluster.objects("Pod"))
         self._prometheus.wait_until_ready()
         self.alerts_url = self._prometheus.alerts_url()

@@ -101,6 +101,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--local", &command.local_directory},
       {"--data", &command.data_directory},
       {"--plain", &command.plain},
+      {"--ui", &command.ui},
       {"--kubeconfig", &command.kubeconfig},
       {"--watch-namespace", &command.watch_namespace},
       {"--lease-namespace", &command.lease_namespace},
@@ -169,6 +170,7 @@ std::string_view OperatorHelpText() {
   --local DIR             Selects local mode, and watches the manifests in DIR for changes.
   --data DIR              Stores local state and broker data in DIR (default: .dohle beside the manifests).
   --plain                 Prints log lines instead of the live status table.
+  --ui                    Also serves the page of `dohle ui` in local mode, and prints its secret address.
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
   --watch-namespace NAME  Manages only this namespace (default: all namespaces).
   --lease-namespace NAME  Keeps the Lease and pending deletions in this namespace (default: its own).

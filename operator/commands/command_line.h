@@ -47,6 +47,7 @@ struct OperatorCommand {
   std::string log_level = "info";
   std::string log_format = "text";
   bool plain = false;  // If true, local mode logs changes instead of drawing a table.
+  bool ui = false;     // If true, local mode also runs `dohle ui`.
 
   // The arguments of `check`, which `helm test` runs.
   std::string check_ready;      // The "host:port" of an HTTP server whose /readyz must succeed.

@@ -84,6 +84,15 @@ Status LocalMode::Start(const env::Endpoint& http) {
   env::Spawn(executor_, client_configs_->Run());
   manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory);
   env::Spawn(executor_, manifests_->Run());
+  if (options_.ui) {
+    std::vector<std::string> command = {env::JoinPath(options_.program_directory, "dohle"), "ui", "--local",
+                                        options_.directory};
+    // The page repeats these flags in its advice, so it gets only the necessary ones.
+    if (options_.data_directory != env::JoinPath(options_.directory, ".dohle"))
+      command.insert(command.end(), {"--data", options_.data_directory});
+    page_ = std::make_unique<PageProcess>(executor_, launcher_, *store_, std::move(command));
+    env::Spawn(executor_, page_->Run());
+  }
   return OkStatus();
 }
 
@@ -92,6 +101,7 @@ void LocalMode::StopApplyingManifests() {
 }
 
 env::Task<void> LocalMode::Stop() {
+  if (page_ != nullptr) page_->Stop();
   if (proxy_ != nullptr) proxy_->Stop();
   if (client_configs_ != nullptr) client_configs_->Stop();
   if (pods_ != nullptr) co_await pods_->Stop();
@@ -108,7 +118,10 @@ std::vector<std::string> LocalMode::errors() const {
 }
 
 std::vector<std::string> LocalMode::hints() const {
-  return client_configs_ == nullptr ? std::vector<std::string>() : client_configs_->hints();
+  std::vector<std::string> all;
+  if (client_configs_ != nullptr) all = client_configs_->hints();
+  if (page_ != nullptr && !page_->hint().empty()) all.insert(all.begin(), page_->hint());
+  return all;
 }
 
 }  // namespace dohle

@@ -25,6 +25,7 @@
 #include "operator/local/service_proxy.h"
 #include "operator/local_mode/client_configs.h"
 #include "operator/local_mode/local_api.h"
+#include "operator/local_mode/page_process.h"
 
 namespace dohle {
 
@@ -36,6 +37,7 @@ class LocalMode {
     std::string program_directory;  // The directory that contains dohle-broker.
     std::string tool;               // The word that starts `dohle` in the user's shell.
     std::string tool_flags;         // The flags with which it reaches this local mode.
+    bool ui = false;                // If true, local mode also runs `dohle ui`.
   };
 
   // `env` and `launcher` must outlive this object.
@@ -75,6 +77,7 @@ class LocalMode {
   std::unique_ptr<local::ServiceProxy> proxy_;
   std::unique_ptr<local::ManifestDirectory> manifests_;
   std::unique_ptr<ClientConfigWriter> client_configs_;
+  std::unique_ptr<PageProcess> page_;
 };
 
 }  // namespace dohle
