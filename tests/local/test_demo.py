@@ -22,6 +22,7 @@ import pytest
 from conformance.dashboards import boards
 from dashboards import screenshots
 from demo.processes import http_get
+from harness.browser import Browser
 from harness.links import open_links
 from harness.process import PATIENCE, Child, run
 from harness.scenario import check, contains, equal, eventually
@@ -159,6 +160,32 @@ def test_grafana_gets_the_dashboards_and_the_data_source(demo):
 
 
 @live
+def test_the_page_shows_the_work_of_the_operator(demo):
+    origin = url_of(demo, "Cluster")
+    with Browser() as browser:
+        browser.open(re.search(rf"{origin}/#\w+", "\n".join(demo.lines))[0])
+        browser.wait_for_text("#health.healthy", "3 of 3")
+        browser.wait_for_text("#groups", "billing")
+        for selector, what in {
+            "#map .new": "a new partition",
+            "#map .joined": "a new broker",
+            "#map .arrow": "a moving replica",
+            "#plan li": "a step of the plan",
+            "#groups tr.degraded": "a group that lags",
+        }.items():
+            eventually(lambda: browser.count(selector), f"the page shows {what}", 2 * LONG, 0.5)
+        equal(4, browser.count("#map .broker"), "the brokers on the map")
+        contains(browser.text("#events"), "Topic/orders", "the events")
+        check(re.search(r"clicks\s+6 partitions\s+\d+", browser.text("#topics")), "clicks has no throughput")
+        browser.click("#groups tbody tr", "archiver")
+        browser.wait_for_text("#records", "Partition ")
+        equal([], browser.errors, "the errors in the console")
+        equal(
+            [], [url for url in browser.requests if not url.startswith(f"{origin}/")], "the external requests"
+        )
+
+
+@live
 def test_the_operator_grows_partitions_and_rebalances(demo):
     await_history(
         demo,
@@ -217,9 +244,11 @@ def test_the_story_is_recorded(demo, directory, recording):
 def test_ctrl_c_stops_everything(demo, directory):
     children = pathlib.Path(f"/proc/{demo.process.pid}/task/{demo.process.pid}/children").read_text().split()
     check(len(children) > 5, f"the demo has only the children {children}")
+    page = url_of(demo, "Cluster")
     demo.process.send_signal(signal.SIGINT)
     equal(0, demo.process.wait(LONG * PATIENCE), "the exit code")
     equal([], [pid for pid in children if os.path.exists(f"/proc/{pid}")], "the remaining processes")
+    equal(None, http_get(page), "the page")
     equal([], list(directory.glob("dohle-demo-*")), "the remaining files")
 
 
