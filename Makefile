@@ -15,19 +15,13 @@ SIM_SECONDS ?= 120
 SEEDS ?= 200
 COMBINATIONS ?= 20000
 SOURCES = git ls-files --cached --others --exclude-standard -- '*.h' '*.cc'
-NINJA = ninja -j $(JOBS)
+NINJA = python3 -B cmake/progress.py -j $(JOBS)
 CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
 # Scenarios mostly wait for brokers and clients, so two of them run on each core.
 SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
-# The processor time of a first build on a slow core, from docs/building.md with an allowance for the parts that it omits.
-PROGRAM_MINUTES = 28
-TEST_MINUTES = 20
-ANNOUNCE = echo "The first build of $(1) takes about $$((($(2)) / $(JOBS) + 1)) minutes with $(JOBS) jobs."
-
 # Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
-CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || { $(call ANNOUNCE,the programs,$(PROGRAM_MINUTES)); \
-  cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
+CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF >/dev/null
 
 # Images and packages hold the programs of this CMake preset. PRESET=release reuses the everyday build.
 PRESET ?= dist
@@ -64,15 +58,14 @@ build: configure  ## Builds the programs and the tests into build/bin
 configure:
 	@cmake/install_dependencies.sh build test
 	@[[ -e build/build.ninja ]] && grep -q '^DOHLE_TESTS:BOOL=ON' build/CMakeCache.txt || \
-	  { $(call ANNOUNCE,the tests,$(TEST_MINUTES) + $(if $(wildcard build/bin/dohle-operator),0,$(PROGRAM_MINUTES))); \
-	    cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON; }
+	  cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON >/dev/null
 
 shipped-programs: deps-build $(if $(filter dist,$(PRESET)),deps-dist) $(if $(call FOREIGN,$(ARCHS)),deps-cross) $(ARCHS:%=programs-for-%)
 
 programs-for-%:
 	@$(if $(call FOREIGN,$*),packaging/sysroot.py $* >/dev/null)
-	@[[ -e $(call BUILD_DIR,$*)/build.ninja ]] || { $(call ANNOUNCE,the programs for $*,$(PROGRAM_MINUTES)); \
-	  $(if $(filter dist,$(PRESET)),echo "The preset dist takes longer than that. PRESET=release suffices for a trial.";) \
+	@[[ -e $(call BUILD_DIR,$*)/build.ninja ]] || { \
+	  $(if $(filter dist,$(PRESET)),echo "The preset dist takes much longer to compile. PRESET=release suffices for a trial.";) \
 	  cmake --preset $(PRESET) -B $(call BUILD_DIR,$*) $(if $(call FOREIGN,$*),--toolchain cmake/$*.cmake) \
 	    -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
 	@$(NINJA) -C $(call BUILD_DIR,$*) dohle-broker dohle-operator dohle

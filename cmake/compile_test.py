@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Tests compile.py with a real compiler: a batch must behave as if its sources had been compiled
-separately.
+"""Tests the scripts of the build. Above all, a batch must behave as if its sources had been compiled
+separately, which the tests check with a real compiler.
 """
 
 import os
@@ -10,6 +10,11 @@ import subprocess
 import sys
 import tempfile
 import unittest
+
+sys.dont_write_bytecode = True
+import compile  # noqa: E402
+import link  # noqa: E402
+import progress  # noqa: E402
 
 LAUNCHER = pathlib.Path(__file__).resolve().parent / "compile.py"
 COMPILER = os.environ.get("CXX") or shutil.which("clang++-19") or "c++"
@@ -129,7 +134,7 @@ class BatchTest(unittest.TestCase):
         self.assert_returns_1_and_2(
             source("enum A { kValue = 1 };", "First", "kValue"),
             source("enum B { kValue = 2 };", "Second", "kValue"),
-            units=2,
+            units=3,  # The first attempt counts, too.
         )
 
     def test_an_error_is_reported_once(self):
@@ -137,6 +142,61 @@ class BatchTest(unittest.TestCase):
         self.assertEqual(1, result.returncode)
         self.assertEqual(1, result.stderr.count("error:"), result.stderr)
         self.assertIn("second.cc", result.stderr)
+
+
+class EditedDirectoriesTest(unittest.TestCase):
+    def setUp(self):
+        self.texts = {f"{name}/source.cc": "" for name in "abcdefghijkl"}
+        self.history = {}
+        self.edit()
+
+    def edit(self, *directories):
+        """Changes a source in each of the directories, and returns the directories of each group."""
+        for directory in directories:
+            self.texts[f"{directory}/source.cc"] += ";"
+        sources = [compile.Source(path, text.ljust(100)) for path, text in self.texts.items()]
+        groups, self.history = compile.separate_edited(sources, self.history)
+        return sorted("".join(source.directory for source in group) for group in groups)
+
+    def test_the_first_build_is_one_group(self):
+        self.history = {}
+        self.assertEqual(["abcdefghijkl"], self.edit())
+
+    def test_an_edited_directory_stays_apart_so_that_the_rest_is_cached(self):
+        for edited in (["b"], ["b"], []):
+            self.assertEqual(["acdefghijkl", "b"], self.edit(*edited))
+
+    def test_a_large_change_joins_the_groups_again(self):
+        self.assertEqual(["a", "b", "cdefghijkl"], self.edit("a", "b"))
+        self.assertEqual(["abcdefghijkl"], self.edit("c", "d", "e"))
+
+
+class LinkOrderTest(unittest.TestCase):
+    def test_the_best_optimised_copy_of_a_template_comes_first(self):
+        command = "c++ -pie main.o -o bin/x libcold-O0.a libsmall-Oz.a /usr/lib/libz.a libhot.a libsmall-Oz.a"
+        self.assertEqual(
+            "c++ libhot.a libsmall-Oz.a main.o libcold-O0.a -pie -o bin/x /usr/lib/libz.a",
+            " ".join(link.reorder(command.split())),
+        )
+
+
+class ProgressTest(unittest.TestCase):
+    def test_the_estimate_learns_the_speed_of_the_machine(self):
+        estimate = progress.Estimate({step: 60 for step in range(20)}, jobs=1)
+        self.assertEqual("Compiling: 0% done, about 20 minutes left", estimate.text(0))
+        for step in range(10):
+            estimate.finish(step, now=30 * (step + 1))
+        self.assertEqual("Compiling: 48% done, about 5 minutes left", estimate.text(300))
+        self.assertEqual("Compiling: 99% done, less than a minute left", estimate.text(900))
+
+    def test_a_failure_keeps_its_message_and_its_exit_code(self):
+        top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (top / "build.ninja").write_text("rule fail\n  command = echo no such luck; false\nbuild x: fail\n")
+        result = subprocess.run(
+            [sys.executable, progress.__file__, "-j", "1", "-C", top], capture_output=True, text=True
+        )
+        self.assertEqual(1, result.returncode)
+        self.assertIn("\nno such luck\n", result.stdout)
 
 
 if __name__ == "__main__":
