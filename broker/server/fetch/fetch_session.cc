@@ -38,6 +38,9 @@ void FetchSession::Update(std::vector<FetchPartitionRequest> requests) {
     const auto found = by_key_.find(request.key);
     if (found != by_key_.end()) {
       Wake(found->second);
+      // A follower discards the response to a request of an earlier leader epoch, with its high watermark.
+      if (request.current_leader_epoch != found->second->request.current_leader_epoch)
+        found->second->last = {};
       found->second->request = std::move(request);
       continue;
     }

@@ -46,6 +46,18 @@ TEST(FetchSessionTest, AddsUpdatesAndRemovesPartitions) {
   EXPECT_EQ(Order(session), "a0@5 c2@0 ");
 }
 
+TEST(FetchSessionTest, RepeatsTheOffsetsOfAPartitionInANewLeaderEpoch) {
+  FetchSession session(1, false);
+  FetchPartitionRequest request = Requested("a", 0);
+  for (const int32_t epoch : {1, 2}) {
+    request.current_leader_epoch = LeaderEpoch(epoch);
+    for (const bool is_first : {true, false}) {
+      session.Update({request});
+      EXPECT_EQ(session.RecordResponse(request.key, Summary(10)), is_first);
+    }
+  }
+}
+
 TEST(FetchSessionTest, ReportsOnlyChangedPartitions) {
   FetchSession session(1, false);
   session.Update({Requested("a", 0)});
