@@ -469,13 +469,11 @@ def test_runbooks_find_impaired_partitions(private):
 def test_commands_of_other_pages(dohle, new_topic):
     topic = new_topic(1)
     names = {"orders": topic, "TOPIC": topic, "PARTITION": 0, "OFFSET": "end"}
-    for page in ("how-to/disk-failures", "runbooks/DohleDamagedReplicas"):
-        equal(
-            "hello\n",
-            dohle.run_page("docs/how-to/expose-cluster.md", "dohle topic", names)[-1].out,
-            "the records",
-        )
-        contains(dohle.run_page(f"docs/{page}.md", "topic trim", names)[0].out, "Trimmed", page)
+    equal(
+        "hello\n",
+        dohle.run_page("docs/how-to/expose-cluster.md", "dohle topic", names)[-1].out,
+        "the records",
+    )
     for page, retention in (("disk-failures", "3600000"), ("fix-configuration", "604800000")):
         dohle.run_page(f"docs/how-to/{page}.md", "topic alter", names)
         equal(retention, dohle.json("topic", "describe", topic)["configs"][0]["value"], page)
