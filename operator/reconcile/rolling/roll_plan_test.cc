@@ -11,7 +11,7 @@ constexpr int64_t kNowMs = 1'000'000;
 
 class RollPlanTest : public ::testing::Test {
  protected:
-  RollPlanTest() : topology_(TestTopology(6, 3)), brokers_(TestBrokers(6)) {
+  RollPlanTest() : topology_(RollTestTopology(6, 3)), brokers_(TestBrokers(6)) {
     AddTopic(topology_, "t", 2, {{0, 1, 2}, {1, 2, 3}, {2, 3, 4}, {3, 4, 5}, {4, 5, 0}, {5, 0, 1}});
     limits_.max_unavailable = 2;
   }
@@ -51,7 +51,7 @@ TEST_F(RollPlanTest, RestartsInWavesWithControllerLast) {
 
 // Three racks need only three waves, even though the active controller has to be in the last one.
 TEST(RollOfRacksTest, RestartsControllerWithItsRack) {
-  Topology topology = TestTopology(9, 5, 3);
+  Topology topology = RollTestTopology(9, 5, 3);
   topology.quorum.leader = NodeId(0);
   std::vector<std::vector<int>> all;
   for (int a = 0; a < 9; a += 3) {

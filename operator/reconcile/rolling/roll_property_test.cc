@@ -122,7 +122,7 @@ Topology AnyTopology(std::mt19937_64& random) {
   const auto chance = [&](int below) { return static_cast<int>(random() % static_cast<uint64_t>(below)); };
   const int brokers = 3 + chance(20);
   const int voters = std::array{1, 3, 5}[static_cast<size_t>(chance(brokers >= 5 ? 3 : 2))];
-  Topology topology = TestTopology(brokers, voters, chance(5));
+  Topology topology = RollTestTopology(brokers, voters, chance(5));
   for (int t = 0; t < 4; ++t) {
     const int replicas = 1 + chance(std::min(4, brokers));
     std::vector<std::vector<int>> placement;
@@ -198,7 +198,7 @@ TEST(RollPropertyTest, WaveSizeIsNearOptimalForRingAssignment) {
       for (int r = 0; r < 3; ++r) replicas.push_back(names[static_cast<size_t>((i + r) % brokers)]);
       ring.push_back(std::move(replicas));
     }
-    Topology topology = TestTopology(brokers, 0);
+    Topology topology = RollTestTopology(brokers, 0);
     AddTopic(topology, "t", 2, ring);
     std::vector<NodeId> all;
     for (int id = 0; id < brokers; ++id) all.emplace_back(id);

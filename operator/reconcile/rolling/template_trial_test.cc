@@ -49,7 +49,7 @@ class TemplateTrialTest : public testing::Test {
       TestCluster(R"({"brokers":6,"podTemplate":{"spec":{"volumes":[{"name":"a"}]}}})");
   LiveObjects live_ = ConvergedObjects(TestCluster(R"({"brokers":6})"));
   std::vector<PodState> pods_ = NodePods(cluster_, live_);
-  Topology topology_ = TestTopology(6, 3);
+  Topology topology_ = RollTestTopology(6, 3);
   int64_t now_ms_ = 1'000'000;
 };
 

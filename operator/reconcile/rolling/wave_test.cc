@@ -22,12 +22,12 @@ std::string Text(const Wave& wave) {
 }
 
 TEST(WaveTest, FillsWaveToLimitWithoutPartitions) {
-  EXPECT_EQ(Text(NextWave(TestTopology(6, 0), All(6), 2)),
+  EXPECT_EQ(Text(NextWave(RollTestTopology(6, 0), All(6), 2)),
             "0 1: the batch is as large as maxUnavailable allows; 2 after");
 }
 
 TEST(WaveTest, NeighboursInARingConflict) {
-  Topology topology = TestTopology(9, 0);
+  Topology topology = RollTestTopology(9, 0);
   std::vector<std::vector<int>> ring;
   for (int id = 0; id < 9; ++id) ring.push_back({id, (id + 1) % 9, (id + 2) % 9});
   AddTopic(topology, "t", 2, ring);
@@ -36,7 +36,7 @@ TEST(WaveTest, NeighboursInARingConflict) {
 }
 
 TEST(WaveTest, RestartsRackTogether) {
-  Topology topology = TestTopology(9, 0, 3);
+  Topology topology = RollTestTopology(9, 0, 3);
   std::vector<std::vector<int>> all;
   for (int a = 0; a < 9; a += 3) {
     for (int b = 1; b < 9; b += 3) {
@@ -51,14 +51,14 @@ TEST(WaveTest, RestartsRackTogether) {
 }
 
 TEST(WaveTest, UsesBothSpareReplicasOfPartition) {
-  Topology topology = TestTopology(5, 0);
+  Topology topology = RollTestTopology(5, 0);
   AddTopic(topology, "t", 1, {{0, 1, 2}, {0, 1, 3}});
   EXPECT_EQ(Text(NextWave(topology, All(5), 5)),
             "0 1 4: the batch is as large as the partitions and the quorum can tolerate; 1 after");
 }
 
 TEST(WaveTest, RestartsBrokerAloneIfPartitionHasNoSpareReplica) {
-  Topology topology = TestTopology(4, 0);
+  Topology topology = RollTestTopology(4, 0);
   AddTopic(topology, "single", 1, {{0}});
   AddTopic(topology, "strict", 2, {{1, 2}});
   EXPECT_EQ(Text(NextWave(topology, {NodeId(0), NodeId(1)}, 4)),
@@ -70,9 +70,9 @@ TEST(WaveTest, RestartsBrokerAloneIfPartitionHasNoSpareReplica) {
 }
 
 TEST(WaveTest, TheQuorumKeepsAMajority) {
-  EXPECT_EQ(Text(NextWave(TestTopology(5, 5), All(4), 5)),
+  EXPECT_EQ(Text(NextWave(RollTestTopology(5, 5), All(4), 5)),
             "0 1: the batch is as large as the partitions and the quorum can tolerate; 1 after");
-  Topology lags = TestTopology(5, 3);
+  Topology lags = RollTestTopology(5, 3);
   lags.quorum.voters[1].ms_since_caught_up = 6'000;
   EXPECT_EQ(Text(NextWave(lags, {NodeId(0), NodeId(3), NodeId(4)}, 5)),
             "3 4: the batch is as large as the partitions and the quorum can tolerate; 0 after");
@@ -81,7 +81,7 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
   // The quorum does not need the lagging voter.
   EXPECT_EQ(Text(NextWave(lags, {NodeId(1)}, 5)),
             "1: the batch is as large as the partitions and the quorum can tolerate; 0 after");
-  EXPECT_EQ(Text(NextWave(TestTopology(2, 1), All(2), 2)),
+  EXPECT_EQ(Text(NextWave(RollTestTopology(2, 1), All(2), 2)),
             "0: the broker restarts alone, because a quorum of size 1 cannot spare a voter; 1 after");
   // If most voters lag, the quorum needs the lagging ones too, except those that are fenced.
   lags.quorum.voters[0].ms_since_caught_up = 6'000;
@@ -93,7 +93,7 @@ TEST(WaveTest, TheQuorumKeepsAMajority) {
 }
 
 TEST(WaveTest, AVoterThatHasNeverCaughtUpLagsBehind) {
-  Topology topology = TestTopology(3, 3);
+  Topology topology = RollTestTopology(3, 3);
   topology.quorum.voters[1].ms_since_caught_up = -1;
   EXPECT_EQ(Text(NextWave(topology, {NodeId(0)}, 3)),
             ": voter 1 has not caught up with the quorum leader; 0 after");
@@ -103,22 +103,22 @@ TEST(WaveTest, PlacesGivenBrokerInLastWave) {
   const auto with_last = [](const Topology& topology, int last, size_t width) {
     return Text(NextWave(topology, All(static_cast<int>(topology.brokers.size())), width, NodeId(last)));
   };
-  EXPECT_EQ(with_last(TestTopology(6, 0), 0, 3),
+  EXPECT_EQ(with_last(RollTestTopology(6, 0), 0, 3),
             "3 4 5: the batch is as large as maxUnavailable allows; 1 after");
-  EXPECT_EQ(with_last(TestTopology(3, 0), 0, 3),
+  EXPECT_EQ(with_last(RollTestTopology(3, 0), 0, 3),
             "1 2 0: the batch is as large as maxUnavailable allows; 0 after");
   // Two of three voters never restart together, and a sole voter restarts alone.
-  EXPECT_EQ(with_last(TestTopology(3, 3), 2, 3),
+  EXPECT_EQ(with_last(RollTestTopology(3, 3), 2, 3),
             "0: the batch is as large as the partitions and the quorum can tolerate; 2 after");
-  EXPECT_EQ(with_last(TestTopology(3, 1), 0, 3),
+  EXPECT_EQ(with_last(RollTestTopology(3, 1), 0, 3),
             "1 2: the batch is as large as the partitions and the quorum can tolerate; 1 after");
-  EXPECT_EQ(Text(NextWave(TestTopology(3, 3), {NodeId(2)}, 3, NodeId(2))),
+  EXPECT_EQ(Text(NextWave(RollTestTopology(3, 3), {NodeId(2)}, 3, NodeId(2))),
             "2: the batch is as large as the partitions and the quorum can tolerate; 0 after");
 }
 
 TEST(WaveTest, AHundredBrokersAndAHundredThousandPartitions) {
   for (const int min_isr : {1, 2}) {
-    Topology topology = TestTopology(100, 5, 5);
+    Topology topology = RollTestTopology(100, 5, 5);
     std::mt19937 random(7);
     for (int t = 0; t < 100; ++t) {
       std::vector<std::vector<int>> placement;

@@ -21,7 +21,7 @@ inline Replicas Ids(const std::vector<int>& ids) {
 
 // Returns a cluster with the brokers 0 to `brokers` - 1, assigned round-robin to `racks` racks. The first
 // `voters` brokers are voters, and the last voter is the active controller.
-inline Topology TestTopology(int brokers, int voters, int racks = 0) {
+inline Topology RollTestTopology(int brokers, int voters, int racks = 0) {
   Topology topology;
   topology.cluster_id = "test";
   for (int id = 0; id < brokers; ++id) {
