@@ -92,9 +92,10 @@ cli-reference: programs  ## Regenerates docs/reference/dohle.md from the help of
 docs: deps-docs  ## Builds the documentation site into build/site, and fails on broken links
 	@PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict
 
-screenshots: deps-demo deps-pictures programs  ## Renders the dashboards from the demo's metrics into docs/images (ARGS=--help)
+screenshots: deps-demo deps-pictures programs  ## Renders the dashboards and the page of `dohle ui` from the demo into docs/images (ARGS=--help)
 	@dashboards/generate
 	@dashboards/screenshots.py $(ARGS)
+	@$(if $(ARGS),,cli/ui/screenshots.py)
 
 clean:  ## Removes the build directories, but no data
 	@rm -rf build build-*
