@@ -1,4 +1,4 @@
-"""Runs the commands of docs/getting-started.md, and compares their output with the guide.
+"""Runs the commands of docs/getting-started.md and README.md, and compares their output with those pages.
 
 The test runs each line that starts with `$ ` in a `console` block. The following lines are the expected
 output. Differences in white space and in the measurements of `dohle get` are ignored. A comment
@@ -7,6 +7,8 @@ before a block changes how it runs:
     <!-- test: background -->   The command keeps running until the block that is marked `stop`.
     <!-- test: retry -->        The commands only read, so they are repeated until their output matches.
     <!-- test: stop -->         The background command gets Ctrl-C before the block runs.
+
+The README needs no comments. Its commands are repeated if it shows their output, so those must be idempotent.
 
 The commands run in a copy of the few files that they need, with free ports instead of the documented ones.
 `make run` uses the programs in build/bin and does not compile them. tests/install covers the build from a
@@ -21,12 +23,14 @@ import signal
 import pytest
 
 from harness.broker import free_port
-from harness.guide_commands import console_commands
+from harness.guide_commands import console_commands, shell_commands
+from harness.links import open_links
 from harness.packages import ROOT
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
 
 GUIDE = ROOT / "docs/getting-started.md"
+README = ROOT / "README.md"
 BLOCK = re.compile(r"(?:<!-- test: (\w+) -->\n)?```console\n(.*?)```", re.DOTALL)
 CLIENT_PORT, EXTERNAL_PORT, METRICS_PORT = "9092", "9094", "9404"
 TIMEOUT_S = 120
@@ -64,6 +68,13 @@ class Checkout:
             self._directory,
         )
 
+    def open_links(self):
+        """Opens every link that the background command has printed."""
+        self._background.wait_for(
+            lambda lines: "Watch the cluster" in "".join(lines), "the page's address", TIMEOUT_S
+        )
+        open_links("\n".join([*self._background.lines, self._background.log_path.read_text()]))
+
     def stop(self):
         os.killpg(self._background.process.pid, signal.SIGINT)
         self._background.finish(TIMEOUT_S)
@@ -83,6 +94,9 @@ class Checkout:
             f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}",
         )
         return True
+
+    def await_output(self, command, expected):
+        eventually(lambda: self.check_output(command, expected), command, TIMEOUT_S, interval_s=0.5)
 
     def describe_failure(self):
         """Returns the text that the pytest plugin adds to the report of a failed test."""
@@ -108,13 +122,37 @@ def test_getting_started_commands_work(checkout):
     )
     for marker, block in blocks:
         if marker == "stop":
+            checkout.open_links()
             checkout.stop()
         for command, expected in console_commands(block):
             if marker == "background":
                 checkout.start(command)
             elif marker == "retry":
-                eventually(
-                    lambda: checkout.check_output(command, expected), command, TIMEOUT_S, interval_s=0.5
-                )
+                checkout.await_output(command, expected)
             else:
                 checkout.check_output(command, expected)
+
+
+@pytest.mark.quick
+def test_the_three_edits_of_the_readme_work(checkout):
+    checkout.start("make run")
+    checkout.await_output("build/bin/dohle get topics | grep -c True", "2")
+    for _, block in BLOCK.findall(checkout.with_free_ports(README.read_text())):
+        for command, expected in console_commands(block):
+            (checkout.await_output if expected else checkout.check_output)(command, expected)
+    checkout.open_links()
+    checkout.stop()
+
+
+@pytest.mark.quick
+def test_the_first_screen_of_the_readme_shows_what_make_run_starts():
+    """tests/install runs both commands in a fresh clone."""
+    screen = "\n".join(README.read_text().splitlines()[:25])
+    commands = [command.partition("#")[0].strip() for command in shell_commands("README.md", inline=False)]
+    equal(["make run", "make test"], commands[:2], "the first commands")
+    check("\nmake test " in screen, "The commands are not within the first 25 lines.")
+    shown = re.search(r"```yaml\n(.*?)```", screen, re.DOTALL)[1].split("---")
+    started = (ROOT / "manifests/samples/quickstart.yaml").read_text().split("---")
+    for excerpt, manifest in zip(shown, started):
+        fields = {*re.findall(r"\w+: [\w./]+", excerpt)} - {line.strip() for line in manifest.splitlines()}
+        equal(set(), fields, "the fields of the README that the quickstart lacks")
