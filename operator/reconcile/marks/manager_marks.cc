@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "lib/base/text_list.h"
 #include "lib/kafka/manager_mark.h"
@@ -64,11 +65,23 @@ ManagerMark MarkOfUser(const MarkInput& input, const UserResource& user) {
   return mark;
 }
 
+bool ClaimsTopicOf(const TopicResource& topic, const ClusterResource& cluster) {
+  return !topic.status.topic_id.empty() && topic.status.cluster_id == cluster.status.cluster_id;
+}
+
+// A Topic with an invalid spec needs no confirmation, because it can only keep a mark that exists.
+bool LacksConfirmation(const TopicResource& topic, const MarkInput& input) {
+  if (topic.spec.cluster || topic.meta.name.ns == input.cluster->meta.name.ns || !topic.errors.empty() ||
+      !ClaimsTopicOf(topic, *input.cluster))
+    return false;
+  const auto real = input.topic_ids.find(topic.KafkaName());
+  return real == input.topic_ids.end() || real->second != topic.status.topic_id;
+}
+
 // Returns 0 if `topic` manages no topic of `cluster`. Among the Topics for one topic, the highest rank wins.
 int MarkRankOf(const TopicResource& topic, const ClusterResource& cluster) {
   if (topic.meta.deleting()) return 0;
-  const bool owns = !topic.status.topic_id.empty() && topic.status.cluster_id == cluster.status.cluster_id;
-  // A tenant's forged broker can put any ids into the status of a Topic with bootstrap servers.
+  const bool owns = ClaimsTopicOf(topic, cluster);
   if (!topic.spec.cluster) return owns ? 1 : 0;
   if (topic.meta.name.ns != cluster.meta.name.ns || *topic.spec.cluster != cluster.meta.name.name) return 0;
   if (owns) return 3;
@@ -80,6 +93,14 @@ int MarkRankOf(const TopicResource& topic, const ClusterResource& cluster) {
 }
 
 }  // namespace
+
+std::vector<std::string> UnconfirmedTopics(const MarkInput& input) {
+  std::set<std::string> names;
+  for (const TopicRef& topic : input.topics) {
+    if (LacksConfirmation(*topic, input)) names.insert(topic->KafkaName());
+  }
+  return {names.begin(), names.end()};
+}
 
 kafka::Attachments PlanMarks(const MarkInput& input, const kafka::Attachments& stored) {
   kafka::Attachments wanted;
@@ -96,7 +117,7 @@ kafka::Attachments PlanMarks(const MarkInput& input, const kafka::Attachments& s
   for (const TopicRef& topic : input.topics) {
     const std::string key = std::string(kafka::kTopicMarkViewPrefix) + topic->KafkaName();
     const int rank = MarkRankOf(*topic, *input.cluster);
-    if (rank <= ranks[key]) continue;
+    if (rank <= ranks[key] || LacksConfirmation(*topic, input)) continue;
     ranks[key] = rank;
     if (topic->errors.empty()) {
       wanted[key] = FormatMark(MarkOfTopic(input, *topic));

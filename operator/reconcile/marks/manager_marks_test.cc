@@ -46,10 +46,25 @@ TEST_F(ManagerMarksTest, OnlyTheOwnerOfATopicIsNamed) {
   const auto foreign = std::make_shared<TopicResource>();
   foreign->meta.name = {"other", "orders"};
   foreign->status.cluster_id = "id";
-  foreign->status.topic_id = "forged";
+  foreign->status.topic_id = "real";
   input_.topics.push_back(foreign);
+  input_.topic_ids["orders"] = "real";
   EXPECT_EQ(Plan().ns, "shop");
   topic_->status.conditions.push_back({"Ready", "False", "ResourceConflict"});
+  EXPECT_EQ(Plan().ns, "other");
+}
+
+TEST_F(ManagerMarksTest, AnotherNamespaceNeedsTheRealIdOfTheTopic) {
+  topic_->meta.name.ns = "other";
+  topic_->spec.cluster.reset();
+  topic_->status.cluster_id = "id";
+  topic_->status.topic_id = "forged";
+  EXPECT_EQ(UnconfirmedTopics(input_), std::vector<std::string>{"orders"});
+  EXPECT_EQ(Plan().kind, "");
+  input_.topic_ids["orders"] = "real";
+  EXPECT_EQ(Plan().kind, "");
+  topic_->status.topic_id = "real";
+  EXPECT_TRUE(UnconfirmedTopics(input_).empty());
   EXPECT_EQ(Plan().ns, "other");
 }
 

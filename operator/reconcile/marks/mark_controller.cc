@@ -99,14 +99,13 @@ env::Task<runtime::Reconciled> MarkController::Reconcile(k8s::ObjectName name) {
   co_return refused ? absl::Minutes(1) : kMarkRetryDelay;
 }
 
-kafka::Attachments MarkController::WantedMarks(const ClusterResource& cluster,
-                                               const kafka::Attachments& stored) const {
-  MarkInput input{.cluster = &cluster, .local_mode = dependencies_.local_mode};
+MarkInput MarkController::InputOf(const ClusterResource& cluster, const State& state) const {
+  MarkInput input{.cluster = &cluster, .local_mode = dependencies_.local_mode, .topic_ids = state.topic_ids};
   for (const auto& [key, topic] : dependencies_.topics.all()) input.topics.push_back(topic);
   for (const auto& [key, user] : dependencies_.users.Under(ToString(cluster.meta.name)))
     input.users.push_back(user);
   input.throttle = RememberedLiveConfig(cluster, dependencies_.live(cluster.meta.name))[kLeaderThrottle];
-  return PlanMarks(input, stored);
+  return input;
 }
 
 env::Task<Status> MarkController::Sync(const LocatedCluster* located, State* state) {
@@ -117,9 +116,20 @@ env::Task<Status> MarkController::Sync(const LocatedCluster* located, State* sta
     DOHLE_CO_ASSIGN_OR_RETURN(state->stored, co_await admin.DescribeAttachments());
     std::erase_if(state->stored,
                   [](const auto& entry) { return !entry.first.starts_with(kafka::kMarkViewPrefix); });
+    state->topic_ids.clear();
     state->reread_at = context_.env.clock.Now() + kMarkRereadInterval;
   }
-  kafka::Attachments wanted = WantedMarks(*located->resource, state->stored);
+  MarkInput input = InputOf(*located->resource, *state);
+  if (const std::vector<std::string> names = UnconfirmedTopics(input); !names.empty()) {
+    const auto topics = co_await client->admin.DescribeTopics(names);
+    for (size_t i = 0; i < topics.size(); ++i) {
+      const Status& failure = topics[i].status();
+      if (!failure.ok() && !kafka::client::KafkaError(failure)) co_return failure;
+      if (failure.ok()) state->topic_ids[names[i]] = ToString(topics[i]->id);
+    }
+    input.topic_ids = state->topic_ids;
+  }
+  kafka::Attachments wanted = PlanMarks(input, state->stored);
   if (wanted == state->stored) co_return OkStatus();
   // Without internal TLS, nothing else proves that the address still belongs to this Cluster.
   DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await client->client.RefreshView());

@@ -39,12 +39,13 @@ class MarkController : public ResourceController {
   struct State {
     std::string cluster_id;
     kafka::Attachments stored;
-    env::MonotonicTime reread_at;  // `stored` is trusted until this time.
+    env::MonotonicTime reread_at;                       // `stored` is trusted until this time.
+    std::map<std::string, std::string> topic_ids = {};  // See MarkInput.
   };
 
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   env::Task<Status> Sync(const LocatedCluster* located, State* state);
-  kafka::Attachments WantedMarks(const ClusterResource& cluster, const kafka::Attachments& stored) const;
+  MarkInput InputOf(const ClusterResource& cluster, const State& state) const;
 
   const ControllerContext context_;
   const Dependencies dependencies_;
