@@ -9,7 +9,7 @@ from tidy import Finding, is_test, rule_lines
 _FENCED = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 _WORD = re.compile(r"[^\s`'\"()=,;]+")
 _PATH = re.compile(r"[\w.*/-]+")
-_LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
+_LINK = re.compile(r'(?:\]\(|src(?:set)?=")(?![a-z]+:)(([^)"#\s]*)(?:#([^)"\s]+))?)[)"]')
 _SPAN = re.compile(r"`[^`]+`")
 # A page is named with an optional anchor, or with a heading in quotes before or after it.
 _MENTION = re.compile(
@@ -96,13 +96,14 @@ def check_source_paths(texts, names, lines=None):
 
 
 def check_links(texts, names):
-    """Reports the relative links of all pages whose file or heading does not exist."""
+    """Reports the relative links and pictures of all pages whose file or heading does not exist."""
     paths = _with_directories(names)
     for page, text in _pages(texts).items():
         for link in _LINK.finditer(_SPAN.sub(_blank, _without_blocks(text))):
-            target = posixpath.normpath(posixpath.join(posixpath.dirname(page), link[1])) if link[1] else page
-            if target not in paths or (link[2] and link[2] not in _anchors(texts.get(target, ""))):
-                yield Finding("links", page, _line(text, link.start()), f"{link[0][2:-1]} does not exist.")
+            whole, path, anchor = link.groups()
+            target = posixpath.normpath(posixpath.join(posixpath.dirname(page), path)) if path else page
+            if target not in paths or (anchor and anchor not in _anchors(texts.get(target, ""))):
+                yield Finding("links", page, _line(text, link.start()), f"{whole} does not exist.")
 
 
 def check_mentioned_pages(texts):

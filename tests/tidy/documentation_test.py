@@ -64,6 +64,10 @@ class Links(unittest.TestCase):
         for link in ("#bottom", "guide.md", "../docs/guide.md#no-heading"):
             self.assertEqual(self.count(link), 1, link)
 
+    def test_both_versions_of_a_picture_are_checked(self):
+        texts = {"docs/guide.md": '<source srcset="images/dark.png"><img src="images/page.png">'}
+        self.assertEqual(len(list(documentation.check_links(texts, NAMES))), 1)
+
 
 class MentionedPages(unittest.TestCase):
     def count(self, source):
