@@ -334,7 +334,11 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
     state.groups.clear();
     return decision;
   }
-  if (IsOutdated(state.blocked_decision.reason, limits, observed) ||
+  // Another application can take the place of the one that the held message names.
+  const bool other_cause =
+      decision.reason == partition_reason::kCountInUse && observed.obstacle &&
+      state.blocked_decision.note.find(StatusText(observed.obstacle->cause)) == std::string::npos;
+  if (other_cause || IsOutdated(state.blocked_decision.reason, limits, observed) ||
       (IsReportedAtOnce(decision.reason) && state.blocked_decision.reason != decision.reason))
     state.blocked_ms.reset();
   return KeepBlockedDecision(observed, std::move(decision), state);

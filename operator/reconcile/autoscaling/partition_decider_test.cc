@@ -186,9 +186,12 @@ TEST(PartitionDecider, GrowsOnlyIfNoApplicationCanDependOnThePartitions) {
   topic.obstacle_ = {true, "an application reads the topic"};
   topic.Run(20'000, Steady(100));
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCountInUse);
+  topic.obstacle_ = {true, "another application may read the topic"};
+  topic.Run(22'000, Steady(100));
+  EXPECT_NE(topic.state_.blocked_decision.note.find("another application"), std::string::npos);
   EXPECT_EQ(topic.partitions_, 4);
   topic.obstacle_.reset();
-  topic.Run(22'000, Steady(100));
+  topic.Run(24'000, Steady(100));
   EXPECT_GT(topic.partitions_, 4);
 }
 

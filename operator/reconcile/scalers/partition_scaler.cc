@@ -200,7 +200,8 @@ bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscal
   } else {
     topic.scaling.partitions = 0;
   }
-  return now.grow || now.reason != before.reason || now.wanted != before.wanted;
+  return now.grow || now.reason != before.reason || now.wanted != before.wanted ||
+         (now.reason == autoscaling::partition_reason::kCountInUse && now.note != before.note);
 }
 
 ScalerReports PartitionScaler::Reports() const {

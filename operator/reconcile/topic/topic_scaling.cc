@@ -13,6 +13,8 @@ bool IsGrowth(const std::string& cause) {
 bool NeedsNoGrowth(const std::string& cause) {
   return cause == scaling_reason::kWithinTargets || cause == scaling_reason::kNoData;
 }
+// The message of this reason names an application, and it changes only together with the obstacle.
+bool NamesObstacle(const std::string& cause) { return cause == scaling_reason::kCountInUse; }
 
 }  // namespace
 
@@ -30,7 +32,8 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
   if (!scaling || scaling->decision.reason == scaling_reason::kNoData) return stored;
   const autoscaling::PartitionDecision& decision = scaling->decision;
   if (stored) {
-    const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted;
+    const bool same = stored->reason == decision.reason && stored->wanted == decision.wanted &&
+                      (!NamesObstacle(decision.reason) || stored->message == decision.note);
     // After a growth, its reason is more informative than WithinTargets.
     const bool less_informative = decision.reason == scaling_reason::kWithinTargets &&
                                   IsGrowth(stored->reason) && stored->wanted == decision.wanted;
@@ -50,7 +53,8 @@ bool IsGrowthBlocked(const api::AutoscalingStatus& status) {
 bool SameScaling(const std::optional<api::AutoscalingStatus>& a,
                  const std::optional<api::AutoscalingStatus>& b) {
   if (a.has_value() != b.has_value()) return false;
-  return !a || (a->wanted == b->wanted && a->reason == b->reason);
+  return !a || (a->wanted == b->wanted && a->reason == b->reason &&
+                (!NamesObstacle(a->reason) || a->message == b->message));
 }
 
 }  // namespace dohle::reconcile
