@@ -26,6 +26,8 @@ env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
 void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
   constexpr char kDirectoryOfMakeRun[] = "dohle-local";
   if (line.options.program.starts_with(kPluginProgram) || !files.Exists(kDirectoryOfMakeRun)) return;
+  // These commands use no cluster.
+  if (line.path.starts_with("profile ") || line.path.starts_with("log ") || line.path == "completion") return;
   for (const char* flag : {"--local", "--kubeconfig", "--context", "--bootstrap-server"}) {
     if (line.invocation.Has(flag)) return;
   }

@@ -1,5 +1,6 @@
 """Tests the parser, the choice of the cluster, and the handling of the standard streams."""
 
+import json
 import os
 import pathlib
 import pty
@@ -121,6 +122,20 @@ def test_profiles(offline):
     [row] = offline.json("profile", "list")
     text = pathlib.Path(row["file"]).read_text()
     assert row["selected"] and f"location={offline.directory}/ca\n" in text and r"password=\ a\\b" in text
+
+
+def _beside_local_mode(tool, host="127.0.0.1", port=1):
+    """Creates ./dohle-local as if its operator listened at that address, and returns the directory."""
+    data = tool.directory / "dohle-local/.dohle"
+    data.mkdir(parents=True)
+    (data / "api-access").write_text(json.dumps({"host": host, "port": port, "token": "t", "proof": "p"}))
+    tool.environment.update(XDG_CONFIG_HOME=str(tool.directory), DOHLE_PROFILE="", DOHLE_BOOTSTRAP_SERVER="")
+    return data.parent
+
+
+def test_profile_is_created_beside_local_mode(offline):
+    _beside_local_mode(offline)
+    assert "Saved the profile here" in offline("profile", "create", "here")
 
 
 @pytest.mark.quick
