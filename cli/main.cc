@@ -35,10 +35,9 @@ Status RunCommand(CommandLine line, Terminal& terminal) {
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
-  ApplyDefaultLocalMode(line, posix.env().file_system, terminal);
+  Status status = ApplyDefaultLocalMode(line, posix.env().file_system, terminal);
   const std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
-  Status status;
-  {
+  if (status.ok()) {
     Session session(posix.env(), terminal, *target, line.options);
     status = line.command->run(line.invocation, session);
   }

@@ -4,6 +4,7 @@
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
+#include "lib/env/posix/private_files.h"
 #include "operator/k8s/kubeconfig.h"
 #include "operator/k8s/rest_client.h"
 #include "operator/local_mode/local_api.h"
@@ -23,13 +24,15 @@ env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
 
 }  // namespace
 
-void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
+Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
   constexpr char kDirectoryOfMakeRun[] = "dohle-local";
-  if (line.options.program.starts_with(kPluginProgram) || !files.Exists(kDirectoryOfMakeRun)) return;
+  if (line.options.program.starts_with(kPluginProgram) || !files.Exists(kDirectoryOfMakeRun))
+    return OkStatus();
   // These commands use no cluster.
-  if (line.path.starts_with("profile ") || line.path.starts_with("log ") || line.path == "completion") return;
+  if (line.path.starts_with("profile ") || line.path.starts_with("log ") || line.path == "completion")
+    return OkStatus();
   for (const char* flag : {"--local", "--kubeconfig", "--context", "--bootstrap-server"}) {
-    if (line.invocation.Has(flag)) return;
+    if (line.invocation.Has(flag)) return OkStatus();
   }
   Invocation with_flag = line.invocation;
   with_flag.flags["--local"] = {kDirectoryOfMakeRun};
@@ -38,10 +41,17 @@ void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& 
                                with_flag.Has("--controllers") ||
                                !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
                                !terminal.Variable("DOHLE_COMMAND_CONFIG").empty();
-    if (names_brokers || !files.Exists(ApiAccessFile(LocalDataDirectory(with_flag)))) return;
+    if (names_brokers || !files.Exists(ApiAccessFile(LocalDataDirectory(with_flag)))) return OkStatus();
+  }
+  // Anybody can create the directory in a place such as /tmp, and would then receive the records and passwords.
+  if (env::BelongsToAnotherUser(kDirectoryOfMakeRun)) {
+    return FailedPreconditionError(
+        "./{0} belongs to another user. Pass --local {0} if you trust it, or select another cluster.",
+        kDirectoryOfMakeRun);
   }
   line.invocation = std::move(with_flag);
   line.on_kubernetes = true;
+  return OkStatus();
 }
 
 std::string LocalDataDirectory(const Invocation& invocation) {

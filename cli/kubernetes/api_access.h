@@ -14,8 +14,9 @@
 namespace dohle::cli {
 
 // Adds `--local dohle-local` to `line` if that directory exists and nothing selects another cluster. A command for
-// brokers that has no flag for a Cluster uses the directory only while an operator runs for it.
-void ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal);
+// brokers that has no flag for a Cluster uses the directory only while an operator runs for it. Returns an error
+// instead of selecting a directory that belongs to another user.
+Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal);
 
 // These two require --local. They return the data directory, and the start of a command line that runs this tool
 // for the same local mode.

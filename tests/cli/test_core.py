@@ -138,6 +138,15 @@ def test_profile_is_created_beside_local_mode(offline):
     assert "Saved the profile here" in offline("profile", "create", "here")
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a directory to another user")
+def test_local_mode_of_another_user_is_not_the_default(offline):
+    os.chown(_beside_local_mode(offline), 65534, -1)
+    for words in (["status"], ["topic", "list"], ["apply", "secret.yaml"]):
+        assert "belongs to another user" in offline.run(*words, code=1).err
+    assert "no operator is running" in offline.run("topic", "list", "--local", "dohle-local", code=3).err
+    assert "127.0.0.2:1" in offline.run("topic", "list", "-b", "127.0.0.2:1", code=3).err
+
+
 @pytest.mark.quick
 @only_dohle
 def test_closed_pipe_is_quiet_but_a_full_disk_is_not(dohle, new_topic):
