@@ -105,6 +105,8 @@ class LocalApiClient final : public k8s::Client {
     const Json access = k8s::ReadJson(*text);
     const env::Endpoint address{FindString(access, "host"),
                                 static_cast<uint16_t>(k8s::FindInt(access, "port", 0))};
+    // An operator listens only on loopback, so another host comes from a file that was copied or forged.
+    if (!http::IsLoopbackHost(ToString(address))) co_return NotRunning();
     call["verb"] = verb;
     const std::string target =
         fmt::format("{}?{}", kApiPath, absl::WebSafeBase64Escape(k8s::WriteJson(call)));

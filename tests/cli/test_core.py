@@ -147,6 +147,15 @@ def test_local_mode_of_another_user_is_not_the_default(offline):
     assert "127.0.0.2:1" in offline.run("topic", "list", "-b", "127.0.0.2:1", code=3).err
 
 
+def test_local_mode_cannot_name_another_host(offline):
+    with socket.create_server(("127.0.0.2", 0)) as server:
+        _beside_local_mode(offline, *server.getsockname())
+        assert "no operator is running" in offline.run("status", "--timeout", "2s", code=1).err
+        server.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            server.accept()
+
+
 @pytest.mark.quick
 @only_dohle
 def test_closed_pipe_is_quiet_but_a_full_disk_is_not(dohle, new_topic):
