@@ -131,8 +131,7 @@ Status RunProfileDelete(const Invocation& invocation, Session& session) {
 // Returns the profile that applies without --profile.
 std::string ImplicitProfile(const CommandLine& line, Terminal& terminal) {
   // A profile's credentials must not reach the brokers that something else has selected.
-  bool other = line.on_kubernetes || line.for_operator ||
-               !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
+  bool other = line.on_kubernetes || !terminal.Variable("DOHLE_BOOTSTRAP_SERVER").empty() ||
                !terminal.Variable("DOHLE_COMMAND_CONFIG").empty();
   for (const char* flag : {"--bootstrap-server", "--command-config", "--local"})
     other |= line.invocation.Has(flag);
@@ -172,6 +171,13 @@ Status ApplyProfile(CommandLine& line, Terminal& terminal) {
   const bool named = invocation.Has("--profile");
   const std::string name = named ? invocation.Value("--profile") : ImplicitProfile(line, terminal);
   if (name == kNoProfile) return OkStatus();
+  if (line.for_operator) {
+    const std::string text = fmt::format(
+        "The profile {} does not apply, because this command acts on local mode or Kubernetes.", name);
+    if (named) return absl::InvalidArgumentError(text);
+    terminal.WriteError(PrintableLines(text));
+    return OkStatus();
+  }
   if (named && (line.on_kubernetes || invocation.Has("--command-config") || invocation.Has("--local")))
     return absl::InvalidArgumentError(
         "--profile cannot be combined with --command-config, Kubernetes or local mode.");

@@ -13,7 +13,8 @@ Subject ProfileCommands();
 
 // Passes the file of the applicable profile to the command as --command-config. That is the profile of --profile. If
 // no flag and no other variable selects a cluster, it is the one of $DOHLE_PROFILE or else of `profile use`. The name
-// "none" selects no profile. `line` must have a command.
+// "none" selects no profile. A command for the operator uses no profile, and warns if one is selected.
+// `line` must have a command.
 Status ApplyProfile(CommandLine& line, Terminal& terminal);
 
 }  // namespace dohle::cli

@@ -156,6 +156,15 @@ def test_local_mode_cannot_name_another_host(offline):
             server.accept()
 
 
+def test_command_for_the_operator_warns_of_the_selected_profile(offline):
+    _beside_local_mode(offline)
+    offline("profile", "create", "staging", "-b", "127.0.0.2:1")
+    offline("profile", "use", "staging")
+    assert "profile staging does not apply" in offline.run("status", code=1).err
+    assert "profile staging does not apply" in offline.run("status", "--profile", "staging", code=2).err
+    assert "profile" not in offline.run("status", "--local", "dohle-local", code=1).err
+
+
 @pytest.mark.quick
 @only_dohle
 def test_closed_pipe_is_quiet_but_a_full_disk_is_not(dohle, new_topic):
