@@ -34,11 +34,20 @@ class Examination {
   const Table& checks() const { return checks_; }
 
   std::optional<Diagnosis> Run() {
+    deployment_ = session_.deployment();
+    // For a Cluster, the tool has chosen the addresses of all Pods, and no client depends on each of them.
+    const bool skips_bootstrap = IsManaged() && session_.Connect().ok();
     for (const env::Endpoint& address : access_.bootstrap) {
+      if (skips_bootstrap) break;
       if (auto diagnosis = CheckAddress("bootstrap", address)) return diagnosis;
     }
     // A dead broker stays in the metadata if the quorum is lost, so its address would take the blame.
     if (auto diagnosis = CheckQuorum()) return diagnosis;
+    if (skips_bootstrap) {
+      StatusOr<kafka::client::ClusterView> view = session_.Wait(session_.SharedClient()->RefreshView());
+      if (!view.ok()) return Unhealthy(view.status());
+      view_ = *std::move(view);
+    }
     if (auto diagnosis = CheckBrokers()) return diagnosis;
     for (const std::string& topic : invocation_.Values("--topic")) {
       if (auto diagnosis = CheckTopic(topic)) return diagnosis;
@@ -50,6 +59,8 @@ class Examination {
   }
 
  private:
+  bool IsManaged() const { return deployment_.mode != health::Deployment::Mode::kPlain; }
+
   std::optional<Diagnosis> CheckQuorum() {
     Begin("cluster", "");
     std::set<std::string> topics;
@@ -58,7 +69,6 @@ class Examination {
     StatusOr<health::Observation> observed = session_.Observe({topics.begin(), topics.end()});
     if (!observed.ok()) return Unhealthy(observed.status());
     observed_ = *std::move(observed);
-    deployment_ = session_.deployment();
     if (observed_.stale()) return FindOutage(observed_, /*writes=*/true);
     checks_.rows.pop_back();
     return std::nullopt;
@@ -144,6 +154,12 @@ class Examination {
       }
       std::optional<Diagnosis> diagnosis = CheckAddress(check, address);
       if (!diagnosis) continue;
+      // The operator owns the listeners, so the user cannot follow the advice about them.
+      if (IsManaged() && IsTransient(diagnosis->problem)) {
+        diagnosis->remedy =
+            fmt::format("Run `{} status` to see what the operator is doing.", deployment_.program);
+        return diagnosis;
+      }
       diagnosis->remedy += fmt::format(
           " The bootstrap address works, but {} directs clients to this address. If the address is wrong, "
           "correct advertised.listeners on that broker.",

@@ -74,6 +74,7 @@ def test_paused_cluster_below_min_in_sync_replicas(world):
     )
     equal([True, True, False], ["bytes" in broker for broker in cluster["status"]["brokers"]], "known sizes")
     world.ready("Topic", "orders", LONG)
+    contains(world.command("doctor", "-t", "orders"), "offline_broker", "the doctor's warnings")
     world.signal_broker(signal.SIGCONT, broker=2)
     world.ready("Topic", "strict", LONG)
     world.produce("strict", ["again"])
