@@ -63,6 +63,14 @@ def test_frozen_majority_makes_the_figures_unknown(world):
     equal(0, world.metric("dohle_cluster_offline_partitions"), "the metric after the recovery")
 
 
+def test_fenced_majority_names_the_way_back(world):
+    world.command("fence", "main", "1", "2")
+    contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "unfence main all", "the message")
+    world.command("unfence", "main", "all")
+    world.ready("Cluster", "main", LONG)
+    await_in_sync(world)
+
+
 def test_paused_cluster_below_min_in_sync_replicas(world):
     world.write("cluster.yaml", world.cluster(brokers=3, paused=True))
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Paused", "Paused")

@@ -247,18 +247,24 @@ class ProblemFinder {
       return;
     const std::vector<int32_t> voters = PresumedVoters(s_);
     std::vector<std::string> missing;
+    std::string first_step = "Check the Pods, their logs and their Nodes.";
     for (const int32_t id : voters) {
       const bool fenced = std::ranges::count(s_.membership.fenced, id) > 0;
       if (!IsPodReady(NodeId(id))) missing.push_back(resources::NodeText(id) + (fenced ? " (fenced)" : ""));
+      if (fenced) {
+        first_step = fmt::format(
+            "Start the fenced nodes with `kubectl dohle unfence {} all -n {}`, and check the Pods of the "
+            "others.",
+            s_.cluster->meta.name.name, s_.cluster->meta.name.ns);
+      }
     }
     const bool lacks_majority = !missing.empty() && 2 * missing.size() >= voters.size();
     if (!lacks_majority && !IsNoQuorumLeader(s_.observe_status)) return;
     const std::string evidence =
         lacks_majority
-            ? fmt::format(
-                  "It needs {} of its {}, but {} {} not ready. Check the Pods, their logs and their Nodes.",
-                  voters.size() / 2 + 1, CountText(voters.size(), "voter"), JoinWithAnd(missing),
-                  missing.size() == 1 ? "is" : "are")
+            ? fmt::format("It needs {} of its {}, but {} {} not ready. {}", voters.size() / 2 + 1,
+                          CountText(voters.size(), "voter"), JoinWithAnd(missing),
+                          missing.size() == 1 ? "is" : "are", first_step)
             : fmt::format(
                   "Enough of its voters ({}) have ready Pods, so check their logs and the network between "
                   "them.",
