@@ -6,8 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/log_limits.h"
+#include "lib/base/client_budget.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/principal.h"
 
 namespace dohle::authorizer {
 namespace {
@@ -78,10 +79,21 @@ struct AuditLog::Queue {
     }
   }
 
+  // Counts a denial, and returns whether it may be written. The caller holds the lock.
+  bool AdmitDenial(const Identity& client, env::MonotonicTime now) {
+    if (!denials || now >= denials_end) {
+      denials.emplace(size_t{kMaxDenialLinesPerMinute}, size_t{kMaxDenialLinesPerClientAndMinute});
+      denials_end = now + absl::Minutes(1);
+    }
+    const bool anonymous = client.principal == kafka::Principal().ToString();
+    return denials->TryCharge(anonymous ? client.host : client.principal, 1);
+  }
+
   const Sink sink;
   std::atomic<int64_t> unreported_drops{0};
-  std::mutex mutex;  // Guards the following members.
-  log::RateLimit denials{kMaxDenialLinesPerMinute};
+  std::mutex mutex;                     // Guards the following members.
+  std::optional<ClientBudget> denials;  // It counts the lines of the minute before `denials_end`.
+  env::MonotonicTime denials_end;
   Lines lines;
   size_t queued_bytes = 0;
   bool draining = false;
@@ -99,14 +111,13 @@ void AuditLog::CountDropped() {
   queue_->unreported_drops.fetch_add(1, std::memory_order_relaxed);
 }
 
-void AuditLog::Write(AuditLevel level, absl::FunctionRef<std::string()> format) {
+void AuditLog::Write(AuditLevel level, const Identity& client, absl::FunctionRef<std::string()> format) {
   const bool denial = level == AuditLevel::kInfo;
   const env::MonotonicTime now = clock_.Now();
   std::unique_lock<std::mutex> lock(queue_->mutex);
   // Half of the queue is reserved for denials, so that allowed operations cannot displace them.
   const size_t max_bytes = denial ? kMaxQueuedAuditBytes : kMaxQueuedAuditBytes / 2;
-  const bool admitted =
-      queue_->queued_bytes < max_bytes && (!denial || queue_->denials.Admit(now.since_origin()));
+  const bool admitted = queue_->queued_bytes < max_bytes && (!denial || queue_->AdmitDenial(client, now));
   lock.unlock();
   if (!admitted) return CountDropped();
   std::string line = format();

@@ -28,9 +28,10 @@ namespace dohle::authorizer {
 
 inline constexpr std::string_view kAuditLoggerName = "kafka.authorizer.logger";
 
-// The limits on lines about denied operations. The limit for one connection keeps a single client that retries
-// in a loop from hiding the denials of the others.
+// The limits on lines about denied operations. The limits for one client and for one connection keep a client
+// that retries in a loop from hiding the denials of the others.
 inline constexpr int kMaxDenialLinesPerMinute = 6000;
+inline constexpr int kMaxDenialLinesPerClientAndMinute = 1500;
 inline constexpr int kMaxDenialLinesPerConnectionAndMinute = 300;
 inline constexpr size_t kMaxQueuedAuditBytes = 1 << 20;
 
@@ -70,8 +71,9 @@ class AuditLog {
   AuditLog(env::BlockingPool& pool, const env::Clock& clock, Sink sink, metrics::Counter dropped_lines);
 
   // Queues the line that `format` returns. Does not call `format` if the line exceeds a limit. Only lines of
-  // level kInfo have a rate limit, because an administrator has asked for the others.
-  void Write(AuditLevel level, absl::FunctionRef<std::string()> format);
+  // level kInfo have a rate limit, because an administrator has asked for the others. They count for the user of
+  // `client`, or for its address if it has not authenticated.
+  void Write(AuditLevel level, const Identity& client, absl::FunctionRef<std::string()> format);
   // Counts a line that the caller has dropped.
   void CountDropped();
 

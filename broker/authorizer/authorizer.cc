@@ -102,7 +102,7 @@ void ClientAuthorizer::WriteAuditLine(AuditLevel level, AuditEvent event) {
     const env::MonotonicTime now = authorizer_.clock().Now();
     if (!denial_lines_.Admit(now.since_origin())) return authorizer_.audit_log().CountDropped();
   }
-  authorizer_.audit_log().Write(level, [&] {
+  authorizer_.audit_log().Write(level, identity_, [&] {
     // The cache does not store the deciding ACL, because few decisions are logged.
     const std::shared_ptr<const metadata::AclsImage> acls = authorizer_.acls();
     if (!super_user_) event.acl = DecidingAcl(*acls, identity_, event.operation, event.resource);

@@ -190,13 +190,32 @@ TEST_F(AuthorizerTest, TheAuditLogDropsLinesInsteadOfWaitingForItsSink) {
   constexpr size_t kLineBytes = 1024;
   constexpr size_t kAllowedLines = kMaxQueuedAuditBytes / 2 / kLineBytes;
   for (size_t i = 0; i < kAllowedLines + 2; ++i)
-    audit.Write(AuditLevel::kDebug, [] { return std::string(kLineBytes, 'a'); });
+    audit.Write(AuditLevel::kDebug, {"User:alice", "10.0.0.1"}, [] { return std::string(kLineBytes, 'a'); });
   for (int i = 0; i < kMaxDenialLinesPerMinute + 3; ++i)
-    audit.Write(AuditLevel::kInfo, [] { return std::string("denied"); });
+    audit.Write(AuditLevel::kInfo, {"User:" + std::to_string(i), "10.0.0.1"},
+                [] { return std::string("denied"); });
   EXPECT_TRUE(lines.empty());
   pool.Run();
   ASSERT_EQ(lines.size(), 1 + kAllowedLines + kMaxDenialLinesPerMinute);
   EXPECT_THAT(lines.front(), testing::StartsWith("5 audit lines were dropped"));
+}
+
+TEST_F(AuthorizerTest, NoClientHidesTheDenialsOfTheOthers) {
+  StalledPool pool;
+  AuditLog audit(pool, env_.clock, [](log::Level, std::string_view) {}, {});
+  const auto count_written = [&audit](const Identity& client) {
+    int written = 0;
+    for (int i = 0; i < kMaxDenialLinesPerMinute; ++i)
+      audit.Write(AuditLevel::kInfo, client, [&written] { return std::to_string(++written); });
+    return written;
+  };
+  EXPECT_EQ(count_written({"User:mallory", "10.0.0.1"}), kMaxDenialLinesPerClientAndMinute);
+  EXPECT_EQ(count_written({"User:mallory", "10.0.0.2"}), 0);
+  EXPECT_EQ(count_written({"User:ANONYMOUS", "10.0.0.1"}), kMaxDenialLinesPerClientAndMinute);
+  EXPECT_EQ(count_written({"User:ANONYMOUS", "10.0.0.2"}), kMaxDenialLinesPerClientAndMinute);
+  world_.RunFor(absl::Seconds(61));
+  EXPECT_EQ(count_written({"User:mallory", "10.0.0.1"}), kMaxDenialLinesPerClientAndMinute);
+  pool.Run();
 }
 
 }  // namespace
