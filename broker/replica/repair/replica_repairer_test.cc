@@ -280,6 +280,15 @@ TEST_F(LostSegmentTest, IsGivenUpWithoutARestart) {
   ExpectOnlyItsRecordsLost();
 }
 
+TEST_F(LostSegmentTest, CommitsNoAbortedTransactionIfItsIndexIsLostToo) {
+  Lose(/*restart=*/false);
+  const std::string index = "/data-1/t-0/00000000000000000001.txnindex";
+  ASSERT_TRUE(node_.env().file_system.Exists(index));
+  ASSERT_EQ(node_.env().file_system.Remove(index), OkStatus());
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
+
 TEST_F(LostSegmentTest, IsNotGivenUpWhileAnotherReplicaMayHaveIt) {
   Lose(/*restart=*/true);
   Lead(*partition_, {1}, 1, 1, 1);

@@ -35,6 +35,13 @@ Status SegmentChangedError() {
   return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
 }
 
+// Returns true if the transaction index of `segment` has disappeared since the start, and may have had entries.
+bool HasLostTransactionIndex(const Segment& segment) {
+  const SegmentPlace& place = segment.place();
+  return segment.maybe_has_transaction_index() && segment.Inventory().transaction_index != FileDigest() &&
+         !place.file_system->Exists(place.Path(kTransactionIndexSuffix));
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::Start(Log& log, Offset offset, bool gaps_allowed,
@@ -334,7 +341,9 @@ StatusOr<std::vector<LostMarker>> SegmentRepair::FindLostMarkers(Log& log, const
   };
   for (size_t i = segments.IndexOf(base_offset()); i < segments.size(); ++i)
     DOHLE_RETURN_IF_ERROR(segments.at(i).VisitAbortedTransactions(lost.first_offset, collect));
-  const bool recorded = segments.undecided().empty();
+  // A transaction counts as committed if no index lists it, which requires that the index still exists.
+  const bool recorded =
+      segments.undecided().empty() && !HasLostTransactionIndex(segments.at(segments.IndexOf(base_offset())));
   std::vector<LostMarker> markers =
       recorded ? MarkersFromIndex(lost, aborted, log.producers()) : MarkersFromBytes(lost);
   const auto limit = static_cast<size_t>(lost.end_offset - lost.first_offset);
