@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/shell_word.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/api/kinds.h"
@@ -120,6 +121,11 @@ std::vector<std::string> LocalMode::errors() const {
 std::vector<std::string> LocalMode::hints() const {
   std::vector<std::string> all;
   if (client_configs_ != nullptr) all = client_configs_->hints();
+  // The advice of `dohle` names the tool without a path. The table drops the last hints first.
+  if (options_.tool != "dohle") {
+    all.insert(all.begin(), fmt::format("If dohle is not found: export PATH={}:\"$PATH\"",
+                                        ShellWord(options_.program_directory)));
+  }
   if (page_ != nullptr && !page_->hint().empty()) all.insert(all.begin(), page_->hint());
   return all;
 }

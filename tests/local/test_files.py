@@ -86,6 +86,12 @@ def test_tool_finds_the_directory_of_make_run(world, tmp_path):
     check(ages and ages == sorted(ages, reverse=True), f"the events have the ages {ages}")
 
 
+def test_printed_line_puts_the_tool_into_the_path(world):
+    line = world.wait_for_log("export PATH=")
+    found = run(["bash", "-c", line[line.index("export") :] + "; command -v dohle"])[1].strip()
+    check(executable().with_name("dohle").samefile(found), f"the shell finds {found}")
+
+
 def test_commands_get_and_describe(world):
     contains(
         " ".join(world.command("get", "clusters").split()),
