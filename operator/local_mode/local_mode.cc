@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/api/kinds.h"
+#include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
 #include "operator/local/schema_validator.h"
 #include "operator/local/secret_rules.h"
@@ -39,6 +41,14 @@ env::Task<http::HttpResponse> AllObjects(k8s::Client* store, std::string tool) {
   response.content_type = "application/json";
   response.body = k8s::WriteJson(all);
   co_return response;
+}
+
+// Returns the note of an event for `errors`, or an empty string if there are none.
+std::string ManifestProblemNote(const std::vector<local::ManifestError>& errors) {
+  if (errors.empty()) return "";
+  const std::string first = ToString(errors.front());
+  if (errors.size() == 1) return first;
+  return fmt::format("The operator's output lists {} problems. The first is {}", errors.size(), first);
 }
 
 }  // namespace
@@ -85,6 +95,10 @@ Status LocalMode::Start(const env::Endpoint& http) {
   env::Spawn(executor_, client_configs_->Run());
   manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory);
   env::Spawn(executor_, manifests_->Run());
+  const k8s::EventRecorder::Options recorder{.reporting_instance = "local"};
+  events_ = std::make_unique<k8s::EventRecorder>(*store_, env_, recorder);
+  env::Spawn(executor_, events_->Run());
+  env::Spawn(executor_, RecordManifestEvents());
   if (options_.ui) {
     std::vector<std::string> command = {env::JoinPath(options_.program_directory, "dohle"), "ui", "--local",
                                         options_.directory};
@@ -97,7 +111,42 @@ Status LocalMode::Start(const env::Endpoint& http) {
   return OkStatus();
 }
 
+env::Task<void> LocalMode::RecordManifestEvents() {
+  // Events expire, so a problem that remains is recorded again.
+  constexpr absl::Duration kRepeatInterval = absl::Minutes(5);
+  std::map<std::string, std::string> recorded;  // The last note for the uid of each Cluster.
+  env::MonotonicTime repeat_at = env_.clock.Now();
+  std::string previous;
+  while (!stop_events_.stopped()) {
+    co_await stop_events_.SleepFor(2 * local::kManifestPollInterval);
+    const std::string note = ManifestProblemNote(manifests_->errors());
+    // A file that is being written has mistakes for a moment.
+    if (std::exchange(previous, note) != note || (note.empty() && recorded.empty())) continue;
+    const k8s::ListOptions everywhere;
+    const auto clusters = co_await k8s::ListAll(store_.get(), k8s::kClusters, everywhere);
+    if (!clusters.ok()) continue;
+    const bool repeat = env_.clock.Now() >= repeat_at;
+    if (repeat) repeat_at = env_.clock.Now() + kRepeatInterval;
+    std::map<std::string, std::string> before = std::exchange(recorded, {});
+    for (const k8s::Json& cluster : *clusters) {
+      const k8s::ObjectReference about{k8s::kClusters.ApiVersion(), std::string(k8s::kClusters.kind),
+                                       k8s::NameOf(cluster), k8s::FindString(cluster, "metadata.uid")};
+      const bool changed = before[about.uid] != note;
+      if (!note.empty()) {
+        recorded[about.uid] = note;
+        if (changed || repeat)
+          events_->Record(about, k8s::EventType::kWarning, "ManifestProblem", "ApplyManifests", note);
+      } else if (changed) {
+        events_->Record(about, k8s::EventType::kNormal, "ManifestsCorrected", "ApplyManifests",
+                        "The manifests have no problems any more.");
+      }
+    }
+  }
+}
+
 void LocalMode::StopApplyingManifests() {
+  stop_events_.Stop();
+  if (events_ != nullptr) events_->Stop();
   if (manifests_ != nullptr) manifests_->Stop();
 }
 

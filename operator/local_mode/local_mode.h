@@ -16,9 +16,11 @@
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/process.h"
+#include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/client.h"
+#include "operator/k8s/event_recorder.h"
 #include "operator/local/api_store.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/pod_runner.h"
@@ -66,6 +68,9 @@ class LocalMode {
   std::vector<std::string> hints() const;
 
  private:
+  // Records the problems of the manifests as events of every Cluster, where the tool and its page show them.
+  env::Task<void> RecordManifestEvents();
+
   env::Env& env_;
   env::Executor& executor_;
   env::ProcessLauncher& launcher_;
@@ -78,6 +83,8 @@ class LocalMode {
   std::unique_ptr<local::ManifestDirectory> manifests_;
   std::unique_ptr<ClientConfigWriter> client_configs_;
   std::unique_ptr<PageProcess> page_;
+  std::unique_ptr<k8s::EventRecorder> events_;
+  env::StopSignal stop_events_;
 };
 
 }  // namespace dohle

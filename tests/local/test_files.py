@@ -92,6 +92,18 @@ def test_printed_line_puts_the_tool_into_the_path(world):
     check(executable().with_name("dohle").samefile(found), f"the shell finds {found}")
 
 
+def test_mistake_in_a_manifest_is_an_event_of_the_cluster(world):
+    def events():
+        return world.command("events", "quickstart")
+
+    world.write("typo.yaml", topic("typo", "quickstart", partitons=1))
+    eventually(
+        lambda: re.search(r"Warning +ManifestProblem .*typo.yaml:\d+: ", events()), "the warning", SOON
+    )
+    (world.directory / "typo.yaml").unlink()
+    eventually(lambda: "ManifestsCorrected" in events().split("typo.yaml")[-1], "the correction", SOON)
+
+
 def test_commands_get_and_describe(world):
     contains(
         " ".join(world.command("get", "clusters").split()),
