@@ -129,13 +129,14 @@ class KubernetesTarget final : public Target {
           "--command-config and -X need --bootstrap-server. For a Cluster, choose the credentials with "
           "--as-user");
     }
-    DOHLE_RETURN_IF_ERROR(Api().status());
+    DOHLE_RETURN_IF_ERROR(WithDirectAdvice(Api().status()));
     std::optional<api::AuthenticationType> login;
     if (!user_.is_null()) {
       DOHLE_ASSIGN_OR_RETURN(login, LoginOf(user_));
     }
-    DOHLE_ASSIGN_OR_RETURN(const Json cluster, Get(k8s::kClusters, name_.name));
-    DOHLE_ASSIGN_OR_RETURN(const ChosenListener listener, ChooseListener(cluster, login));
+    const StatusOr<Json> cluster = Get(k8s::kClusters, name_.name);
+    DOHLE_RETURN_IF_ERROR(WithDirectAdvice(cluster.status()));
+    DOHLE_ASSIGN_OR_RETURN(const ChosenListener listener, ChooseListener(*cluster, login));
     DOHLE_ASSIGN_OR_RETURN(const ClientSecurity security,
                            login ? UserSecurity(user_, *login, listener.tls) : NodeSecurity(listener.tls));
     const bool is_local = invocation_.Has("--local");
@@ -155,6 +156,15 @@ class KubernetesTarget final : public Target {
   // Such an error explains itself.
   bool IsLocalModeDown(const Status& status) const {
     return invocation_.Has("--local") && absl::IsUnavailable(status);
+  }
+
+  // A command for the brokers needs the operator only to find them.
+  Status WithDirectAdvice(const Status& status) const {
+    if (!IsLocalModeDown(status)) return status;
+    return UnavailableError(
+        "{}.\nIf a broker still runs, reach it with -b ADDRESS. Its log in {} shows the address after "
+        "\"listening on\". The ports on localhost work only through the operator",
+        Message(status), env::JoinPath(LocalDataDirectory(invocation_), "logs"));
   }
 
   StatusOr<Json> Get(const k8s::Resource& resource, const std::string& name) {

@@ -4,6 +4,7 @@ commands.
 
 import json
 import re
+import signal
 import urllib.error
 import urllib.request
 
@@ -102,6 +103,19 @@ def test_mistake_in_a_manifest_is_an_event_of_the_cluster(world):
     )
     (world.directory / "typo.yaml").unlink()
     eventually(lambda: "ManifestsCorrected" in events().split("typo.yaml")[-1], "the correction", SOON)
+
+
+def test_frozen_operator_can_be_bypassed(world, tmp_path):
+    (tmp_path / "dohle-local").symlink_to(world.directory)
+    words = [executable().with_name("dohle"), "topic", "list"]
+    log = next((world.state / "logs").glob("*broker.log")).read_text()
+    address = re.findall(r"listening on INTERNAL://(\S+)", log)[-1]
+    world.operator.process.send_signal(signal.SIGSTOP)
+    try:
+        contains(run([*words, "--timeout", "1s"], cwd=tmp_path, check=False)[2], "-b ADDRESS", "the error")
+        contains(run([*words, "-b", address], cwd=tmp_path)[1], "orders", "the topics")
+    finally:
+        world.operator.process.send_signal(signal.SIGCONT)
 
 
 def test_commands_get_and_describe(world):
