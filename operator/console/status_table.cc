@@ -77,6 +77,12 @@ std::string Shortened(std::string_view text, size_t columns) {
   return fmt::format("{}...", text.substr(0, columns - 3));
 }
 
+// `replicas` counts only the brokers that have a Pod, so it would hide the missing ones.
+std::string BrokersCell(const api::ClusterStatus& status) {
+  if (!status.brokers_summary.empty()) return status.brokers_summary;
+  return fmt::format("{}/{}", status.ready_replicas, status.replicas);
+}
+
 std::string ClusterLines(const TableInput& input) {
   std::vector<TextRow> rows = {{"CLUSTER", "PHASE", "BROKERS", "LEADERS", "BYTES", "BOOTSTRAP"}};
   for (const auto& [name, status] : input.clusters) {
@@ -87,9 +93,8 @@ std::string ClusterLines(const TableInput& input) {
       bytes = bytes + broker.bytes;
     }
     const std::string bootstrap = Bootstrap(status);
-    rows.push_back({LoggedName(name.ns, name.name), api::PhaseName(status.phase),
-                    fmt::format("{}/{}", status.ready_replicas, status.replicas), leaders.Text(CountCell),
-                    bytes.Text(SizeCell), bootstrap.empty() ? "-" : bootstrap});
+    rows.push_back({LoggedName(name.ns, name.name), api::PhaseName(status.phase), BrokersCell(status),
+                    leaders.Text(CountCell), bytes.Text(SizeCell), bootstrap.empty() ? "-" : bootstrap});
   }
   return AlignedText(rows);
 }

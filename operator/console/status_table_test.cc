@@ -86,6 +86,12 @@ TEST(StatusTable, ShowsUnobservedValuesAsUnknown) {
       << table;
 }
 
+TEST(StatusTable, CountsBrokersWithoutPods) {
+  TableInput input;
+  (input.clusters[{"default", "main"}] = Cluster()).brokers_summary = "1/3";
+  EXPECT_THAT(StatusTable(input, 80, 24), HasSubstr(" 1/3 "));
+}
+
 TEST(StatusTable, ShowsProblems) {
   TableInput input;
   input.clusters[{"default", "quickstart"}] = Cluster();
