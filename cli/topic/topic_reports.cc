@@ -10,6 +10,7 @@
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/min_in_sync.h"
+#include "operator/api/reserved_topics.h"
 
 namespace dohle::cli {
 namespace {
@@ -72,11 +73,16 @@ Cell ReplicationFactorOf(const TopicDescription& topic) {
   return topic.partitions.empty() ? Cell() : Cell(topic.partitions[0].replicas.size());
 }
 
+// The brokers do not mark the operator's canary topic as internal.
+bool IsHiddenByDefault(const TopicDescription& topic) {
+  return topic.internal || api::IsReservedTopic(topic.name);
+}
+
 Status RunTopicList(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const TopicsByName topics, LoadTopics(session, {}));
   Table table{{"topic", "partitions", "replicas"}};
   for (const auto& [name, topic] : topics) {
-    if (!topic.internal || invocation.Has("--internal"))
+    if (!IsHiddenByDefault(topic) || invocation.Has("--internal"))
       table.rows.push_back({name, topic.partitions.size(), ReplicationFactorOf(topic)});
   }
   return session.Print(table);
@@ -187,7 +193,7 @@ Status RunTopicDescribe(const Invocation& invocation, Session& session) {
   const ReplicaSizes sizes = ReplicaSizesIfAvailable(session);
   Status incomplete;
   for (const auto& [name, topic] : topics) {
-    if (topic.internal && invocation.arguments.empty()) continue;
+    if (IsHiddenByDefault(topic) && invocation.arguments.empty()) continue;
     summary.rows.push_back({name, ToString(topic.id), topic.partitions.size(), ReplicationFactorOf(topic),
                             TopicSizeCell(sizes, topic)});
     const auto settings = ListSettings(session, {.name = name}, invocation.Has("--all-configs"));

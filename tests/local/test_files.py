@@ -118,6 +118,13 @@ def test_frozen_operator_can_be_bypassed(world, tmp_path):
         world.operator.process.send_signal(signal.SIGCONT)
 
 
+def test_canary_topic_is_internal(world):
+    world.command("topic", "create", "__dohle_canary")
+    eventually(lambda: "__dohle_canary" in world.command("topic", "list", "--internal"), "the topic exists")
+    for command in ("list", "describe"):
+        check("__dohle_canary" not in world.command("topic", command), f"`topic {command}` shows the topic")
+
+
 def test_commands_get_and_describe(world):
     contains(
         " ".join(world.command("get", "clusters").split()),
