@@ -9,6 +9,7 @@
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "lib/kafka/health/observer.h"
 #include "lib/kafka/min_in_sync.h"
 #include "operator/api/reserved_topics.h"
 
@@ -181,8 +182,32 @@ Status AddPartitionRows(Session& session, const TopicDescription& topic, const R
   return status;
 }
 
+// A cluster with a quorum costs one request. Only if that fails does the observer decide, because the cause may
+// also be a single frozen broker.
+env::Task<bool> HasLostQuorum(std::shared_ptr<kafka::client::ClusterClient> origin, absl::Duration patience,
+                              std::vector<std::string> topics) {
+  const auto client = origin->NewClient({.connection = {"dohle", patience, patience}});
+  kafka::client::ClusterAdmin admin(*client);
+  const auto quorum = co_await admin.DescribeQuorum();
+  if (quorum.ok() ? quorum->leader != kNoNode : !IsTransient(quorum.status())) co_return false;
+  const auto observed = co_await kafka::health::ObserveCluster(origin, patience, std::move(topics));
+  co_return observed.quorum.state == kafka::health::QuorumState::kNoLeader;
+}
+
+void WarnOfStaleMetadata(Session& session, const TopicsByName& topics) {
+  // Health checks run Kafka's scripts, and must not wait for a controller.
+  if (topics.empty() || session.options().format) return;
+  const absl::Duration patience = std::min(absl::Seconds(2), session.options().timeout);
+  if (!session.Wait(HasLostQuorum(session.SharedClient(), patience, {topics.begin()->first}))) return;
+  session.Note(
+      fmt::format("Warning: The metadata quorum has no leader, so the leaders and in-sync replicas may be "
+                  "out of date. Run `{} cluster health`.",
+                  session.options().program));
+}
+
 Status RunTopicDescribe(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const TopicsByName topics, LoadTopics(session, invocation.arguments));
+  WarnOfStaleMetadata(session, topics);
   if (invocation.Has("--under-replicated") || invocation.Has("--under-min-isr") ||
       invocation.Has("--offline"))
     return PrintImpairedPartitions(invocation, session, topics);

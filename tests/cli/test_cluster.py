@@ -257,6 +257,7 @@ def test_health_explains_an_outage_and_an_unclean_election_ends_it(own):
         return [partition.leader for _, partition in sorted(cluster.state.partitions("orders").items())]
 
     kcat(cluster, "orders", "-p0", stdin="kept\n")
+    equal("", dohle.run("topic", "describe", "orders").err, "the warnings with a quorum")
     cluster.nodes[3].stop()
     await_problems("offline_broker", "under_replicated", "lagging_voter")
     contains(dohle.run("cluster", "remove-voter", 1, "-y", code=1).err, "majority", "the refusal")
@@ -273,6 +274,8 @@ def test_health_explains_an_outage_and_an_unclean_election_ends_it(own):
     equal(([1], None), (report["online_brokers"], report["partitions"]), "the state without a quorum")
     brokers = dohle.json("cluster", "brokers", "--timeout", "2s")
     equal([1], [row["broker"] for row in brokers if row["state"] == "online"], "the online brokers")
+    described = dohle.run("topic", "describe", "--offline", "--timeout", "2s")
+    contains(described.err, "may be out of date", "the warning without a quorum")
     cluster.nodes[3].start()
     cluster.await_brokers()
     await_problems("offline_partitions")
