@@ -103,7 +103,18 @@ Status ReplicaRebuilder::Plan(Partition& partition, Progress& progress) {
 
 env::Task<void> ReplicaRebuilder::HandOver(Partition& partition, Progress& progress,
                                            LeaderEpoch leader_epoch) {
-  if (env_.clock.Now() < progress.hand_over_at) co_return;
+  // Consumers wait for the handover, so the delay grows only while another replica reads this log to catch up. That
+  // replica gets the initial delay to begin.
+  const int64_t recently_ms = partition.role().context().NowMs() - kRebuildHandoverBackoff.DelayMs(0);
+  if (progress.handovers > 1 && !partition.local_log().HoldsTombstones(recently_ms)) {
+    const absl::Duration growth =
+        kRebuildHandoverBackoff.Delay(progress.handovers - 1) - kRebuildHandoverBackoff.initial;
+    if (env_.clock.Now() + growth < progress.hand_over_at) co_return;
+    progress.handovers = 0;
+    progress.hand_over_at = env_.clock.Now();
+  } else if (env_.clock.Now() < progress.hand_over_at) {
+    co_return;
+  }
   int polls = 0;
   for (; polls < kMaxRebuildHandoverPolls && !stop_.stopped(); ++polls) {
     const bool in_progress = co_await partition.TryHandOver(leader_epoch, Offset(INT64_MAX));

@@ -312,6 +312,30 @@ TEST_F(ReplicaRebuilderTest, ALeaderThatNeedsARebuildHandsOver) {
   EXPECT_EQ(updates_.proposals[0].in_sync_replicas.at(0).id, NodeId(2));
 }
 
+TEST_F(ReplicaRebuilderTest, ALeaderDelaysItsHandoverForLongOnlyWhileAnotherReplicaReadsItsLog) {
+  ASSERT_TRUE(LogOf(1).StoreCompaction({.compacted = true, .needs_rebuild = true}).ok());
+  replicas_[1]->local_log().PublishDamage();
+  Lead(*replicas_[1], {1, 2}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  ASSERT_TRUE(FetchOnce(2).ok());
+  updates_.error = kafka::ErrorCode::kIneligibleReplica;
+  PartitionRegistry registry;
+  registry.Add({replicas_[1]});
+  ReplicaRebuilder rebuilder(node_.env(), registry, [this] { return MakeReader(); }, &SkipCheckpoints);
+  const auto count_attempts = [&](bool is_read) {
+    int attempts = 0;
+    for (int round = 0; round < 10; ++round) {
+      world_.RunFor(absl::Seconds(21));
+      if (is_read) replicas_[1]->HoldTombstones();
+      updates_.proposals.clear();
+      Run(Await(rebuilder.RebuildAll()));
+      if (!updates_.proposals.empty()) ++attempts;
+    }
+    return attempts;
+  };
+  EXPECT_LE(count_attempts(/*is_read=*/true), 5);
+  EXPECT_EQ(count_attempts(/*is_read=*/false), 10);
+}
+
 TEST_F(ReplicaRebuilderTest, AnInterruptedRebuildContinues) {
   MissTombstone();
   for (int64_t operation = 0; !CatchUp(2).ok(); ++operation) {
