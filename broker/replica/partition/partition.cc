@@ -393,7 +393,12 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   LeaderState* leader = role_.leader_state();
   if (leader == nullptr) co_return std::vector<ReadReplica>();
-  co_return leader->replication().ReadReplicas(offset, leader->View());
+  std::vector<ReadReplica> replicas = leader->replication().ReadReplicas(offset, leader->View());
+  // The reader that holds the tombstones may be an in-sync follower that is being rebuilt. It sends consumers back to
+  // the leader, which must then serve them.
+  if (local_.HoldsTombstones(role_.context().NowMs()) && !WithholdsCompactedRecords(local_, role_))
+    replicas.resize(1);
+  co_return replicas;
 }
 
 env::Task<StatusOr<PartitionBounds>> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,

@@ -336,6 +336,23 @@ TEST_F(ReplicaRebuilderTest, ALeaderDelaysItsHandoverForLongOnlyWhileAnotherRepl
   EXPECT_EQ(count_attempts(/*is_read=*/false), 10);
 }
 
+TEST_F(ReplicaRebuilderTest, ALeaderRedirectsNoConsumerWhileAFollowerIsRebuilt) {
+  Put("kept", "1");
+  Lead(*replicas_[1], {1, 2}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  ASSERT_TRUE(FetchOnce(2).ok());
+  ASSERT_TRUE(FetchOnce(2).ok());
+  EXPECT_EQ(Run(replicas_[1]->ReadReplicas(Offset(0))).size(), 2u);
+  storage::CompactionState state = LogOf(2).compaction();
+  state.removed_end = Offset(1);
+  state.needs_rebuild = true;
+  ASSERT_TRUE(LogOf(2).StoreCompaction(state).ok());
+  replicas_[2]->local_log().PublishDamage();
+  Rebuild(2);
+  EXPECT_EQ(Run(replicas_[1]->ReadReplicas(Offset(0))).size(), 1u);
+  world_.RunFor(absl::Milliseconds(kLagMs + 1));
+  EXPECT_EQ(Run(replicas_[1]->ReadReplicas(Offset(0))).size(), 2u);
+}
+
 TEST_F(ReplicaRebuilderTest, AnInterruptedRebuildContinues) {
   MissTombstone();
   for (int64_t operation = 0; !CatchUp(2).ok(); ++operation) {
