@@ -191,12 +191,33 @@ env::Task<void> FindUnfedTopics(Admin* admin, std::vector<const TopicDescription
   }
 }
 
+// Returns the topics that are only named like a changelog. Kafka Streams sets cleanup.policy=compact and
+// message.timestamp.type on each changelog that it creates, and one that was created by hand needs compaction too.
+env::Task<std::set<std::string>> FindOrdinaryChangelogs(Admin* admin,
+                                                        const std::vector<TopicDescription>* topics) {
+  std::vector<std::string> names;
+  for (const TopicDescription& topic : *topics) {
+    if (HasStreamsInternalName(topic.name) && topic.name.ends_with("-changelog")) names.push_back(topic.name);
+  }
+  std::set<std::string> ordinary;
+  if (names.empty()) co_return ordinary;
+  const std::vector<StatusOr<TopicConfigs>> settings = co_await admin->DescribeTopicConfigs(names);
+  for (size_t i = 0; i < settings.size(); ++i) {
+    if (!settings[i].ok() || settings[i]->contains("message.timestamp.type")) continue;
+    const auto policy = settings[i]->find("cleanup.policy");
+    if (policy == settings[i]->end() || !absl::StrContains(policy->second, "compact"))
+      ordinary.insert(names[i]);
+  }
+  co_return ordinary;
+}
+
 env::Task<void> ExplainInternalTopics(Admin* admin, const std::vector<TopicDescription>* topics,
                                       ReadersById* readers, TopicReaders* result) {
   for (const TopicDescription& topic : *topics) result->partitions[topic.name] = topic.partitions.size();
   std::map<std::string, std::vector<const TopicDescription*>> of_stopped;
+  const std::set<std::string> ordinary = co_await FindOrdinaryChangelogs(admin, topics);
   for (const TopicDescription& topic : *topics) {
-    if (!HasStreamsInternalName(topic.name)) continue;
+    if (!HasStreamsInternalName(topic.name) || ordinary.contains(topic.name)) continue;
     const ReadingGroup* owner = MarkOwnersOf(topic.name, *readers);
     if (owner != nullptr && owner->rebalancing) continue;  // That is an obstacle by itself.
     if (owner == nullptr || !HasInputFor(*owner, topic.partitions.size(), *result))
@@ -294,9 +315,9 @@ std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, st
   if (internal == readers.unexplained.end()) return std::nullopt;
   return GrowthObstacle{
       true,
-      fmt::format("a stopped Kafka Streams application may read the topic. Its internal topic {} has as many "
-                  "partitions and no known input. Start the application, or delete its internal topics if "
-                  "it is no longer needed",
+      fmt::format("a stopped Kafka Streams application may read the topic. The topic {} looks like one of "
+                  "its internal topics, and has as many partitions and no known input. If there is such an "
+                  "application, start it so that its inputs become known",
                   internal->second)};
 }
 

@@ -7,6 +7,8 @@
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
@@ -46,6 +48,7 @@ class TopicReadersTest : public testing::Test {
     Serve<StreamsGroupDescribeRequest>(&streams_);
     Serve<OffsetFetchRequest>(&offsets_);
     Serve<ListOffsetsRequest>(&ends_);
+    Serve<DescribeConfigsRequest>(&settings_);
   }
   ~TopicReadersTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
@@ -93,6 +96,7 @@ class TopicReadersTest : public testing::Test {
   StreamsGroupDescribeResponse streams_;
   OffsetFetchResponse offsets_;
   ListOffsetsResponse ends_;
+  DescribeConfigsResponse settings_;
 };
 
 TEST_F(TopicReadersTest, APlainConsumerIsNoObstacle) {
@@ -141,6 +145,26 @@ TEST_F(TopicReadersTest, AnApplicationWithoutOffsetsMayReadAnyTopicOfItsSize) {
   EXPECT_EQ(Verdict("other"), "free") << "the running application reads only clicks";
   AddTopic("gone-totals-changelog", 2);
   EXPECT_EQ(Verdict("wide"), "needed") << "the group has expired";
+}
+
+TEST_F(TopicReadersTest, ATopicThatIsOnlyNamedLikeAChangelogIsNoEvidence) {
+  AddTopic("db-orders-changelog");
+  EXPECT_EQ(Verdict(), "needed") << "the settings are unknown";
+  auto& topic = settings_.results.emplace_back();
+  topic.resource_name = "db-orders-changelog";
+  EXPECT_EQ(Verdict(), "free");
+  auto& setting = topic.configs.emplace_back();
+  setting.config_source = 1;  // The topic itself has this setting.
+  setting.name = "cleanup.policy";
+  setting.value = Text(std::string("delete"));
+  EXPECT_EQ(Verdict(), "free");
+  setting.value = Text(std::string("compact,delete"));
+  EXPECT_EQ(Verdict(), "needed");
+  setting.name = "message.timestamp.type";
+  setting.value = Text(std::string("CreateTime"));
+  EXPECT_EQ(Verdict(), "needed");
+  const TopicReaders readers = env::RunInWorld(world_, executor_, FindTopicReaders(client_)).value();
+  EXPECT_EQ(FindGrowthObstacle(readers, "clicks").value().cause.find("delete"), std::string::npos);
 }
 
 TEST_F(TopicReadersTest, AnInputOfAnotherSizeDoesNotExplainAnInternalTopic) {
