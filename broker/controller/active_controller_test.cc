@@ -17,6 +17,7 @@
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
 #include "lib/kafka/messages/incremental_alter_configs_response.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -109,6 +110,16 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   log.Lead();
   EXPECT_TRUE(absl::IsUnavailable(
       Await(controller().runner().ServeClient(controller::CreateTopics, request)).status()));
+}
+
+TEST_F(ActiveControllerTest, WithdrawsTheAnnouncedReplacementsOfAnEarlierController) {
+  cluster.AddTopic("orders", {Ids({1})});
+  const std::string pending(kafka::kRestorePendingProperty);
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", pending, "7");
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "retention.ms", "1000");
+  Begin();
+  EXPECT_FALSE(cluster.image().configs.Topic("orders").contains(pending));
+  EXPECT_TRUE(cluster.image().configs.Topic("orders").contains("retention.ms"));
 }
 
 TEST_F(ActiveControllerTest, RegistersItselfIfRegistrationIsMissing) {

@@ -17,6 +17,7 @@
 #include "broker/controller/request_limits.h"
 #include "lib/base/log.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -32,6 +33,18 @@ bool SetsUncleanElection(const RecordList& records) {
 Offset LastOffset(const DecisionContext& context, const Changes& changes) {
   DOHLE_CHECK(!changes.records.empty());
   return context.next_offset + (static_cast<int64_t>(changes.records.size()) - 1);
+}
+
+// Withdraws the announcements of replacements that an earlier controller has not begun. A replacement that has begun
+// has no announcement any more, and one that is retried makes a new one.
+void WithdrawAnnouncedReplacements(const MetadataImage& image, RecordList* records) {
+  for (const auto& [key, values] : image.configs.by_resource) {
+    if (records->size() >= kMaxRecordsPerBatch) return;
+    if (!values.contains(kafka::kRestorePendingProperty)) continue;
+    const metadata::ConfigResource resource = metadata::ConfigsImage::Resource(key);
+    if (resource.type == metadata::ConfigResourceType::kTopic)
+      records->push_back(ConfigChange(resource, kafka::kRestorePendingProperty, std::nullopt));
+  }
 }
 
 // Elects leaders for the leaderless partitions immediately.
@@ -88,6 +101,7 @@ env::Task<Status> Controller::Activate(LeaderEpoch epoch, NodeId former) {
     periodic_tasks_->Reset(context);
     Changes changes;
     AppendOwnRegistration(context, &changes.records);
+    WithdrawAnnouncedReplacements(context.image, &changes.records);
     return changes;
   };
   const Status activated = co_await runner_->Activate(epoch, std::move(first));
