@@ -5,7 +5,7 @@ SHELL := /bin/bash
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
-.PHONY: format format-check compile-commands self-contained tidy
+.PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots
 
 JOBS ?= $(shell nproc)
@@ -54,6 +54,9 @@ programs: deps-build  ## Builds the broker, the operator and the command-line to
 
 build: configure  ## Builds the programs and the tests into build/bin
 	@$(NINJA) -C build
+
+build-budget: build  ## Checks the compiler's work against its budget
+	@python3 -B cmake/budget.py build
 
 configure:
 	@cmake/install_dependencies.sh build test
