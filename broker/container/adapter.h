@@ -1,6 +1,6 @@
 // Translates the conventions of the images apache/kafka (KIP-975), confluentinc/cp-kafka and bitnami/kafka into
 // broker settings. A setting or a volume that a user evidently meant for the broker either takes effect, or
-// causes an error that says what to change. docs/reference/container-images.md lists the conventions.
+// causes an error that names the remedy. docs/reference/container-images.md lists the conventions.
 //
 // Variables are translated wherever the broker runs. Mounted files and volumes are only searched in Dohle's
 // images, which the adapter recognizes by kImageDefaultsFile.

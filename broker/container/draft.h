@@ -31,7 +31,7 @@ struct Draft {
   // Does nothing if the key is already set, or if `value` is empty.
   void SetDefault(const std::string& key, const std::string& value,
                   const std::string& origin = "default of the image");
-  // Prevents the start. `message` says what to change, and must not quote a secret.
+  // Prevents the start. `message` explains the remedy, and must not quote a secret.
   void Refuse(std::string_view origin, std::string_view message);
   void Warn(std::string_view origin, std::string_view message);
 

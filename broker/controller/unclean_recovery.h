@@ -69,8 +69,8 @@ struct LogComparison {
 // as in Apache Kafka, or if the reported logs have never held a record.
 LogComparison CompareLogs(const DecisionContext& context, const PartitionView& partition);
 
-// Returns sentences for the controller's log that say for which brokers the replicated partitions without a leader
-// are waiting. Partitions that wait for the same brokers share one sentence.
+// Returns sentences for the controller's log. They name the brokers for which the replicated partitions without a
+// leader are waiting. Partitions that wait for the same brokers share one sentence.
 std::vector<std::string> DescribeWaitingPartitions(const DecisionContext& context);
 
 }  // namespace dohle::controller

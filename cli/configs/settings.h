@@ -24,7 +24,8 @@ struct ConfigResource {
 struct Setting {
   std::string name;
   std::optional<std::string> value;  // It is absent if the setting is sensitive or has no value.
-  // Where the value is set: "topic", "group", "broker", "logger", "subscription", "cluster", "file", "default" or "unknown".
+  // The origin of the value is "topic", "group", "broker", "logger", "subscription", "cluster", "file",
+  // "default" or "unknown".
   std::string_view source;
   bool sensitive = false;
   // The value at each source that has one, in the order of precedence and in the words of Apache Kafka's tools, such

@@ -1,4 +1,4 @@
-// Lets dohle stand in for the scripts of Apache Kafka that health checks and setup jobs call. The functions are
+// Lets dohle replace the scripts of Apache Kafka that health checks and setup jobs call. The functions are
 // pure. A script's name may end with ".sh".
 #pragma once
 

@@ -54,7 +54,7 @@ class ClientCharge {
   ClientCharge& operator=(const ClientCharge&) = delete;
   ~ClientCharge() { ShrinkTo(0); }
 
-  // Makes `client` hold `amount` in place of the present charge. Returns false and changes nothing if
+  // Replaces the present charge with `amount` for `client`. Returns false and changes nothing if
   // ClientBudget::TryCharge() refuses the amount that `client` does not hold yet.
   bool TrySet(ClientBudget& budget, std::string_view client, size_t amount, size_t eighths = 8);
   // Releases the part that exceeds `amount`.

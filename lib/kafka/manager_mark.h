@@ -47,7 +47,7 @@ struct ManagerMark {
 // Returns the key of the field for an ACL of the mark's user.
 std::string AclField(const Acl& acl);
 
-// Returns ASCII text that fits into an attachment, if necessary with kTruncated in place of the fields.
+// Returns ASCII text that fits into an attachment. If the fields are too large, kTruncated replaces them.
 std::string FormatMark(const ManagerMark& mark);
 // Accepts any text, and ignores malformed lines.
 ManagerMark ParseMark(std::string_view text);

@@ -59,7 +59,7 @@ class Session {
   // Decrypts up to `n` (> 0) bytes, and takes the records from `source`. After kFailed, failure() has the
   // reason.
   env::IoResult Read(env::Connection& source, char* buffer, size_t n, std::string& output);
-  // Returns whether the last Read() returned kWouldBlock only to give other connections a turn. The caller
+  // Returns whether the last Read() returned kWouldBlock only to let other connections run. The caller
   // must then yield and read again, without waiting for its source.
   bool paused() const { return paused_; }
   // Encrypts all of `plaintext`. Returns false if the session has failed.

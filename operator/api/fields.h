@@ -131,7 +131,7 @@ class FieldVisitor {
     Choice(field, names, index);
     value = static_cast<E>(index);
   }
-  // Visits an enumeration that has no default. An index of names.size() tells the visitor that it is unset.
+  // Visits an enumeration that has no default. The index names.size() means that it is unset.
   template <typename E>
   void OptionalEnumChoice(const Field& field, std::span<const std::string_view> names,
                           std::optional<E>& value) {

@@ -68,7 +68,7 @@ api::RawJson ResourcesOf(const api::ClusterSpec& spec, Role role);
 const api::PodTemplate& PodTemplateOf(const api::ClusterSpec& spec, Role role);
 
 // Counts the members that have not been removed, for a PodDisruptionBudget. Members that are temporarily
-// stopped count too, so that fewer others can be evicted meanwhile. The budgets need an absolute number,
+// stopped count too, so that fewer others can be evicted during that time. The budgets need an absolute number,
 // because Kubernetes would compute a percentage from the Cluster's scale subresource, which counts other
 // Pods.
 int32_t CountNotRemoved(const std::vector<Member>& members);

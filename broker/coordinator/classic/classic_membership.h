@@ -14,7 +14,7 @@
 
 namespace dohle::coordinator {
 
-// Returns the JoinGroup response that tells `member` about the current generation. If `with_members` is true,
+// Returns the JoinGroup response that describes the current generation to `member`. If `with_members` is true,
 // it lists all members, so that the leader can compute the assignment.
 kafka::JoinGroupResponse CurrentGeneration(const ClassicGroup& group, const Member& member,
                                            bool with_members);

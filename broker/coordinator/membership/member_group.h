@@ -29,7 +29,7 @@ class MemberGroup : public EpochGroup {
   // A derived class may hide the following two declarations with its own.
   // The memory for one unit in a target, in an assignment and in the index of owners.
   static constexpr size_t kBytesPerUnit = 128;
-  // Decides which units a member may keep or receive, whatever its target says.
+  // Decides which units a member may keep or receive, regardless of its target assignment.
   struct UnitFilter {
     UnitFilter(const MemberGroup&, const Member&) {}
     bool Includes(const Unit&) { return true; }

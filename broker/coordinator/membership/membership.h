@@ -119,7 +119,7 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   // the member's request is older than its current epoch.
   bool Advance(Writer& writer, const Update& update, const Units* owned, std::string_view address,
                std::optional<int32_t> reported_epoch = std::nullopt);
-  // Raises the group epoch if `force` is true, if the subscribed topics have changed, or if PrepareEpoch() says so.
+  // Raises the group epoch if `force` is true, if the subscribed topics have changed, or if PrepareEpoch() requires it.
   void UpdateEpoch(Writer& writer, bool force);
   // Computes the target if it is outdated and the pause after the last computation has ended. Call UpdateEpoch()
   // first. The memory of the target is charged to `address`. If the budget refuses it, the group keeps its

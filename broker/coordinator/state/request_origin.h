@@ -1,4 +1,4 @@
-// What the server passes to the coordinator together with a request.
+// Declares the information about a client that the server passes to the coordinator together with a request.
 #pragma once
 
 #include <functional>

@@ -21,7 +21,7 @@
 
 namespace dohle::server {
 
-// How long a forwarded request waits for an active controller, counted from its arrival. This is shorter than
+// The time for which a forwarded request waits for an active controller, counted from its arrival. This is shorter than
 // the request timeout of most clients. The timeout does not interrupt an attempt in progress, so a controller
 // that hangs can delay the request for longer (see ControllerChannel::Call()).
 inline constexpr absl::Duration kForwardTimeout = absl::Seconds(25);

@@ -32,7 +32,7 @@ struct RequestTimes {
   int64_t remote_us = 0;          // The time spent waiting for records, replicas or group members.
   int64_t served_us = 0;          // From the arrival until the response was ready, including `remote_us`.
   int64_t response_queue_us = 0;  // The time that the response waited for earlier responses.
-  int64_t throttle_us = 0;        // How long a quota muted the connection because of the request.
+  int64_t throttle_us = 0;        // The time for which a quota muted the connection because of the request.
 };
 
 // The error codes of one response. Successes are only counted, so a response without errors allocates

@@ -21,7 +21,7 @@ inline constexpr size_t kMaxWaitingConnections = 128;
 // has usually timed out and reconnected by then, so admitting it would waste quota during a connection storm.
 inline constexpr absl::Duration kMaxThrottledConnectionWait = absl::Seconds(10);
 
-// How long a connection with a continuous stream of requests may occupy its event loop, in microseconds.
+// The time for which a connection with a continuous stream of requests may occupy its event loop, in microseconds.
 inline constexpr int64_t kLongestTurnUs = 1000;
 
 // The maximum size of a read that is then split into frames. The remainder of a larger frame is read directly

@@ -95,7 +95,7 @@ class RequestContext {
   bool tally_errors = false;  // If true, `errors` is filled even when `metrics` is null.
   // The error codes in the response.
   ErrorTally errors;
-  // How long the request waited for replicas, records or group members, in microseconds.
+  // The time for which the request waited for replicas, records or group members, in microseconds.
   int64_t remote_us = 0;
 
   // True if the request arrived inside an Envelope (KIP-590).

@@ -4,7 +4,7 @@
 // A sender closes its connection if a ping is not acknowledged in time, and a closed connection ends the
 // voter's watch. A problem of one connection therefore causes no failover if the voter sees the close in time.
 //
-// Only voters receive pings, so any other node cannot watch the leader of the quorum. Such a node tells its
+// Only voters receive pings, so any other node cannot watch the leader of the quorum. Such a node notifies its
 // metadata log when a voter stops acknowledging its pings. The log then looks for a new leader without waiting
 // for a timeout.
 //

@@ -1,5 +1,5 @@
 // The client quotas of one node. This class follows the quotas in the metadata, and owns the sensors that
-// measure the clients. Each request looks up its limits anew, so a change also affects open connections.
+// measure the clients. Each request looks up its limits again, so a change also affects open connections.
 //
 // The class is thread-safe.
 #pragma once

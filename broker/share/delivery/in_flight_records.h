@@ -41,7 +41,7 @@ struct RecordRun {
   int64_t lock_end_ms = 0;
   int16_t delivery_count = 0;
   DeliveryState state = DeliveryState::kAvailable;
-  // An acknowledgement that waits for its write. The run stays acquired meanwhile, and its lock cannot expire.
+  // An acknowledgement that waits for its write. Until then, the run stays acquired, and its lock cannot expire.
   std::optional<AcknowledgeType> acknowledgement;
   DeliveryState acknowledged_state = DeliveryState::kAvailable;
   Write write = Write::kDone;

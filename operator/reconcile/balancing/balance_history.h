@@ -2,7 +2,7 @@
 // while loads change and replicas lag, and this history keeps it from moving a replica twice just to even out
 // load. The history is cleared when no copy has been started or seen in progress for an hour.
 //
-// The state is only in memory, so a replica may move once more after a restart of the operator.
+// The state is only in memory, so a replica may move again after a restart of the operator.
 // BalanceHistory is not thread-safe.
 #pragma once
 

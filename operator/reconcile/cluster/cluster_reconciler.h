@@ -43,7 +43,7 @@ class ClusterReconciler {
                     CredentialStore& credentials);
 
   // Runs one reconcile pass for the Cluster `name`. Returns the delay until the next pass, nullopt if the
-  // Cluster is gone or being deleted, or the error of a failed step or status write. No step is executed if
+  // Cluster is missing or being deleted, or the error of a failed step or status write. No step is executed if
   // the plan cannot be published, the spec is invalid or spec.paused is set. If a valid spec omits `brokers`,
   // the pass first writes that field (see broker_count_writer.h), even if the Cluster is paused. Passes for
   // one Cluster must not overlap.

@@ -22,7 +22,7 @@ bool BelongsTo(const k8s::ObjectMeta& object, const k8s::Resource& kind, const k
 // Calls BelongsTo() with the mark of a Cluster, which consists of the labels for the manager and the Cluster.
 bool BelongsToCluster(const k8s::ObjectMeta& object, const k8s::ObjectMeta& cluster);
 
-// Returns true if the namespace `ns` or the CRD of `kind` is gone or is being deleted. The deletion of a
+// Returns true if the namespace `ns` or the CRD of `kind` is missing or is being deleted. The deletion of a
 // resource is then only a side effect, and must destroy neither data nor credentials. Returns an error if the
 // answer is unknown. It needs the permission to create objects of `kind`, but it stores nothing. `client`
 // must outlive the task, which runs on the client's executor.

@@ -10,7 +10,7 @@
 
 namespace dohle::reconcile {
 
-// Removes the finalizer from the claims in `live`, whose Cluster is gone or is being deleted. Their owner can
+// Removes the finalizer from the claims in `live`, whose Cluster is missing or being deleted. Their owner can
 // then delete them, even after the operator has been uninstalled. The arguments must outlive the task.
 env::Task<Status> ReleaseClaims(k8s::Client* client, const LiveObjects* live);
 

@@ -17,7 +17,7 @@
 
 namespace dohle::reconcile {
 
-// Remembers what has been reported about one Cluster. Not thread-safe.
+// Remembers the events that have been reported for one Cluster. It is not thread-safe.
 class ClusterEventFilter {
  public:
   // Returns the events for the Cluster's new `status`, which must have the conditions Ready, Progressing and

@@ -1,4 +1,4 @@
-// Finds out what is wrong with a Cluster, and ranks the causes before their symptoms. The conditions are
+// Finds the problems of a Cluster, and ranks the causes before their symptoms. The conditions are
 // derived from this one list (see cluster_status.h). All functions are pure.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The conditions of a Cluster that describe its certificates, its internal TLS and what its platform provides.
+// Computes the conditions that describe a Cluster's certificates, its internal TLS and the features of its platform.
 // Each condition exists only while there is something to report.
 #pragma once
 

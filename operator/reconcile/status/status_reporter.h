@@ -21,7 +21,7 @@ class StatusReporter {
   // `events` and `clock` must outlive the reporter.
   StatusReporter(EventSink& events, const env::Clock& clock) : events_(events), clock_(clock) {}
 
-  // Returns the status for `observed`, and emits the events for what has changed. The caller stores the
+  // Returns the status for `observed`, and emits the events for the changes. The caller stores the
   // status. `observed_at` is the time at which the observation began. The grace period of a new transient
   // problem starts at that time. Fills in the fields of `observed` that depend on history: `operation`,
   // `starting`, `was_ready`, `overdue` and `in_grace_period`.

@@ -1,7 +1,7 @@
 // Decides which Topic resource manages each Kafka topic, across namespaces and cluster addresses.
 //
 // A Kafka topic is identified by its cluster id and its name. The first Topic that claims it becomes the
-// owner and stays the owner until that Topic is gone. The durable record of ownership is the owner's status
+// owner and stays the owner until that Topic is deleted. The durable record of ownership is the owner's status
 // (clusterId and topicId), so ownership survives operator restarts and does not depend on whether the owner's
 // address is reachable. Until that status is stored, a reservation in memory keeps other Topics out.
 //

@@ -2,7 +2,7 @@
 // output is the actions to take and the status to store after they have succeeded. All functions are pure.
 //
 // An earlier decision may have been carried out partly or completely and then forgotten. Decisions therefore
-// depend only on what is observed and stored, so that repeating one is harmless.
+// depend only on the observed and the stored state, so that repeating one is harmless.
 #pragma once
 
 #include <cstdint>

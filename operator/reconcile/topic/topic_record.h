@@ -83,7 +83,7 @@ class TopicRecord {
   bool status_write_failed_ = false;
   env::MonotonicTime written_at_;
 
-  // These facts reveal a cached copy that has gone back in time.
+  // These facts reveal a cached copy that is older than one that was already seen.
   int64_t generation_ = 0;
   std::optional<env::MonotonicTime> topic_id_seen_at_;
   bool deleted_ = false;
