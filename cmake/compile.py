@@ -10,8 +10,9 @@ DohleTargets.cmake therefore writes batch files that include the sources of a li
 libraries. The sources of a batch would see each other's private names, so this launcher splits a batch
 whenever that could matter:
 
-- If a source mentions a name that an earlier source declares privately, the two are compiled apart.
-  Otherwise the compiler could silently choose an overload from the wrong file.
+- If a source mentions a name that an earlier source declares privately in the same or in an enclosing
+  namespace, the two are compiled apart. Otherwise the compiler could silently choose an overload from the
+  wrong file.
 - A source with a private operator is compiled after the others, because a call does not name its operator.
 - If a source fails in its batch but compiles alone, it stays apart. A conflict in a header halves the batch.
 
@@ -57,27 +58,52 @@ class Source:
         self.mentioned = set(_UNQUALIFIED_NAME.findall(code)) | {"operator"}  # Every source uses operators.
         self.aliases = {}  # Maps each name that `using` or `namespace a = b` introduces to its declaration.
         self.private = set()
-        namespaces = []  # For each open namespace, whether it is anonymous.
+        # Maps each of those names to the namespace from which a lookup finds it, for example "a::b::".
+        self.scope_of = {}
+        self.scopes = set()  # The namespaces that contain code.
+        self.sees_all_scopes = "using namespace" in code
+        namespaces = []  # The names of the open namespaces. That of an anonymous one is empty.
         for line, original in _first_column_lines(text):
+            scope = "".join(f"{name}::" for name in namespaces if name)
+            name = None
             if line.startswith("namespace") and line.endswith("{"):
-                namespaces.append(line == "namespace {")
+                namespaces.append(line[len("namespace") : -1].strip())
+                self.scopes.add(f"{scope}{namespaces[-1]}::")
             elif original.startswith("}  // namespace"):
                 del namespaces[-1:]
             elif line.startswith("#define "):
-                self.private.add(re.split(r"\W", line[len("#define ") :])[0])
+                name, scope = re.split(r"\W", line[len("#define ") :])[0], ""
+                self.private.add(name)
+            elif line.startswith("#undef "):
+                self.private.discard(line[len("#undef ") :])
+            elif line.startswith(("#", "static_assert")):
+                pass
             elif line.startswith(("using ", "namespace ")):
-                self.aliases[_declared_name(line)] = line
-            elif any(namespaces) or line.startswith(("static ", "constexpr ", "const ")):
                 name = _declared_name(line)
-                if name and not name.isupper():  # A name in capitals is a macro such as TEST.
+                self.aliases[name] = line
+            elif "" in namespaces or line.startswith(("static ", "constexpr ", "const ")):
+                name = _declared_name(line)
+                # A name in capitals is a macro such as TEST, and a qualified name is a member of a class.
+                if name and not name.isupper() and not re.match(rf"[^(=]*\w::{name}\(", line):
                     self.private.add(name)
+                # Argument-dependent lookup finds a function outside an anonymous namespace from anywhere.
+                if "" not in namespaces and "(" in line.partition("=")[0]:
+                    scope = ""
+            if name:
+                self.scope_of[name] = scope if self.scope_of.get(name, scope) == scope else ""
 
     def affects(self, later):
         """Returns whether compiling `later` after this source in one unit could change its meaning."""
-        return bool(self.private & later.mentioned) or any(
-            name in later.mentioned and later.aliases.get(name) != declaration
+        return any(later.finds(self.scope_of[name]) for name in self.private & later.mentioned) or any(
+            name in later.mentioned
+            and later.aliases.get(name) != declaration
+            and later.finds(self.scope_of[name])
             for name, declaration in self.aliases.items()
         )
+
+    def finds(self, scope):
+        """Returns whether an unqualified name in this source can refer to a declaration in `scope`."""
+        return not scope or self.sees_all_scopes or any(own.startswith(scope) for own in self.scopes)
 
 
 def _first_column_lines(text):

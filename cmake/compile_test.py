@@ -123,6 +123,25 @@ class BatchTest(unittest.TestCase):
             units=1,
         )
 
+    def test_sources_in_separate_namespaces_share_a_unit_despite_equal_names(self):
+        def nested(namespace, function, value):
+            return (
+                f"namespace app::{namespace} {{\nnamespace {{\n\nint Value() {{ return {value}; }}\n\n"
+                f"}}  // namespace\n\nint Get() {{ return Value(); }}\n\n}}  // namespace app::{namespace}\n"
+                f"namespace app {{\nint {function}() {{ return {namespace}::Get(); }}\n}}  // namespace app\n"
+            )
+
+        self.assert_returns_1_and_2(nested("one", "First", 1), nested("two", "Second", 2), units=1)
+
+    def test_an_overload_from_an_enclosing_namespace_is_not_chosen(self):
+        self.assert_returns_1_and_2(
+            source("int Value(int) { return 1; }", "First", "Value(0)"),
+            "inline int Value(long) { return 2; }\n"
+            "namespace app::inner {\nint Get() { return Value(0); }\n}  // namespace app::inner\n"
+            + source("", "Second", "inner::Get()"),
+            units=1,
+        )
+
     def test_a_macro_does_not_leak(self):
         self.assert_returns_1_and_2(
             "#define VALUE 1\n" + source("", "First", "VALUE"),
