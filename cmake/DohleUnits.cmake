@@ -21,24 +21,28 @@ dohle_unit(data_path broker
   "broker/storage/(batch_validator|files/segment_place|flush_schedule|log|log_reader|producers/producer_state)"
   "broker/storage/segment/(append|batch_.*|index_file|leader_epoch_cache|segment|segment_index|segment_list)")
 
+# These sources run rarely, so they are not optimised. They precede the units of their neighbours.
+dohle_unit(administration broker_unoptimised
+  "broker_(admin_handlers|archive_refill|archive_restore_control|authentication|client_metrics|dynamic_config)"
+  "broker/coordinator/streams/.*")
+
 # These sources are optimised for size, which compiles faster. Without any optimisation, they would slow down the
 # simulations. The first two units of the operator also supply the optimised JSON templates to the rest of it.
 dohle_unit(clients compact
   backup_client http "kafka_(client|cluster_lag|health.*|lag|loss.*|manager_mark|settings|topic_readers)"
   "object_store_(keys|url)" recovery regex sasl tls)
-dohle_unit(external_services compact kerberos oauth object_store_open)
 dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
 dohle_unit(coordinators compact
   "broker_(assignors|coordinator|share_coordinator|share_delivery|share_persister|transaction_coordinator)")
 dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
 dohle_unit(archive broker_compact "broker_archive_.*")
 dohle_unit(server broker_compact
-  "broker_(adapters|authentication|handlers|monitoring|network|node|participant|quotas|share_fetch|share_state_client|tls)")
+  "broker_(adapters|handlers|monitoring|network|node|participant|quotas|share_fetch|share_state_client|tls)")
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
 dohle_unit(api_store operator operator_local reconcile_balancing)
 
 # These sources run rarely or mostly wait for the network, so they are not optimised.
-dohle_unit(administration broker_unoptimised broker_admin_handlers broker_client_metrics broker_dynamic_config)
+dohle_unit(external_services operator_unoptimised kerberos oauth object_store_open)
 dohle_unit(startup broker_unoptimised broker "broker_(client_security|command_line|config|container|format|migrate|startup)")
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
