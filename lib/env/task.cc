@@ -23,11 +23,11 @@ struct Root {
 
 // The function object that starts a root coroutine. If it is discarded without running, it destroys the
 // frames.
-class Start {
+class RootStarter {
  public:
-  explicit Start(Root root) : root_(root) {}
-  Start(Start&& other) noexcept : root_(std::exchange(other.root_, {})) {}
-  ~Start() {
+  explicit RootStarter(Root root) : root_(root) {}
+  RootStarter(RootStarter&& other) noexcept : root_(std::exchange(other.root_, {})) {}
+  ~RootStarter() {
     if (root_.handle) root_.handle.destroy();
   }
   void operator()() {
@@ -113,7 +113,7 @@ void Spawn(Executor& executor, Task<void> task) {
   auto& promise = root.handle.promise();
   promise.own_context.executor = &executor;
   promise.context = &promise.own_context;
-  Start start(root);
+  RootStarter start(root);
   if (Executor::Current() == &executor) {
     start();
   } else {

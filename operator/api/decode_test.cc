@@ -11,10 +11,10 @@ namespace dohle::api {
 namespace {
 
 using Json = nlohmann::json;
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::IsEmpty;
-using testing::Pair;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Pair;
 
 std::vector<std::string> ErrorTexts(const std::vector<FieldError>& errors) {
   std::vector<std::string> texts;

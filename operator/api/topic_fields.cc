@@ -59,7 +59,7 @@ constexpr CelRule kAutoscalingRules[] = {
     {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
      "Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both."}};
 
-void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
+void DescribeTopicAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.Scalar({.name = "maxPartitions",
             .doc = "The number of partitions at which autoscaling stops.",
             .required = true,
@@ -199,7 +199,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
                     .rules = kAutoscalingRules},
-                   s.autoscaling, DescribeSpecAutoscaling);
+                   s.autoscaling, DescribeTopicAutoscaling);
   DescribeRestore(v, s.restore);
 }
 
@@ -260,7 +260,7 @@ void DescribeSummary(FieldVisitor& v, const TopicStatus& s) {
            lag);
 }
 
-void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
+void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
   v.Scalar({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
            s.observed_generation);
   DescribeConditions(v, s.conditions);
@@ -309,7 +309,7 @@ void Describe(FieldVisitor& visitor, TopicSpec& spec) {
 
 void Describe(FieldVisitor& visitor, TopicStatus& status) {
   visitor.Group({.name = "status", .doc = "The observed state of the topic. The operator writes it."}, status,
-                DescribeStatus);
+                DescribeTopicStatus);
 }
 
 }  // namespace dohle::api

@@ -9,7 +9,7 @@ namespace dohle::local {
 namespace {
 
 using k8s::Json;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 const Json kSelf = k8s::ReadJson(R"({
   "n": 3, "x": 1.5, "name": "kafka-1", "tags": ["a", "b"], "none": null, "on": true,

@@ -14,7 +14,7 @@ namespace dohle::local {
 namespace {
 
 using k8s::Json;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 class CrdAdmissionTest : public testing::Test {
  protected:

@@ -10,9 +10,9 @@ namespace dohle::local {
 namespace {
 
 using k8s::Json;
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::Pair;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Pair;
 
 const char* kPod = R"json({
   "metadata": {"name": "c-broker-0", "namespace": "default", "labels": {"dohle.dev/broker-id": "0"}},

@@ -86,7 +86,7 @@ std::string Nearest(const std::string& name, const Json& schema) {
   return std::string(api::NearestName(name, known));
 }
 
-const Json* Child(const Json* object, const std::string& name) {
+const Json* FindChild(const Json* object, const std::string& name) {
   if (object == nullptr || !object->is_object()) return nullptr;
   const auto found = object->find(name);
   return found == object->end() ? nullptr : &*found;
@@ -164,7 +164,7 @@ class Validation {
     if (!value.is_object()) return;
     for (const auto& [name, inner] : value.items()) {
       if (const Json* field = SchemaOfField(schema, name))
-        EvaluateRules(*field, inner, Child(before, name), Below(path, name));
+        EvaluateRules(*field, inner, FindChild(before, name), Below(path, name));
     }
   }
 
@@ -259,9 +259,9 @@ class Validation {
     for (const auto& [name, inner] : value.items()) {
       if (Full()) return;
       if (const Json* field = SchemaOfField(schema, name)) {
-        Check(*field, inner, Child(before, name), Below(path, name));
+        Check(*field, inner, FindChild(before, name), Below(path, name));
       } else if (!k8s::FindBool(schema, "x-kubernetes-preserve-unknown-fields", false) &&
-                 Child(before, name) == nullptr) {
+                 FindChild(before, name) == nullptr) {
         const std::string nearest = Nearest(name, schema);
         errors.push_back({Below(path, name), nearest.empty()
                                                  ? "unknown field"

@@ -9,7 +9,7 @@ namespace dohle::local {
 namespace {
 
 using k8s::Json;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 Json Value(const std::string& text) {
   std::vector<YamlDocument> documents;

@@ -21,9 +21,9 @@ namespace dohle::resources {
 namespace {
 
 using k8s::Json;
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::Not;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
 
 struct Case {
   std::string name;

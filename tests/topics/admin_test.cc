@@ -10,7 +10,7 @@ namespace {
 
 using kafka::ErrorCode;
 using kafka::client::KafkaError;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 class AdminTest : public testing::Test {
  protected:

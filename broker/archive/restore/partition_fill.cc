@@ -12,7 +12,7 @@
 namespace dohle::archive {
 namespace {
 
-constexpr int32_t kMaxAppendBytes = 1 << 20;
+constexpr int32_t kMaxFillBytes = 1 << 20;
 // A follower stays in sync only if it regularly reaches the log end, so the leader pauses after this many bytes.
 constexpr size_t kMaxUnreplicatedBytes = 8 << 20;
 constexpr absl::Duration kFollowerTimeout = absl::Seconds(15);
@@ -217,8 +217,7 @@ struct PartitionFill {
   env::Task<Status> Append(std::string_view batches, Offset end) {
     DOHLE_CHECK(!batches.empty() || tail.end < end);
     const auto config = partition.config();
-    const int32_t max_bytes =
-        std::min({kMaxAppendBytes, config->segment_bytes, config->tiered_segment_bytes});
+    const int32_t max_bytes = std::min({kMaxFillBytes, config->segment_bytes, config->tiered_segment_bytes});
     std::string buffer;
     do {
       if (stop.stopped()) co_return absl::CancelledError("The restore was stopped.");

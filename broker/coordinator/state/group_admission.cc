@@ -6,7 +6,7 @@ namespace dohle::coordinator {
 namespace {
 
 // A request that adds more than this to a group has the lowest priority in the budget.
-constexpr size_t kLargeGrowthBytes = 16 * 1024;
+constexpr size_t kLargeGroupGrowthBytes = 16 * 1024;
 
 // The memory of a group without members and offsets. The tables and timers hold up to five copies of its id.
 size_t EmptyGroupBytes(std::string_view group_id) { return 1024 + 5 * group_id.size(); }
@@ -30,7 +30,7 @@ ErrorCode GroupAdmission::Reserve(Group& group, const GroupGrowth& growth) {
   if (growth.offset_bytes > 0 && offset_bytes > max_offset_bytes) return growth.group_full_error;
 
   BudgetPriority priority = is_new ? BudgetPriority::kNewGroup : BudgetPriority::kExistingGroup;
-  if (added_bytes > kLargeGrowthBytes || growth.unsolicited) priority = BudgetPriority::kLargeRequest;
+  if (added_bytes > kLargeGroupGrowthBytes || growth.unsolicited) priority = BudgetPriority::kLargeRequest;
   const size_t needed_bytes = EmptyGroupBytes(group.id()) + member_bytes + offset_bytes;
   if (group.reservation.TryGrow(*budget_, needed_bytes, growth.address, priority)) return ErrorCode::kNone;
   const bool fits_into_headroom = needed_bytes <= group.reservation.bytes();

@@ -20,13 +20,13 @@ using kafka::WriteTxnMarkersResponse;
 constexpr size_t kMaxConcurrentMarkers = 1000;
 
 // One marker for one partition, and its entry in the response.
-struct MarkerTarget {
+struct MarkedPartition {
   std::string_view topic;
   kafka::TransactionMarker marker;
   WriteTxnMarkersResponse::WritableTxnMarkerPartitionResult* result;
 };
 
-env::Task<void> WriteToTarget(const MarkerWriter& writer, const MarkerTarget& target) {
+env::Task<void> WriteToTarget(const MarkerWriter& writer, const MarkedPartition& target) {
   const ErrorCode error =
       co_await writer.Write(target.topic, PartitionIndex(target.result->partition_index), target.marker);
   target.result->error_code = Code(error);
@@ -96,7 +96,7 @@ env::Task<WriteTxnMarkersResponse> MarkerWriter::WriteAll(
                 std::is_nothrow_move_constructible_v<WriteTxnMarkersResponse::WritableTxnMarkerTopicResult>);
   WriteTxnMarkersResponse response;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  std::vector<MarkerTarget> targets;
+  std::vector<MarkedPartition> targets;
   absl::flat_hash_map<int64_t, size_t> entry_of_producer;
   for (const auto& requested : request.markers) {
     if (slice.IsOver()) co_await slice.Pause();

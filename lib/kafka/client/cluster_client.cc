@@ -19,7 +19,7 @@ constexpr absl::Duration kFirstReconnectDelay = absl::Milliseconds(100);
 constexpr absl::Duration kMaxViewAge = absl::Minutes(1);
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
-constexpr size_t kMaxGroupsPerRequest = 1000;
+constexpr size_t kMaxGroupsPerLookup = 1000;
 
 StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   const size_t colon = part.rfind(':');
@@ -189,8 +189,8 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
     if (!coordinators_.contains(std::string_view(group))) unknown.push_back(group);
   }
   Status lookup;
-  for (size_t begin = 0; begin < unknown.size() && lookup.ok(); begin += kMaxGroupsPerRequest) {
-    const size_t end = std::min(begin + kMaxGroupsPerRequest, unknown.size());
+  for (size_t begin = 0; begin < unknown.size() && lookup.ok(); begin += kMaxGroupsPerLookup) {
+    const size_t end = std::min(begin + kMaxGroupsPerLookup, unknown.size());
     std::vector<std::string> part(unknown.begin() + static_cast<ptrdiff_t>(begin),
                                   unknown.begin() + static_cast<ptrdiff_t>(end));
     lookup = co_await FindCoordinatorsOf(std::move(part));

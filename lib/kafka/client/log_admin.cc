@@ -42,7 +42,8 @@ ListOffsetsRequest OffsetsRequest(const std::vector<PartitionWithLeader>& partit
   return request;
 }
 
-LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::DescribeLogDirsResult& result) {
+LogDirDescription DescribeLogDir(NodeId broker,
+                                 const DescribeLogDirsResponse::DescribeLogDirsResult& result) {
   LogDirDescription dir;
   dir.broker = broker;
   dir.path = std::string(result.log_dir);
@@ -65,7 +66,8 @@ env::Task<void> FillLogDirs(ClusterClient* client, NodeId broker, LogDirs* log_d
   auto response = co_await client->Call<DescribeLogDirsResponse>(Route::Broker(broker), std::move(request));
   log_dirs->status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
   if (!log_dirs->status.ok()) co_return;
-  for (const auto& result : response->message.results) log_dirs->dirs.push_back(Describe(broker, result));
+  for (const auto& result : response->message.results)
+    log_dirs->dirs.push_back(DescribeLogDir(broker, result));
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace {
 // `log.retention.bytes` is missing, because its default is unlimited.
 constexpr std::string_view kOtherRetentionKeys[] = {
     "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", "offsets.retention.minutes"};
-constexpr std::string_view kCleanupPolicyKey = "log.cleanup.policy";
+constexpr std::string_view kLogCleanupPolicyKey = "log.cleanup.policy";
 // The defaults of these keys depend on the number of brokers (resources::DefaultConfig).
 constexpr std::string_view kReplicationKeys[] = {"default.replication.factor",
                                                  "min.insync.replicas",
@@ -66,7 +66,7 @@ bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::Cluste
 bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& earlier,
                         const api::ClusterSpec& spec) {
   if (IsLogRetentionKey(key)) return KeepsLogRetention(earlier, spec);
-  if (key == kCleanupPolicyKey) return earlier.at(key).find("delete") == std::string::npos;
+  if (key == kLogCleanupPolicyKey) return earlier.at(key).find("delete") == std::string::npos;
   const int64_t value = IntegerAt(earlier, key).value_or(0);
   if (std::ranges::count(kOtherRetentionKeys, key) > 0)
     return value > ParseJavaLong(kafka::FindBrokerKey(key)->default_value).value();
@@ -77,7 +77,7 @@ bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& e
 }  // namespace
 
 bool MayBeKept(std::string_view key) {
-  return IsLogRetentionKey(key) || key == kCleanupPolicyKey ||
+  return IsLogRetentionKey(key) || key == kLogCleanupPolicyKey ||
          std::ranges::count(kReplicationKeys, key) > 0 || std::ranges::count(kOtherRetentionKeys, key) > 0;
 }
 

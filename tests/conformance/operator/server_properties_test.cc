@@ -18,8 +18,8 @@ namespace dohle {
 namespace {
 
 using nlohmann::json;
-using testing::ElementsAre;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
 
 // Expands the $(VARIABLE) references in a container argument, as the kubelet does.
 std::string Expanded(std::string text) {

@@ -6,8 +6,8 @@
 namespace dohle::sim::groups {
 namespace {
 
-using testing::ElementsAre;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
 
 class GroupCheckersTest : public testing::Test {
  protected:

@@ -8,9 +8,9 @@
 namespace dohle::sim::shares {
 namespace {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 // The history begins with the record "v" at offset 7, whose partition broker 1 leads in epoch 0.
 class ShareCheckersTest : public testing::Test {

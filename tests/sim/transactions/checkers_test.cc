@@ -12,9 +12,9 @@
 namespace dohle::sim {
 namespace {
 
-using testing::Contains;
-using testing::HasSubstr;
-using testing::IsEmpty;
+using ::testing::Contains;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 using Kind = LogEntry::Kind;
 
 env::MonotonicTime AtSecond(int seconds) { return env::MonotonicTime() + absl::Seconds(seconds); }
