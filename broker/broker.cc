@@ -109,6 +109,7 @@ struct Broker::Parts {
   env::Task<Status> JoinQuorum(const server::ApiTable& apis);
   void OfferQuorumRecovery();
   void ServeMetrics();
+  env::Task<server::GroupLagMonitor::Snapshot> MeasureLag();
   env::Task<std::string> Scrape(server::MetricsView view);
 
   void Fail(const Status& status) {
@@ -178,6 +179,8 @@ struct Broker::Parts {
   env::Executor* ping_executor = env.executors.front();
   std::unique_ptr<NodeMembership> membership;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
+  std::atomic<bool> has_metrics_source{false};
+  const server::LagSource group_lag = [this] { return MeasureLag(); };
   // Clients can ask for the lag of share groups before the metrics are served, and even if they never are.
   std::unique_ptr<server::GroupLagMonitor> share_lag;
   const coordinator::EndOffsetReader end_offsets = [this](std::vector<TopicPartition> partitions) {
@@ -371,7 +374,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddFindCoordinatorApi(
       table, {group_plane->groups, transactions->coordinator(), shares->coordinator(), cache,
               data->partitions(), startup_config, control->channel});
-  server::AddGroupApis(table, group_plane->groups, config(), cache, env.clock);
+  server::AddGroupApis(table, group_plane->groups, config(), cache, env.clock, group_lag);
   server::AddShareGroupApis(table, group_plane->groups, cache, end_offsets);
   shares->AddApis(table);
   server::AddStreamsGroupApis(table, {group_plane->groups, config(), cache, control->streams_topics, quotas});
@@ -446,7 +449,6 @@ std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
 }
 
 void Broker::Parts::ServeMetrics() {
-  if (admin == nullptr) return;
   server::BrokerMetricsSource::Components components{live_config,
                                                      *metadata_log,
                                                      control->controller,
@@ -467,8 +469,15 @@ void Broker::Parts::ServeMetrics() {
   }
   metrics_source =
       std::make_unique<server::BrokerMetricsSource>(security.inter_broker_env(), std::move(components));
+  has_metrics_source = true;
+  if (admin == nullptr) return;
   admin->Ready([this](server::MetricsView view) { return Scrape(view); },
                [this] { return progress.Check(); });
+}
+
+env::Task<server::GroupLagMonitor::Snapshot> Broker::Parts::MeasureLag() {
+  if (!has_metrics_source) co_return nullptr;
+  co_return co_await metrics_source->MeasureLag();
 }
 
 env::Task<std::string> Broker::Parts::Scrape(server::MetricsView view) {

@@ -174,7 +174,8 @@ Subject GroupCommands() {
   constexpr std::string_view kLagDetails =
       "The lag is the number of records that the group can still read, as in the metrics. It is unknown, and "
       "shown as \"-\", if a partition is offline, if its committed offset lies beyond the end, or if a "
-      "running consumer has not committed one. A total such as \">=12\" leaves out such partitions, and is "
+      "running consumer of Apache Kafka has not committed one. A total such as \">=12\" leaves out such "
+      "partitions, and is "
       "null in JSON. The committed offset of a share group is its oldest unfinished record. Without the "
       "permission to read the topic, the lag includes transaction markers, and the lag in seconds is "
       "unknown.";

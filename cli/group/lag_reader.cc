@@ -12,7 +12,6 @@ kafka::lag::ConsumerGroup MeasuredGroup(const Group& group, const std::set<std::
   measured.id = group.id;
   measured.type = kafka::lag::GroupTypeFromName(group.kind);
   measured.members = static_cast<int32_t>(std::max<int64_t>(group.member_count, 0));
-  measured.estimate_start = false;
   measured.incomplete = group.member_count < 0 || !group.offsets;
   if (!group.offsets) return measured;
   for (const std::string& topic : group.topics) {
@@ -53,9 +52,8 @@ kafka::lag::ClusterLag ReadLag(Session& session, std::span<const Group> groups, 
     kafka::lag::LagMeter meter(session.env().clock);
     // A short interval of a watch must not make a healthy leader look unresponsive.
     const absl::Duration timeout = std::min(session.options().timeout, absl::Seconds(10));
-    result.snapshot =
-        session.Wait(meter.Measure(std::make_shared<kafka::lag::RemoteLogReader>(session.SharedClient()),
-                                   std::move(topics), std::move(measured), timeout));
+    result.snapshot = session.Wait(kafka::lag::MeasureAsClient(
+        &meter, session.SharedClient(), std::move(topics), std::move(measured), timeout));
     result.status = existing.status;
     result.status.Update(FindUnreadBounds(*result.snapshot));
     return session.env().clock.Now() < deadline ? result.status : OkStatus();

@@ -6,7 +6,9 @@ import time
 import pytest
 
 from harness import packages
-from harness.cluster import BOTH, Cluster
+from harness.broker import free_port
+from harness.cluster import BOTH, DOHLE, Cluster
+from harness.lag_ledger import by_labels, scrape
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.share_consumer import ShareConsumer
@@ -108,7 +110,7 @@ def test_a_share_group_is_described_reset_and_deleted(cluster, dohle, topic, uni
     dohle("group", "describe", group, code=5)
 
 
-def test_a_streams_group_is_described_reset_and_deleted(cluster, dohle, topic, unique):
+def test_a_streams_group_is_described_reset_and_deleted(cluster, dohle, topic, unique, kind):
     group = unique("application")
     eventually(lambda: cluster.state.group_coordinator(group), "the coordinator is ready")
 
@@ -132,7 +134,9 @@ def test_a_streams_group_is_described_reset_and_deleted(cluster, dohle, topic, u
         lambda: responses[-1]["activeTasks"] or responses.append(heartbeat(responses[-1]["memberEpoch"])),
         "the member receives its tasks",
     )
-    equal(["streams", "Stable", "1", "-"], listed(dohle, group), "the listing")
+    # Only Dohle's brokers know the lag of a member without a commit.
+    listing = ["streams", "Stable", "1", "0" if kind == "dohle" else "-"]
+    eventually(lambda: listed(dohle, group) == listing, f"the listing is {listing}")
     (member,) = dohle.json("group", "describe", group)["members"]
     equal(("streams", {topic: [0, 1, 2]}), (member["protocol"], member["assignment"]), "the member")
     contains(dohle.run("group", "delete", group, "--yes", code=1).err, "Stop", "the advice")
@@ -150,8 +154,40 @@ def test_an_unknown_lag_is_not_zero(dohle, client, topic, unique):
     equal(">=6", listed(dohle, group)[-1], "the total")
     group = commit(client, unique("group"), topic, [10])
     equal([20, 0, 10, 10], lags(dohle.json("group", "describe", group)), "the lags without a commit")
-    client("join", group, topic, "classic")
-    equal([None, 0, None, None], lags(dohle.json("group", "describe", group)), "the lags of a running member")
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_the_lag_of_a_member_without_a_commit(dohle, client, topic, unique, kind, protocol):
+    """The member starts at the end of the logs, which only Dohle's brokers can find out."""
+    group = commit(client, unique("group"), topic, [10])
+    client("join", group, topic, protocol)
+
+    def await_lags(on_dohle, on_apache):
+        wanted = on_dohle if kind == "dohle" else on_apache
+        eventually(lambda: lags(dohle.json("group", "describe", group)) == wanted, f"the lags are {wanted}")
+
+    await_lags([0, 0, 0, 0], [None, 0, None, None])
+    client("produce", topic, [1, 2, 3])
+    await_lags([6, 1, 2, 3], [None, 1, None, None])
+
+
+def test_the_tool_and_the_metrics_agree_before_the_first_commit(tmp_path):
+    port = free_port()
+    settings = {"metrics.port": port, "offsets.topic.replication.factor": 1, "min.insync.replicas": 1}
+    with (
+        Cluster(tmp_path, {1: (DOHLE, BOTH)}, overrides=settings) as cluster,
+        librdkafka(cluster.start(), tmp_path) as client,
+    ):
+        dohle = Tool(tmp_path, cluster.bootstrap)
+        cluster.state.create_topic("orders", 2, 1)
+        client("produce", "orders", [10, 10])
+        client("join", "g", "orders", "classic")
+        eventually(lambda: dohle.json("group", "describe", "g")["lag"] == 0, "the member has started")
+        client("produce", "orders", [3, 4])
+        shown = dohle.json("group", "describe", "g")["lag"]
+        sums = by_labels(scrape(f"127.0.0.1:{port}"), "kafka_consumergroup_lag_sum", "consumergroup")
+        equal({("g",): shown}, sums, "the lag in the metrics")
+        check(shown >= 7, f"the lag is {shown}")
 
 
 def test_the_lag_leaves_out_open_transactions_and_markers(dohle, client, new_topic, unique):

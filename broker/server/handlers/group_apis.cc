@@ -1,5 +1,6 @@
 #include "broker/server/handlers/group_apis.h"
 
+#include <algorithm>
 #include <functional>
 #include <string_view>
 #include <utility>
@@ -130,17 +131,49 @@ env::Task<kafka::OffsetCommitResponse> HandleOffsetCommit(RequestContext& contex
   co_return co_await groups.offsets().Commit(request, context.api_version, may_commit, origin);
 }
 
+// Replaces the offsets of each group with the positions from which `lag` counts. `bytes` is the size for which the
+// response has been charged. Returns false if it may not grow further.
+bool SetLagPositions(const kafka::lag::LagSnapshot& lag, const coordinator::TopicFilter& may_describe,
+                     ResponseCharge& charge, size_t bytes, kafka::OffsetFetchResponse& response) {
+  for (auto& group : response.groups) {
+    if (group.error_code != 0) continue;
+    group.topics.clear();
+    for (const kafka::lag::TopicLag& topic :
+         std::ranges::equal_range(lag.lags, group.group_id.view(), {}, &kafka::lag::TopicLag::group)) {
+      if (may_describe && !may_describe(topic.topic)) continue;
+      auto& entry = group.topics.emplace_back();
+      bytes += sizeof(entry) + topic.topic.size() + topic.partitions.size() * sizeof(entry.partitions[0]);
+      if (!charge.GrowTo(bytes)) return false;
+      entry.name = kafka::Text::Copy(topic.topic);
+      for (const kafka::lag::PartitionLag& partition : topic.partitions) {
+        if (partition.records)
+          entry.partitions.push_back(
+              {.partition_index = partition.partition, .committed_offset = partition.position});
+      }
+    }
+  }
+  return true;
+}
+
 // Serves OffsetFetch (key 9), which returns the committed offsets of groups.
 env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
                                                         const kafka::OffsetFetchRequest& request,
-                                                        coordinator::GroupCoordinator& groups) {
+                                                        coordinator::GroupCoordinator& groups,
+                                                        const LagSource& measure) {
   const coordinator::TopicFilter may_describe_group =
       NamesAllowing(context, AclOperation::kDescribe, kafka::AclResourceType::kGroup);
   const coordinator::TopicFilter may_describe = NamesAllowing(context, AclOperation::kDescribe);
   ResponseCharge charge(context);
-  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  co_return co_await groups.offsets().Fetch(request, context.api_version, may_describe_group, may_describe,
-                                            may_hold);
+  size_t charged = 0;
+  const coordinator::ResponseGate may_hold = [&](size_t bytes) { return charge.GrowTo(charged = bytes); };
+  kafka::OffsetFetchResponse response = co_await groups.offsets().Fetch(
+      request, context.api_version, may_describe_group, may_describe, may_hold);
+  const auto is_served = [](const auto& group) { return group.error_code == 0; };
+  if (!request.lag_positions || std::ranges::none_of(response.groups, is_served)) co_return response;
+  context.AllowNext();
+  const std::shared_ptr<const kafka::lag::LagSnapshot> lag = co_await measure();
+  if (lag != nullptr && !SetLagPositions(*lag, may_describe, charge, charged, response)) response = {};
+  co_return response;
 }
 
 // Serves OffsetDelete (key 47), which deletes a group's committed offsets for topics to which the group is
@@ -265,14 +298,14 @@ env::Task<kafka::ConsumerGroupDescribeResponse> HandleConsumerGroupDescribe(
 }  // namespace
 
 void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const BrokerConfig& config,
-                  const metadata::MetadataCache& metadata, const env::Clock& clock) {
+                  const metadata::MetadataCache& metadata, const env::Clock& clock, const LagSource& lag) {
   const OnGroup read(AclOperation::kRead);
   table.Add(Route::kLocal, {0, 9}, {read, &RefuseJoinGroup}, &HandleJoinGroup, groups, clock);
   table.Add(Route::kLocal, {0, 5}, read, &HandleSyncGroup, groups, clock);
   table.Add(Route::kLocal, {0, 4}, read, &HandleHeartbeat, groups);
   table.Add(Route::kLocal, {0, 5}, read, &HandleLeaveGroup, groups);
   table.Add(Route::kLocal, {2, 10}, {read, &RefuseOffsetCommit}, &HandleOffsetCommit, groups);
-  table.Add(Route::kLocal, {1, 10}, CheckedByHandler(), &HandleOffsetFetch, groups);
+  table.Add(Route::kLocal, {1, 10}, CheckedByHandler(), &HandleOffsetFetch, groups, lag);
   table.Add(Route::kLocal, {0, 0}, OnGroup(AclOperation::kDelete), &HandleOffsetDelete, groups);
   table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleDescribeGroups, groups);
   table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups);

@@ -372,6 +372,12 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry, 
   return view == MetricsView::kAll ? ScrapeAll(registry) : ScrapeForOperator(registry);
 }
 
+env::Task<GroupLagMonitor::Snapshot> BrokerMetricsSource::MeasureLag() {
+  const metadata::ImagePtr image = components_.metadata_log.cache().Current();
+  const GroupsSample groups = co_await CollectGroups(*image, MetricsView::kAll);
+  co_return groups.lag;
+}
+
 env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry& registry) {
   const metadata::ImagePtr image = components_.metadata_log.cache().Current();
   const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
@@ -475,7 +481,7 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
   const auto lacks_commit = [&](const kafka::lag::ConsumerGroup& group) {
     return LacksCommit(group, *image);
   };
-  const bool had_start_offsets = std::exchange(has_start_offsets_, std::ranges::any_of(groups, lacks_commit));
+  const bool had_start_offsets = has_start_offsets_.exchange(std::ranges::any_of(groups, lacks_commit));
   if (metrics_view == MetricsView::kOperator && !had_start_offsets && !has_start_offsets_) co_return sample;
   sample.lag = co_await lag_monitor_.Measure(std::move(image), std::move(groups));
   co_return sample;

@@ -5,6 +5,7 @@
 // all partitions runs on an I/O thread or in slices, so that it does not block the event loop.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -69,6 +70,9 @@ class BrokerMetricsSource {
   // Calls must not overlap.
   env::Task<std::string> Scrape(metrics::Registry& registry, MetricsView view);
 
+  // Returns the lag that a scrape would report. Any executor may call it at any time.
+  env::Task<GroupLagMonitor::Snapshot> MeasureLag();
+
   // Closes the connections that measure lag. Must be called on the environment's first executor.
   void Stop() { lag_monitor_.Stop(); }
 
@@ -88,7 +92,7 @@ class BrokerMetricsSource {
   const Components components_;
   const BrokerConfig& config_;  // The configuration at startup.
   GroupLagMonitor lag_monitor_;
-  bool has_start_offsets_ = false;  // True if a group lacked a commit at the previous scrape.
+  std::atomic<bool> has_start_offsets_{false};  // True if a group lacked a commit at the previous scrape.
 
   // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
   env::MonotonicTime idle_since_;

@@ -210,9 +210,18 @@ env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::Measure(metadata::ImagePtr
 
 env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::MeasureOnFirstExecutor(
     metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups) {
+  if (std::exchange(measuring_, true)) {
+    const auto waiter = waiters_.emplace_back(std::make_shared<env::OneShot<Snapshot>>());
+    const std::optional<Snapshot> shared = co_await waiter->WaitForever();
+    co_return *shared;
+  }
   if (share_progress_) co_await share_progress_->Fill(image, &groups, kLagMeasurementTimeout);
   std::vector<kafka::lag::TopicLeaders> topics = ConsumedTopics(*image, groups);
-  co_return co_await meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout);
+  const Snapshot lag =
+      co_await meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout);
+  measuring_ = false;
+  for (const auto& waiter : std::exchange(waiters_, {})) waiter->Set(lag);
+  co_return lag;
 }
 
 env::Task<std::vector<std::optional<int64_t>>> GroupLagMonitor::ReadEndOffsets(

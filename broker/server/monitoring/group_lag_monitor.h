@@ -15,6 +15,7 @@
 #include "broker/server/config/broker_config.h"
 #include "broker/server/monitoring/share_progress_reader.h"
 #include "lib/env/env.h"
+#include "lib/env/one_shot.h"
 #include "lib/env/task.h"
 #include "lib/kafka/lag/lag_meter.h"
 
@@ -31,7 +32,8 @@ class GroupLagMonitor {
 
   // Returns the lag of `groups` in the topics of `image`. A share group needs only the keys of its
   // `share_progress`. Waits half a second at most for the share coordinators and as long for the leaders, and then
-  // uses their last known values. Any executor may call it, but the calls must not overlap.
+  // uses their last known values. Any executor may call it. During a measurement, it returns that
+  // measurement's result, so that clients cannot multiply the work or delay a scrape.
   env::Task<Snapshot> Measure(metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups);
 
   // Returns the high watermark of each of the distinct `partitions`, or nullopt if its leader cannot be asked. Any
@@ -50,6 +52,8 @@ class GroupLagMonitor {
   const std::shared_ptr<Reader> reader_;
   std::optional<ShareProgressReader> share_progress_;
   kafka::lag::LagMeter meter_;
+  bool measuring_ = false;
+  std::vector<std::shared_ptr<env::OneShot<Snapshot>>> waiters_;  // They wait for the current measurement.
 };
 
 }  // namespace dohle::server

@@ -21,6 +21,14 @@ struct ClusterLag {
   Status status;                                // It is an error if groups or topics may be missing.
 };
 
+// Calls LagMeter::Measure() for a client, which never guesses where a running member has started. Dohle's coordinators
+// report the positions that their metrics use. With Apache Kafka, such a lag is unknown. `meter` must outlive the task.
+env::Task<std::shared_ptr<const LagSnapshot>> MeasureAsClient(LagMeter* meter,
+                                                              std::shared_ptr<client::ClusterClient> client,
+                                                              std::vector<TopicLeaders> topics,
+                                                              std::vector<ConsumerGroup> groups,
+                                                              absl::Duration timeout);
+
 class ClusterLagMeter {
  public:
   // `clock` must outlive all reads that the meter starts.

@@ -26,6 +26,7 @@ EXTENSIONS = {
     ("ListPartitionReassignmentsResponse", "backup_response"),
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),
+    ("OffsetFetchRequest", "lag_positions"),
     ("InitializeShareGroupStateRequest", "log_epoch"),
     ("ReadShareGroupStateResponse", "log_epoch"),
     ("WriteShareGroupStateRequest", "log_epoch"),
