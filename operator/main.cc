@@ -256,6 +256,7 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command, std::stri
   options.program_directory = env::ParentPath(env::OwnProgramPath());
   options.tool = ShellWord(ToolPath(env.file_system, own_name, options.program_directory));
   options.ui = command.ui;
+  options.is_own_connection = env::IsOwnUsersConnection;
   options.tool_flags = LocalModeFlags(*command.local_directory, command.data_directory);
   const auto adapt_advice = [tool = options.tool + " " + options.tool_flags](std::string_view text) {
     return LocalAdvice(text, tool);

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "lib/env/transport.h"
+
 namespace dohle::http {
 
 inline constexpr size_t kMaxHttpRequestBytes = 8192;
@@ -17,7 +19,8 @@ struct HttpRequest {
   std::string host;           // The Host header in lower case. It is empty if the request has none.
   std::string authorization;  // The Authorization header, such as "Bearer abc".
   bool keep_alive = true;
-  bool has_body = false;  // The server does not read bodies, and closes the connection after responding.
+  bool has_body = false;    // The server does not read bodies, and closes the connection after responding.
+  env::Endpoint peer = {};  // The client's address. The server sets it, and the parser does not.
 };
 
 struct HttpParse {

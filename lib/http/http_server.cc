@@ -139,10 +139,11 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
   std::string received;
   bool keep_alive = true;
   while (keep_alive && !connection->closed()) {
-    const HttpParse parse = co_await ReadRequest(*connection, received, shared->limits);
+    HttpParse parse = co_await ReadRequest(*connection, received, shared->limits);
     if (parse.kind == HttpParse::Kind::kIncomplete) co_return;
     received.erase(0, parse.bytes);
     const env::Deadline deadline(*connection, shared->limits.response_timeout);
+    parse.request.peer = connection->peer();
     const HttpRequest& request = parse.request;
     const HttpRoute* route = shared->Find(request.target);
     if (route == nullptr) route = shared->Find(request.path);

@@ -76,12 +76,18 @@ StatusOr<k8s::Client*> LocalMode::OpenStore() {
 std::vector<http::HttpRoute> LocalMode::Routes() {
   k8s::Client* store = store_.get();
   const std::string tool = options_.tool + " " + options_.tool_flags;
-  return {api_.Route(store),
-          {"/objects", [store, tool] { return AllObjects(store, tool); }, http::RouteCost::kExpensive,
-           http::RequireLoopbackHost}};
+  const auto check = [this](const http::HttpRequest& request) -> std::optional<http::HttpResponse> {
+    if (options_.is_own_connection == nullptr || !options_.is_own_connection(request.peer, http_))
+      return http::HttpResponse{403, "only the user who runs the operator may read this page\n"};
+    return http::RequireLoopbackHost(request);
+  };
+  return {
+      api_.Route(store),
+      {"/objects", [store, tool] { return AllObjects(store, tool); }, http::RouteCost::kExpensive, check}};
 }
 
 Status LocalMode::Start(const env::Endpoint& http) {
+  http_ = http;
   DOHLE_RETURN_IF_ERROR(api_.Publish(env_.file_system, options_.data_directory, http));
   DOHLE_RETURN_IF_ERROR(
       env_.file_system.WriteFileAtomically(HttpAddressFile(options_.data_directory), ToString(http)));

@@ -40,6 +40,8 @@ class LocalMode {
     std::string tool;               // The word that starts `dohle` in the user's shell.
     std::string tool_flags;         // The flags with which it reaches this local mode.
     bool ui = false;                // If true, local mode also runs `dohle ui`.
+    // Returns whether a connection comes from the operator's user. If it is null, no connection does.
+    bool (*is_own_connection)(const env::Endpoint& client, const env::Endpoint& server) = nullptr;
   };
 
   // `env` and `launcher` must outlive this object.
@@ -49,8 +51,8 @@ class LocalMode {
   // uses the data directory, or if the stored objects cannot be read. All other methods require that it has
   // succeeded.
   StatusOr<k8s::Client*> OpenStore();
-  // Returns the route of local_api.h, and the page /objects, which lists all stored objects for scripts. Every
-  // user of the machine can read that page, so it omits the values of Secrets.
+  // Returns the route of local_api.h, and the page /objects, which lists all stored objects for scripts. Only
+  // the operator's user can read that page. It omits the values of Secrets, because it ends up in bug reports.
   std::vector<http::HttpRoute> Routes();
 
   // Starts the other components. `http` is the address that serves Routes(). Fails if that address cannot be
@@ -75,6 +77,7 @@ class LocalMode {
   env::Executor& executor_;
   env::ProcessLauncher& launcher_;
   const Options options_;
+  env::Endpoint http_;  // The address that serves Routes().
   const LocalApiServer api_;
   std::unique_ptr<env::FileLock> lock_;
   std::unique_ptr<local::ApiStore> store_;

@@ -3,8 +3,10 @@ commands.
 """
 
 import json
+import os
 import re
 import signal
+import socket
 import urllib.error
 import urllib.request
 
@@ -194,6 +196,18 @@ def test_web_sites_and_other_users_cannot_use_the_store(world):
         with pytest.raises(urllib.error.HTTPError, match="403"):
             urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", headers={"Host": host}))
     equal(0o600, (world.state / "api-access").stat().st_mode & 0o777, "the mode of the token's file")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a socket to another user")
+def test_only_the_own_user_can_read_the_objects(world):
+    address = (world.state / "http-address").read_text()
+    host, port = address.split(":")
+    for user, status in [(0, b"200"), (65534, b"403")]:
+        with socket.socket() as client:
+            os.fchown(client.fileno(), user, -1)
+            client.connect((host, int(port)))
+            client.sendall(f"GET /objects HTTP/1.1\r\nHost: {address}\r\n\r\n".encode())
+            equal(status, client.recv(12, socket.MSG_WAITALL)[-3:], f"the status for the user {user}")
 
 
 def test_second_operator_is_refused(world):

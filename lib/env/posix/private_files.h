@@ -1,8 +1,10 @@
-// Keeps other users of the machine out of files that hold credentials. It is meant for the startup code of a
-// program.
+// Keeps other users of the machine out of the files and pages that hold credentials. It is meant for the main
+// file of a program.
 #pragma once
 
 #include <string>
+
+#include "lib/env/transport.h"
 
 namespace dohle::env {
 
@@ -13,5 +15,9 @@ void CreateFilesPrivately();
 // Returns whether `path` exists and belongs to another user than that of this process. For a symbolic link, both the
 // link and its target count.
 bool BelongsToAnotherUser(const std::string& path);
+
+// Returns whether an open socket of this process's user connects `client` to `server`, which are IPv4 addresses of
+// this machine. Returns false if the kernel does not report that (see sock_diag(7)). It does not block.
+bool IsOwnUsersConnection(const Endpoint& client, const Endpoint& server);
 
 }  // namespace dohle::env
