@@ -133,9 +133,11 @@ Status RunSetFeature(const Invocation& invocation, Session& session) {
   if (feature->finalized == level)
     return session.Done(fmt::format("{} already has level {}.", name, level), report);
   // The operator raises the levels only once after an upgrade, and it never lowers one.
-  const auto mark = level < feature->finalized ? ClusterMark(session) : std::nullopt;
-  if (mark && mark->fields.contains(kafka::ManagerMark::kRaisesFeatures))
-    return RefuseManagedChange(*mark, "lower the level of " + name);
+  if (level < feature->finalized) {
+    DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
+    if (mark && mark->fields.contains(kafka::ManagerMark::kRaisesFeatures))
+      return RefuseManagedChange(*mark, "lower the level of " + name);
+  }
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"feature", "level", "new_level"}, {{name, feature->finalized, level}}},
       level > feature->finalized ? "Some levels can never be lowered again. Raise this level?"

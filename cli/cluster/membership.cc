@@ -85,8 +85,8 @@ Status RunUnregister(const Invocation& invocation, Session& session) {
     ++replicas;
     offline += partition.leader == kNoNode;
   }
-  if (const auto mark = ClusterMark(session);
-      mark && mark->fields.contains(kafka::ManagerMark::kBroker + ToString(id)))
+  DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
+  if (mark && mark->fields.contains(kafka::ManagerMark::kBroker + ToString(id)))
     return RefuseManagedChange(*mark, action);
   if (offline > 0) session.Note("The offline partitions may lose the records that only this broker has.");
   DOHLE_RETURN_IF_ERROR(session.Confirm(
@@ -150,7 +150,8 @@ Status RunAddVoter(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const QuorumDescription quorum, ReadQuorum(session));
   const StatusOr<DirectoryId> directory = DirectoryOfNewVoter(quorum, id);
   DOHLE_RETURN_IF_ERROR(WithAction(action, directory.status()));
-  if (const auto mark = ClusterMark(session)) return RefuseManagedChange(*mark, action);
+  DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
+  if (mark) return RefuseManagedChange(*mark, action);
   const kafka::client::VoterEndpoint voter{id, *directory, invocation.Value("--listener", "CONTROLLER"),
                                            endpoints[0]};
   DOHLE_RETURN_IF_ERROR(RetryAction(session, action, [&](ClusterClient& client) {
@@ -179,7 +180,8 @@ Status RunRemoveVoter(const Invocation& invocation, Session& session) {
         absl::FailedPreconditionError(
             "the other voters would have no majority that has caught up. Start or add a voter first"));
   }
-  if (const auto mark = ClusterMark(session)) return RefuseManagedChange(*mark, action);
+  DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
+  if (mark) return RefuseManagedChange(*mark, action);
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"voter", "remaining_voters", "tolerated_failures"}, {{id, remaining, (remaining.size() - 1) / 2}}},
       "Remove this voter?"));

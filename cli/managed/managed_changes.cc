@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <map>
 
+#include "cli/configs/admin_calls.h"
 #include "cli/managed/undone_changes.h"
 #include "lib/base/java_text.h"
+#include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/security_admin.h"
 
 namespace dohle::cli {
@@ -14,22 +16,33 @@ namespace {
 
 using kafka::ManagerMark;
 
-env::Task<StatusOr<std::map<std::string, std::string>>> FetchMark(kafka::client::ClusterClient* origin,
-                                                                  std::string view, absl::Duration timeout) {
-  // The request has its own connection, because Apache Kafka may close it.
-  const auto client = origin->NewClient({.connection = {"dohle", timeout, timeout}});
-  kafka::client::SecurityAdmin admin(*client);
-  std::vector<std::string> all_keys;
-  co_return co_await admin.DescribeRegistry(std::move(view), std::move(all_keys));
+// Returns the refusal of a change whose manager is unknown because of `cause`.
+Status RefuseInDoubt(const Status& cause) {
+  return MakeStatus(
+      cause.code(),
+      "{}\nNothing was changed, because the operator might undo it. {}, or let `dohle` make the "
+      "change anyway with --ignore-operator.",
+      Message(cause),
+      absl::IsPermissionDenied(cause) ? "Obtain the permission DescribeConfigs" : "Try again");
 }
 
-std::optional<ManagerMark> ReadMark(Session& session, const std::string& view) {
-  if (session.options().ignore_operator) return std::nullopt;
-  const auto client = session.Connect();
-  if (!client.ok()) return std::nullopt;  // The command itself reports that.
-  const auto entries = session.Wait(FetchMark(*client, view, session.options().timeout));
-  if (!entries.ok() || !entries->contains(view)) return std::nullopt;
-  return kafka::ParseMark(entries->at(view));
+StatusOr<std::optional<ManagerMark>> ReadMark(Session& session, const std::string& view,
+                                              std::string_view object) {
+  std::optional<ManagerMark> mark;
+  if (session.options().ignore_operator) return mark;
+  DOHLE_RETURN_IF_ERROR(session.Connect().status());
+  const auto attempt = [&](kafka::client::ClusterClient& client) {
+    const auto entries = session.Wait(kafka::client::SecurityAdmin(client).DescribeRegistry(view, {}));
+    if (entries.ok() && entries->contains(view)) mark = kafka::ParseMark(entries->at(view));
+    // Apache Kafka does not know the type of the resource.
+    return kafka::client::KafkaError(entries.status()) == kafka::ErrorCode::kInvalidRequest
+               ? OkStatus()
+               : entries.status();
+  };
+  const Status status =
+      RetryAction(session, fmt::format("find out whether the operator manages the {}", object), attempt);
+  if (!status.ok()) return RefuseInDoubt(status);
+  return mark;
 }
 
 // A principal that may not read the settings of a broker still sees the defaults that its topic inherits.
@@ -46,16 +59,16 @@ std::vector<Setting> KnownDefaults(Session& session, const ConfigResource& topic
 
 }  // namespace
 
-std::optional<ManagerMark> ClusterMark(Session& session) {
-  return ReadMark(session, std::string(kafka::kClusterMarkView));
+StatusOr<std::optional<ManagerMark>> ClusterMark(Session& session) {
+  return ReadMark(session, std::string(kafka::kClusterMarkView), "cluster");
 }
 
-std::optional<ManagerMark> TopicMark(Session& session, const std::string& topic) {
-  return ReadMark(session, std::string(kafka::kTopicMarkViewPrefix) + topic);
+StatusOr<std::optional<ManagerMark>> TopicMark(Session& session, const std::string& topic) {
+  return ReadMark(session, std::string(kafka::kTopicMarkViewPrefix) + topic, "topic " + topic);
 }
 
-std::optional<ManagerMark> UserMark(Session& session, const std::string& user) {
-  return ReadMark(session, std::string(kafka::kUserMarkViewPrefix) + user);
+StatusOr<std::optional<ManagerMark>> UserMark(Session& session, const std::string& user) {
+  return ReadMark(session, std::string(kafka::kUserMarkViewPrefix) + user, "user " + user);
 }
 
 Status RefuseManagedChange(const ManagerMark& mark, std::string_view action) {
@@ -69,15 +82,18 @@ Status CheckSettingChanges(Session& session, const ConfigResource& resource,
                            const std::vector<SettingChange>& changes) {
   const bool topic = resource.kind == ConfigResource::Kind::kTopic;
   if (changes.empty() || (!topic && resource.kind != ConfigResource::Kind::kBroker)) return OkStatus();
-  std::optional<ManagerMark> mark = topic ? TopicMark(session, resource.name) : ClusterMark(session);
+  DOHLE_ASSIGN_OR_RETURN(std::optional<ManagerMark> mark,
+                         topic ? TopicMark(session, resource.name) : ClusterMark(session));
   if (!mark) return OkStatus();
   // The operator's throttle comes and goes faster than its mark.
-  if (const auto rate = mark->fields.find(ManagerMark::kThrottles); rate != mark->fields.end()) {
-    const auto current = ListSettings(session, resource, /*all=*/false).value_or(std::vector<Setting>());
+  if (const auto rate = mark->fields.find(ManagerMark::kThrottles);
+      rate != mark->fields.end() && resource.name.empty()) {
+    const auto current = ListSettings(session, resource, /*all=*/false);
+    if (!current.ok()) return RefuseInDoubt(current.status());
     const auto is_rate = [&](const Setting& setting) {
       return setting.name == "leader.replication.throttled.rate" && setting.value == rate->second;
     };
-    if (std::ranges::none_of(current, is_rate)) mark->fields.erase(rate);
+    if (std::ranges::none_of(*current, is_rate)) mark->fields.erase(rate);
   }
   const std::string undone = topic ? UndoneTopicSetting(*mark, changes, KnownDefaults(session, resource))
                                    : UndoneBrokerSetting(*mark, resource.name, changes);
@@ -92,7 +108,9 @@ Status CheckAclChanges(Session& session, const std::vector<kafka::Acl>& acls, bo
   for (const kafka::Acl& acl : acls) {
     if (!acl.principal.starts_with(kPrefix)) continue;
     const std::string user = acl.principal.substr(kPrefix.size());
-    if (!marks.contains(user)) marks[user] = UserMark(session, user);
+    if (!marks.contains(user)) {
+      DOHLE_ASSIGN_OR_RETURN(marks[user], UserMark(session, user));
+    }
     if (marks[user] && UndoesAclChange(*marks[user], acl, create))
       return RefuseManagedChange(*marks[user], "change the ACLs of the user " + user);
   }
@@ -100,7 +118,7 @@ Status CheckAclChanges(Session& session, const std::vector<kafka::Acl>& acls, bo
 }
 
 Status CheckQuotaChanges(Session& session, const std::string& user, const QuotaChanges& changes) {
-  const std::optional<ManagerMark> mark = UserMark(session, user);
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<ManagerMark> mark, UserMark(session, user));
   for (const auto& [key, value] : changes) {
     if (mark && UndoesQuotaChange(*mark, key, value))
       return RefuseManagedChange(*mark, fmt::format("change {} of the user {}", key, user));
@@ -109,11 +127,11 @@ Status CheckQuotaChanges(Session& session, const std::string& user, const QuotaC
 }
 
 Status CheckPlacements(Session& session, std::string_view action, const Placements& placements) {
-  const std::optional<ManagerMark> cluster = ClusterMark(session);
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<ManagerMark> cluster, ClusterMark(session));
   std::map<std::string, std::string> fields;
   if (cluster) fields = cluster->fields;
   for (const auto& [topic, partitions] : placements) {
-    std::optional<ManagerMark> mark = TopicMark(session, topic);
+    DOHLE_ASSIGN_OR_RETURN(std::optional<ManagerMark> mark, TopicMark(session, topic));
     const int64_t minimum = mark ? ParseJavaInt(mark->fields[ManagerMark::kReplicas]).value_or(0) : 0;
     for (const std::vector<NodeId>& replicas : partitions) {
       if (mark && std::ssize(replicas) < minimum) return RefuseManagedChange(*mark, action);

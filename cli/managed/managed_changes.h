@@ -2,8 +2,8 @@
 // asks a question. They block, and return kFailedPrecondition with the name of the managing resource.
 //
 // They read the marks that the operator stores in the brokers' metadata (lib/kafka/manager_mark.h), so they work with
-// every kind of target. They accept a change if the mark cannot be read, as on Apache Kafka, and with
-// --ignore-operator.
+// every kind of target. They need no controller. If a mark cannot be read, they return that error. They
+// accept every change on Apache Kafka, which has no marks, and with --ignore-operator.
 #pragma once
 
 #include <map>
@@ -17,9 +17,10 @@
 
 namespace dohle::cli {
 
-std::optional<kafka::ManagerMark> ClusterMark(Session& session);
-std::optional<kafka::ManagerMark> TopicMark(Session& session, const std::string& topic);
-std::optional<kafka::ManagerMark> UserMark(Session& session, const std::string& user);
+// The result is empty if the operator does not manage the object.
+StatusOr<std::optional<kafka::ManagerMark>> ClusterMark(Session& session);
+StatusOr<std::optional<kafka::ManagerMark>> TopicMark(Session& session, const std::string& topic);
+StatusOr<std::optional<kafka::ManagerMark>> UserMark(Session& session, const std::string& user);
 
 // Returns the refusal. `action` follows "Cannot", as in "delete the topic orders".
 Status RefuseManagedChange(const kafka::ManagerMark& mark, std::string_view action);

@@ -105,7 +105,7 @@ Status ConfirmGrowth(Session& session, ClusterClient& client, const TopicClient&
                              topic.name(), obstacle->cause));
   }
   // Partitions cannot be removed, so the operator only reports the difference.
-  if (const auto mark = TopicMark(session, topic.name()))
+  if (const auto mark = TopicMark(session, topic.name()).value_or(std::nullopt))
     session.Note(fmt::format("The topic will no longer match its spec. {}", ManagerText(*mark)));
   return session.Confirm(
       {{"topic", "partitions", "new_partitions"}, {{topic.name(), topic.partition_count(), partitions}}},
@@ -167,8 +167,8 @@ Status RunTopicDelete(const Invocation& invocation, Session& session) {
     const Status status = topic.Open();
     if (absl::IsNotFound(status) && invocation.Has("--if-exists")) continue;
     DOHLE_RETURN_IF_ERROR(status);
-    if (const auto mark = TopicMark(session, name);
-        mark && !mark->fields.contains(kafka::ManagerMark::kKeepsDeleted))
+    DOHLE_ASSIGN_OR_RETURN(const auto mark, TopicMark(session, name));
+    if (mark && !mark->fields.contains(kafka::ManagerMark::kKeepsDeleted))
       return RefuseManagedChange(*mark, "delete the topic " + name);
     effect.rows.push_back({name, topic.partition_count(), CountTopicRecords(topic)});
     topics.push_back(std::move(topic));

@@ -11,6 +11,7 @@ namespace dohle::kafka {
 inline constexpr std::string_view kRefillsViewPrefix = "refills/";
 
 // Each of these views has the attachment with the same name as its only entry, if that exists (see manager_mark.h).
+// While it does not exist, Describe suffices instead of DescribeConfigs.
 inline constexpr std::string_view kMarkViewPrefix = "managed/";
 inline constexpr std::string_view kClusterMarkView = "managed/cluster";
 inline constexpr std::string_view kTopicMarkViewPrefix = "managed/topics/";

@@ -105,13 +105,19 @@ std::vector<ConfigEntry> DescribeMark(const MetadataImage& image, std::string_vi
   return {{found->first, found->second, ConfigSource::kUnknown}};
 }
 
-AclResource DescribedAclResource(int8_t type, std::string_view name) {
+ErrorCode AuthorizeDescription(const RequestContext& context, const MetadataImage& image, int8_t type,
+                               std::string_view name) {
+  AclResource resource = AclResourceOfConfig(type, name);
   if (type == static_cast<int8_t>(ConfigResourceType::kUserRegistry)) {
     for (const std::string_view prefix : {kafka::kRefillsViewPrefix, kafka::kTopicMarkViewPrefix}) {
-      if (name.starts_with(prefix)) return AclResource::Topic(name.substr(prefix.size()));
+      if (name.starts_with(prefix)) resource = AclResource::Topic(name.substr(prefix.size()));
     }
+    // Alter and Delete imply only Describe, and `dohle` refuses a change unless it learns that there is no mark.
+    if (name.starts_with(kafka::kMarkViewPrefix) && DescribeMark(image, name).empty() &&
+        IsAllowed(context, AclOperation::kDescribe, resource, Audit::kIfAllowed))
+      return ErrorCode::kNone;
   }
-  return AclResourceOfConfig(type, name);
+  return Authorize(context, AclOperation::kDescribeConfigs, resource);
 }
 
 std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, const ConfigView& view,
@@ -262,8 +268,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
     const bool new_topic = requested.resource_type == static_cast<int8_t>(ConfigResourceType::kTopic) &&
                            image->topics.Find(name) != nullptr && described_topics.insert(name).second;
     size_t work = 1 + (requested.configuration_keys ? requested.configuration_keys->size() : 0);
-    const ErrorCode refusal = Authorize(context, AclOperation::kDescribeConfigs,
-                                        DescribedAclResource(requested.resource_type, name));
+    const ErrorCode refusal = AuthorizeDescription(context, *image, requested.resource_type, name);
     if (refusal != ErrorCode::kNone) {
       SetRefusal(refusal, &result);
     } else if (encoded_bytes >= kMaxEncodedResultBytes ||
