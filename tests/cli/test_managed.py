@@ -32,6 +32,60 @@ def mark(cluster, view, kind, fields):
     eventually(lambda: all(served(node) for node in cluster.brokers() if node.alive()), "the mark is stored")
 
 
+def refused(dohle, line, manager="Cluster"):
+    contains(
+        dohle.shell(f"dohle cluster {line} --yes", code=1).err, f"The {manager} shop/main manages it", line
+    )
+
+
+@pytest.fixture
+def own(kind, tmp_path):
+    """Returns a cluster with the voters 1 to 3, the observer 4 and the stopped broker 5, and its Tool."""
+    with Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), "dynamic") as cluster:
+        cluster.start()
+        for node_id in (4, 5):
+            cluster.add(node_id, kind, BOTH).start()
+        cluster.await_brokers()
+        cluster.nodes[5].stop()
+        cluster.await_brokers()
+        cluster.state.create_topic("orders", 1, assignment={0: [1, 2]})
+        yield cluster, Tool(tmp_path, cluster.bootstrap)
+
+
+def test_changes_of_nodes_features_and_replicas_are_refused(own):
+    cluster, dohle = own
+    rate = "leader.replication.throttled.rate"
+    dohle("cluster", "config", "set", f"{rate}=1000000", "--yes")
+    fields = {"broker/3": "drained", "broker/5": "", "raises-features": "", "throttles": "1000000"}
+    mark(cluster, "cluster", "Cluster", fields)
+    mark(cluster, "topics/orders", "Topic", {"replicas": 2})
+    refused(dohle, f"add-voter 4 {cluster.nodes[4].controller_address}")
+    refused(dohle, "remove-voter 3")
+    refused(dohle, "reassign orders -p 0 --replicas 1", "Topic")
+    changes = [
+        "unregister 5",
+        "set-feature group.version=0",
+        "reassign orders -p 0 --replicas 1,3",
+        f"config set {rate}=2000000",
+    ]
+    for line in changes:
+        refused(dohle, line)
+
+    # The operator has finished its work, and the mark still names a throttle that has since been replaced.
+    mark(cluster, "cluster", "Cluster", {"throttles": "5"})
+    for line in changes:
+        dohle.shell(f"dohle cluster {line} --yes")
+
+
+def test_marks_are_read_without_a_controller(own):
+    cluster, dohle = own
+    mark(cluster, "topics/orders", "Topic", {})
+    for node_id in (2, 3):
+        cluster.nodes[node_id].kill()
+    error = dohle.run("topic", "alter", "orders", "-c", "segment.ms=7200000", "--yes", code=1).err
+    contains(error, "The Topic shop/main manages it", "the refusal")
+
+
 def test_a_change_is_refused_if_the_mark_cannot_be_read(secured, tmp_path):  # noqa: F811
     cluster, dohle, port = secured
     for topic in ("managed", "free"):
