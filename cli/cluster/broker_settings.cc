@@ -135,7 +135,7 @@ Status RunSetFeature(const Invocation& invocation, Session& session) {
   // The operator raises the levels only once after an upgrade, and it never lowers one.
   if (level < feature->finalized) {
     DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
-    if (mark && mark->fields.contains(kafka::ManagerMark::kRaisesFeatures))
+    if (mark && mark->MayHave(kafka::ManagerMark::kRaisesFeatures))
       return RefuseManagedChange(*mark, "lower the level of " + name);
   }
   DOHLE_RETURN_IF_ERROR(session.Confirm(

@@ -86,7 +86,7 @@ Status RunUnregister(const Invocation& invocation, Session& session) {
     offline += partition.leader == kNoNode;
   }
   DOHLE_ASSIGN_OR_RETURN(const auto mark, ClusterMark(session));
-  if (mark && mark->fields.contains(kafka::ManagerMark::kBroker + ToString(id)))
+  if (mark && mark->MayHave(kafka::ManagerMark::kBroker + ToString(id)))
     return RefuseManagedChange(*mark, action);
   if (offline > 0) session.Note("The offline partitions may lose the records that only this broker has.");
   DOHLE_RETURN_IF_ERROR(session.Confirm(

@@ -130,8 +130,10 @@ Status CheckPlacements(Session& session, std::string_view action, const Placemen
   DOHLE_ASSIGN_OR_RETURN(const std::optional<ManagerMark> cluster, ClusterMark(session));
   std::map<std::string, std::string> fields;
   if (cluster) fields = cluster->fields;
+  if (fields.contains(ManagerMark::kTruncated)) return RefuseManagedChange(*cluster, action);
   for (const auto& [topic, partitions] : placements) {
     DOHLE_ASSIGN_OR_RETURN(std::optional<ManagerMark> mark, TopicMark(session, topic));
+    if (mark && mark->fields.contains(ManagerMark::kTruncated)) return RefuseManagedChange(*mark, action);
     const int64_t minimum = mark ? ParseJavaInt(mark->fields[ManagerMark::kReplicas]).value_or(0) : 0;
     for (const std::vector<NodeId>& replicas : partitions) {
       if (mark && std::ssize(replicas) < minimum) return RefuseManagedChange(*mark, action);

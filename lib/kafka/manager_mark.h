@@ -41,6 +41,9 @@ struct ManagerMark {
   bool local = false;     // True if the operator runs without Kubernetes.
   std::map<std::string, std::string> fields = {};
 
+  // Returns whether the operator has set the field `key`, or may have set it because the mark is truncated.
+  bool MayHave(const std::string& key) const { return fields.contains(key) || fields.contains(kTruncated); }
+
   bool operator==(const ManagerMark&) const = default;
 };
 

@@ -70,6 +70,9 @@ def test_changes_of_nodes_features_and_replicas_are_refused(own):
     ]
     for line in changes:
         refused(dohle, line)
+    mark(cluster, "cluster", "Cluster", {"truncated": ""})
+    for line in changes:
+        refused(dohle, line)
 
     # The operator has finished its work, and the mark still names a throttle that has since been replaced.
     mark(cluster, "cluster", "Cluster", {"throttles": "5"})
