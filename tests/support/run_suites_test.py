@@ -33,8 +33,16 @@ class RunSuitesTest(unittest.TestCase):
         self.assertEqual(self.run_suites("bad", "good"), (1, ["bad", "good"]))
         self.assertRegex(self.output, r"bad +FAILED .*\ngood +passed ")
         (self.root / "build/repaired").touch()
-        self.assertEqual(self.run_suites("bad", "good"), (0, ["bad"]))
-        self.assertRegex(self.output, r"bad +passed +[\d:]+ +2 .*\ngood +passed +[\d:]+ +1 ")
+        self.assertEqual(self.run_suites("bad", "good"), (1, ["bad"]))
+        self.assertRegex(self.output, r"good +passed +[\d:]+ +1 ")
+
+    def test_suite_that_passes_after_a_failure_is_flaky_until_the_sources_change(self):
+        self.run_suites("bad")
+        (self.root / "build/repaired").touch()
+        self.assertEqual(self.run_suites("bad"), (1, ["bad"]))
+        self.assertRegex(self.output, r"bad +FLAKY +[\d:]+ +2 .*bad\.1\.log")
+        self.git("commit", "--allow-empty", "--message=second")
+        self.assertEqual(self.run_suites("bad"), (0, ["bad"]))
 
     def test_result_counts_only_for_the_same_sources(self):
         self.run_suites("good")
