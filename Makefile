@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
+.PHONY: test test-all test-release shipped-tests unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots
 
@@ -107,9 +107,19 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-SUITES ?= unit-all sim conformance robustness local cli-tests object-stores tiering backup interop chaos containers e2e install-tests arm64 self-contained sanitizers fuzz
+SUITES ?= unit-all sim conformance robustness local cli-tests object-stores tiering backup interop chaos containers e2e
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
 	@tests/run_suites $(ARGS) $(SUITES)
+
+# Each of these suites compiles the tree again. .github/workflows/weekly.yml runs them in parallel.
+RELEASE_SUITES ?= shipped-tests install-tests arm64 self-contained sanitizers fuzz
+test-release:  ## Runs the RELEASE_SUITES, which test other builds than the everyday one, as test-all does; needs root
+	@tests/run_suites $(ARGS) $(RELEASE_SUITES)
+
+shipped-tests: deps-test shipped-programs  ## Runs the scenarios of `make test` on the programs of the packages and images (PRESET)
+	@bin=$(CURDIR)/$(call BUILD_DIR,$(NATIVE_ARCH))/bin; \
+	  DOHLE_BROKER=$$bin/dohle-broker DOHLE_OPERATOR=$$bin/dohle-operator DOHLE_TOOL=$$bin/dohle \
+	  tests/run -- -m quick -n $(SCENARIO_JOBS) -q $(ARGS)
 
 unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 	@$(CTEST) --test-dir build --label-exclude long

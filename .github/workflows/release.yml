@@ -44,6 +44,7 @@ jobs:
         with:
           version: v3.19.5
       - run: make package
+      - run: make shipped-tests
       - name: Log in to the registry
         env:
           REGISTRY_USER: ${{ secrets.REGISTRY_USER || github.actor }}

@@ -1,4 +1,4 @@
-"""Runs the command-line tool `dohle`."""
+"""Runs the command-line tool `dohle`: build/bin/dohle, or the executable that DOHLE_TOOL names."""
 
 import collections
 import json
@@ -10,7 +10,7 @@ from .packages import ROOT
 from .process import Child, run
 from .scenario import check
 
-DOHLE = ROOT / "build/bin/dohle"
+DOHLE = ROOT / os.environ.get("DOHLE_TOOL", "build/bin/dohle")
 Result = collections.namedtuple("Result", "code out err")
 
 _TARGET_FLAGS = re.compile(r" (-b|--bootstrap-server|--command-config|-n|--namespace|--cluster)[ =][^\s)]+")
