@@ -55,6 +55,10 @@ class Executor {
   // thread-safe.
   virtual absl::Duration BusyTime() const { return absl::ZeroDuration(); }
 
+  // Lets an executor that has no thread make progress until `done` is true. Other executors return at once,
+  // without reading it. RunAndWait() calls this method, so that blocking code also works in a simulation.
+  virtual void AdvanceUntil(const bool& /*done*/) {}
+
   // Returns the executor that runs on the calling thread, or null if there is none.
   static Executor* Current();
 

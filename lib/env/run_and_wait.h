@@ -15,10 +15,14 @@ template <typename T>
 T RunAndWait(Executor& executor, Task<T> task) {
   DOHLE_CHECK(Executor::Current() == nullptr);  // An executor that waits for itself would deadlock.
   std::promise<T> done;
-  const auto run = [](Task<T> inner, std::promise<T>* out) -> Task<void> {
-    out->set_value(co_await std::move(inner));
+  bool ended = false;
+  const auto run = [](Task<T> inner, std::promise<T>* out, bool* flag) -> Task<void> {
+    T value = co_await std::move(inner);
+    *flag = true;
+    out->set_value(std::move(value));
   };
-  Spawn(executor, run(std::move(task), &done));
+  Spawn(executor, run(std::move(task), &done, &ended));
+  executor.AdvanceUntil(ended);
   return done.get_future().get();
 }
 

@@ -38,23 +38,12 @@ Status NotFound(const std::string& path) {
   return MakeStatus(StatusCode::kNotFound, "{} does not exist", path);
 }
 
-// Matches a pattern in which '*' stands for any sequence of characters.
-bool Matches(std::string_view pattern, std::string_view text) {
-  if (pattern.empty()) return text.empty();
-  if (pattern.front() != '*')
-    return !text.empty() && pattern.front() == text.front() && Matches(pattern.substr(1), text.substr(1));
-  for (size_t skip = 0; skip <= text.size(); ++skip) {
-    if (Matches(pattern.substr(1), text.substr(skip))) return true;
-  }
-  return false;
-}
-
 // Returns whether `fault` applies to an operation. A read-only fault for all operations does not affect
 // reads.
 bool Hits(const DiskFault& fault, DiskOp op, const std::string& path, bool writes) {
   if (fault.op != DiskOp::kAny && fault.op != op) return false;
   if (fault.op == DiskOp::kAny && fault.kind == DiskFaultKind::kReadOnly && !writes) return false;
-  return Matches(fault.pattern, path);
+  return MatchesPattern(fault.pattern, path);
 }
 
 void RemoveTree(SimInode& directory, const std::string& name) {
@@ -67,6 +56,17 @@ void RemoveTree(SimInode& directory, const std::string& name) {
 }
 
 }  // namespace
+
+bool MatchesPattern(std::string_view pattern, std::string_view text) {
+  if (pattern.empty()) return text.empty();
+  if (pattern.front() != '*')
+    return !text.empty() && pattern.front() == text.front() &&
+           MatchesPattern(pattern.substr(1), text.substr(1));
+  for (size_t skip = 0; skip <= text.size(); ++skip) {
+    if (MatchesPattern(pattern.substr(1), text.substr(skip))) return true;
+  }
+  return false;
+}
 
 SimDisk::SimDisk(uint64_t seed) : random_(seed), used_(std::make_shared<uint64_t>(0)) {
   root_ = NewInode(true, 0);
@@ -288,6 +288,8 @@ Status SimDisk::Truncate(SimInode& file, uint64_t size, const std::string& path)
   return OkStatus();
 }
 
-SpaceInfo SimDisk::Space() const { return {capacity_, capacity_ > *used_ ? capacity_ - *used_ : 0}; }
+SpaceInfo SimDisk::Space() const {
+  return {capacity_, capacity_ - std::min(capacity_, *used_ + foreign_bytes_)};
+}
 
 }  // namespace dohle::env

@@ -48,6 +48,9 @@ struct DiskFault {
   int64_t times = INT64_MAX;  // The number of matching operations that then fail.
 };
 
+// Returns whether `text` matches `pattern`, in which '*' stands for any sequence of characters.
+bool MatchesPattern(std::string_view pattern, std::string_view text);
+
 class SimDisk {
  public:
   explicit SimDisk(uint64_t seed);
@@ -58,6 +61,8 @@ class SimDisk {
   // its data in the file.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used_bytes() const { return *used_; }
+  // Sets the space that other programs occupy. used_bytes() does not include it.
+  void set_foreign_bytes(uint64_t bytes) { foreign_bytes_ = bytes; }
   // Sets the probability that ReadAtIfCached() misses the page cache.
   void set_cold_read_chance(double chance) { cold_read_chance_ = chance; }
   // Installs a fault and returns an id for RemoveFault().
@@ -118,6 +123,7 @@ class SimDisk {
   std::vector<std::weak_ptr<SimInode>> inodes_;  // In order of creation.
   static constexpr uint64_t kDefaultCapacity = uint64_t{1} << 40;
   uint64_t capacity_ = kDefaultCapacity;
+  uint64_t foreign_bytes_ = 0;
   double cold_read_chance_ = 0;
   std::vector<LiveFault> faults_;
   int next_fault_ = 1;

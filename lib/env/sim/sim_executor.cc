@@ -54,6 +54,16 @@ void SimExecutor::RunOne(Xoshiro& random) {
   due_ = queue_.empty() ? timers_.Next() : MonotonicTime();
 }
 
+void SimExecutor::AdvanceUntil(const bool& done) {
+  const MonotonicTime limit = scheduler_.now() + absl::Hours(1);
+  while (!done) DOHLE_CHECK(scheduler_.Step(limit));
+}
+
+void SimExecutor::SetFrozen(bool frozen) {
+  if (dead_ || std::exchange(frozen_, frozen) == frozen) return;
+  frozen ? scheduler_.Remove(this) : scheduler_.Add(this);
+}
+
 void SimExecutor::Kill() {
   if (std::exchange(dead_, true)) return;
   scheduler_.Remove(this);

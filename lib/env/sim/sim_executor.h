@@ -18,6 +18,11 @@ class SimExecutor : public Executor {
   TimerId RunAfter(absl::Duration delay, absl::AnyInvocable<void()> work) override;
   void Cancel(TimerId timer) override;
   const Clock& clock() const override { return clock_; }
+  // Runs the whole simulation. Aborts if `done` is still false after a simulated hour.
+  void AdvanceUntil(const bool& done) override;
+
+  // A frozen executor keeps its work and its timers, but runs none of them.
+  void SetFrozen(bool frozen);
 
   // Returns the time of the next piece of work. The time is in the past if work was posted, and Max() if
   // there is no work.
@@ -37,6 +42,7 @@ class SimExecutor : public Executor {
   std::deque<absl::AnyInvocable<void()>> queue_;
   TimerQueue timers_;
   MonotonicTime due_ = MonotonicTime::Max();
+  bool frozen_ = false;
   bool dead_ = false;
 };
 

@@ -18,6 +18,7 @@ class SimProcess : public Process {
     state_->signals.push_back(signal);
     if (signal == ProcessSignal::kKill) {
       state_->Exit({0, kSigkill});
+      if (state_->on_killed) state_->on_killed();
     } else if (state_->on_terminate) {
       state_->on_terminate();
     } else {

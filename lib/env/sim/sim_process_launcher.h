@@ -19,9 +19,10 @@ struct SimProcessState {
   ProcessSpec spec;
   bool running = true;
   std::vector<ProcessSignal> signals;
-  // The handler for SIGTERM. If it is null, the process exits immediately with code 0. SIGKILL always ends
-  // the process.
+  // The handler for SIGTERM. If it is null, the process exits immediately with code 0.
   std::function<void()> on_terminate;
+  // If it is set, it is called after SIGKILL has ended the process.
+  std::function<void()> on_killed;
   std::shared_ptr<OneShot<ExitStatus>> done = std::make_shared<OneShot<ExitStatus>>();
 
   void Exit(ExitStatus status) {

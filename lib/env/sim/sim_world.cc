@@ -131,6 +131,11 @@ void SimNode::Restart() {
   incarnation_ = std::make_unique<NodeIncarnation>(*this, seeds_.Next());
 }
 
+void SimNode::SetFrozen(bool frozen) {
+  DOHLE_CHECK(running());
+  for (const auto& executor : incarnation_->executors) executor->SetFrozen(frozen);
+}
+
 void SimNode::SetBlockingDelay(absl::Duration min_delay, absl::Duration max_delay) {
   DOHLE_CHECK(min_delay <= max_delay);
   min_blocking_delay_ = min_delay;

@@ -50,6 +50,9 @@ class SimNode {
   void Crash(CrashKind crash_kind);
   // Starts a new incarnation with a new Env and the same disk. The node must have crashed.
   void Restart();
+  // Suspends or resumes the executors of the current incarnation, as SIGSTOP and SIGCONT do. The kernel still
+  // accepts connections and data. The node must be running.
+  void SetFrozen(bool frozen);
 
   SimDisk& disk() { return disk_; }
   // Sets the range of the time that work on the blocking pool takes, for example to simulate a slow disk.

@@ -9,6 +9,7 @@
 #include "lib/env/lane.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/posix/testing/test_seed.h"
+#include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 
 namespace dohle::env {
@@ -314,6 +315,26 @@ TEST_F(SimWorldTest, ConnectionsInEveryStageSurviveACrashOfEitherSide) {
 
 // The tap sees the bytes that the client writes. InjectBytes() delivers bytes on a new connection, which is not
 // tapped.
+TEST_F(SimWorldTest, FrozenNodeRunsItsWorkOnlyAfterItIsResumed) {
+  SimWorld world(seed_);
+  SimNode& node = world.AddNode("node");
+  bool ran = false;
+  node.SetFrozen(true);
+  node.env().executors[0]->Post([&ran] { ran = true; });
+  world.RunFor(absl::Minutes(1));
+  EXPECT_FALSE(ran);
+  node.SetFrozen(false);
+  world.RunFor(absl::ZeroDuration());
+  EXPECT_TRUE(ran);
+}
+
+TEST_F(SimWorldTest, RunAndWaitAdvancesTheSimulation) {
+  SimWorld world(seed_);
+  const auto rest = []() -> Task<void> { co_await Sleep(absl::Seconds(3)); };
+  RunAndWait(*world.AddNode("node").env().executors[0], rest());
+  EXPECT_EQ(world.now().since_origin(), absl::Seconds(3));
+}
+
 TEST_F(SimWorldTest, InjectedBytesArriveOnNewConnection) {
   SimWorld world(seed_);
   SimNode& server = world.AddNode("server", 2);
