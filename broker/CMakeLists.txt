@@ -28,9 +28,12 @@ dohle_library(broker PROFILE broker_compact
 
 dohle_library(broker_command_line PROFILE broker_compact SRCS command_line.cc DEPS base_command_line)
 
+dohle_library(broker_process PROFILE broker_compact
+  SRCS backup_command.cc broker_process.cc
+  DEPS broker broker_command_line broker_container env_posix)
 dohle_program(dohle-broker PROFILE broker_compact
-  SRCS backup_command.cc main.cc migrate_command.cc recover_command.cc storage_command.cc
-  DEPS broker broker_command_line broker_container broker_migrate env_posix)
+  SRCS main.cc migrate_command.cc recover_command.cc storage_command.cc
+  DEPS broker_migrate broker_process)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

@@ -20,8 +20,8 @@ constexpr absl::Duration kMinPlanRetryDelay = absl::Seconds(5);
 // The object must outlive the threads of its environment, which has a single executor.
 class PlanCommand {
  public:
-  PlanCommand(env::PosixEnv& posix, const server::LoadedConfig& config)
-      : posix_(posix), env_(posix.env()), config_(config) {}
+  PlanCommand(env::Env& env, const server::LoadedConfig& config, object_store::Platform platform)
+      : env_(env), config_(config), platform_(std::move(platform)) {}
 
   Status Print() {
     const backup::Response response =
@@ -39,13 +39,15 @@ class PlanCommand {
     DOHLE_ASSIGN_OR_RETURN(server_, http::HttpServer::Listen(env_, *endpoint, std::move(routes)));
     log::Info("restore", "Serving the plan on http://{}{}", ToString(server_->local()), backup::kPlanPath);
     env::Spawn(*env_.executors.front(), PlanUntilSuccess(running_.Take(), OpenStores()));
-    posix_.WaitForTermination();
+    return OkStatus();
+  }
+
+  env::Task<void> Stop() {
     server_->Stop();
     stop_.Stop();
     if (own_ != nullptr) own_->Stop();
     if (separate_ != nullptr) separate_->Stop();
-    env::RunAndWait(*env_.executors.front(), running_.WaitUntilIdle());
-    return OkStatus();
+    co_await running_.WaitUntilIdle();
   }
 
  private:
@@ -53,10 +55,10 @@ class PlanCommand {
     if (config_.config.dohle_restore_url.empty())
       return InvalidArgumentError("backup plan requires the setting dohle.restore.url.");
     if (!config_.config.dohle_object_storage_url.empty()) {
-      DOHLE_ASSIGN_OR_RETURN(own_, OpenObjectStore(env_, config_.config, env::EnvironmentVariables()));
+      DOHLE_ASSIGN_OR_RETURN(own_, OpenObjectStore(env_, config_.config, platform_));
     }
     if (!HasSeparateRestoreStore(config_)) return archive::RestoreStores{own_.get(), own_.get()};
-    DOHLE_ASSIGN_OR_RETURN(separate_, OpenRestoreStore(env_, config_, env::EnvironmentVariables()));
+    DOHLE_ASSIGN_OR_RETURN(separate_, OpenRestoreStore(env_, config_, platform_));
     return archive::RestoreStores{own_.get(), separate_.get()};
   }
 
@@ -84,9 +86,9 @@ class PlanCommand {
 
   env::Task<http::HttpResponse> Page() { co_return page_; }
 
-  env::PosixEnv& posix_;
   env::Env& env_;
   const server::LoadedConfig& config_;
+  const object_store::Platform platform_;
   std::unique_ptr<object_store::ObjectStore> own_;
   std::unique_ptr<object_store::ObjectStore> separate_;
   std::unique_ptr<http::HttpServer> server_;
@@ -97,12 +99,24 @@ class PlanCommand {
 
 }  // namespace
 
+StatusOr<std::function<env::Task<void>()>> ServeBackupPlan(env::Env& env, const std::string& address,
+                                                           const server::LoadedConfig& config,
+                                                           const object_store::Platform& platform) {
+  const auto command = std::make_shared<PlanCommand>(env, config, platform);
+  DOHLE_RETURN_IF_ERROR(command->Serve(address));
+  return std::function<env::Task<void>()>([command] { return command->Stop(); });
+}
+
 Status RunBackupPlan(const CommandLine& line, const server::LoadedConfig& config) {
   // Without own_process, Ctrl-C ends the command while it waits for the store.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 4, .own_process = !line.listen.empty()});
   posix.Start();
-  PlanCommand command(posix, config);
+  PlanCommand command(posix.env(), config, {env::EnvironmentVariables()});
   Status done = line.listen.empty() ? command.Print() : command.Serve(line.listen);
+  if (done.ok() && !line.listen.empty()) {
+    posix.WaitForTermination();
+    env::RunAndWait(*posix.env().executors.front(), command.Stop());
+  }
   posix.Stop();
   return done;
 }

@@ -159,7 +159,7 @@ struct Broker::Parts {
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   std::unique_ptr<ControlPlane> control;
   std::unique_ptr<DataPlane> data;
-  object_store::Variables variables;
+  object_store::Platform platform;
   std::shared_ptr<object_store::ObjectStore> store;
   const std::shared_ptr<coordinator::CommitGate> commit_gate =
       std::make_shared<coordinator::CommitGate>(env.clock);
@@ -205,7 +205,7 @@ void Broker::SetInitialUsers(std::vector<std::string> scram_users) {
   parts_->initial_users = std::move(scram_users);
 }
 
-void Broker::SetEnvironment(object_store::Variables variables) { parts_->variables = std::move(variables); }
+void Broker::SetPlatform(const object_store::Platform& platform) { parts_->platform = platform; }
 
 void Broker::SetObjectStore(std::shared_ptr<object_store::ObjectStore> store) {
   parts_->store = std::move(store);
@@ -233,10 +233,10 @@ Status Broker::Parts::ListenForAdmin() {
 
 Status Broker::Parts::OpenStorage() {
   if (restore_store == nullptr && HasSeparateRestoreStore(live_config.startup_config())) {
-    DOHLE_ASSIGN_OR_RETURN(restore_store, OpenRestoreStore(env, live_config.startup_config(), variables));
+    DOHLE_ASSIGN_OR_RETURN(restore_store, OpenRestoreStore(env, live_config.startup_config(), platform));
   }
   if (store == nullptr && !config().dohle_object_storage_url.empty()) {
-    DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), variables));
+    DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), platform));
   }
   DOHLE_RETURN_IF_ERROR(
       CheckFormatLevel(env.file_system, StorageDirectories(config()), config().max_format_level));
@@ -323,7 +323,7 @@ void Broker::Parts::MakeComponents() {
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
                                data->partitions(), data->replicas().directories(), group_plane->groups,
                                archive_services, archive_plane.get(), restore_store.get(), live_config,
-                               variables},
+                               platform},
       cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),

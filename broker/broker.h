@@ -6,7 +6,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,7 +18,8 @@
 
 namespace dohle::object_store {
 class ObjectStore;
-}
+struct Platform;
+}  // namespace dohle::object_store
 
 namespace dohle {
 
@@ -44,8 +44,8 @@ class Broker {
   // Sets the SCRAM users with which Start() formats new storage (format/scram_users.h). Call it before Start().
   void SetInitialUsers(std::vector<std::string> scram_users);
 
-  // Sets the environment variables in which the object store looks for credentials. Call it before Start().
-  void SetEnvironment(std::map<std::string, std::string, std::less<>> variables);
+  // Sets the platform with which the node opens object stores. Call it before Start().
+  void SetPlatform(const object_store::Platform& platform);
 
   // Makes the node use `store` instead of opening dohle.object.storage.url, which must nevertheless be set. The
   // node stops the store when it stops itself. Simulations call it before Start().

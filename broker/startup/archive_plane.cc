@@ -29,7 +29,7 @@ archive::JournalOptions ToJournalOptions(const server::BrokerConfig& config, con
 
 StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenObjectStore(env::Env& env,
                                                                      const server::BrokerConfig& config,
-                                                                     object_store::Variables environment) {
+                                                                     const object_store::Platform& platform) {
   return object_store::Open(env, {.url = config.dohle_object_storage_url,
                                   .endpoint = config.dohle_object_storage_endpoint,
                                   .region = config.dohle_object_storage_region,
@@ -38,7 +38,8 @@ StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenObjectStore(env::Env& e
                                   .kms_key = config.dohle_object_storage_kms_key,
                                   .encryption_keys_dir = config.dohle_object_storage_encryption_keys_dir,
                                   .encryption_key = config.dohle_object_storage_encryption_key,
-                                  .environment = std::move(environment)});
+                                  .environment = platform.environment,
+                                  .connect = platform.connect});
 }
 
 ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::string& cluster_id,

@@ -26,7 +26,7 @@ namespace dohle {
 // Returns the store that `config` names, without contacting it. See object_store::Open().
 StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenObjectStore(env::Env& env,
                                                                      const server::BrokerConfig& config,
-                                                                     object_store::Variables environment);
+                                                                     const object_store::Platform& platform);
 
 class ArchivePlane {
  public:

@@ -22,14 +22,15 @@ std::string RestoreSetting(const server::LoadedConfig& config, const std::string
 }
 
 object_store::Options RestoreStoreOptions(const server::LoadedConfig& config, const std::string& url,
-                                          object_store::Variables environment) {
+                                          const object_store::Platform& platform) {
   return {.url = url,
           .endpoint = url.starts_with("file:") ? "" : RestoreSetting(config, "endpoint"),
           .region = RestoreSetting(config, "region"),
           .credentials_dir = RestoreSetting(config, "credentials.dir"),
           .ca_file = RestoreSetting(config, "ca.file"),
           .encryption_keys_dir = RestoreSetting(config, "encryption.keys.dir"),
-          .environment = std::move(environment)};
+          .environment = platform.environment,
+          .connect = platform.connect};
 }
 
 archive::RestoreContext ToRestoreContext(env::Env& env, const RestorePlane::Components& components,
@@ -59,18 +60,16 @@ bool HasSeparateRestoreStore(const server::LoadedConfig& config) {
           RestoreSetting(config, "endpoint") != own.dohle_object_storage_endpoint);
 }
 
-StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(env::Env& env,
-                                                                      const server::LoadedConfig& config,
-                                                                      object_store::Variables environment) {
-  return object_store::Open(
-      env, RestoreStoreOptions(config, config.config.dohle_restore_url, std::move(environment)));
+StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(
+    env::Env& env, const server::LoadedConfig& config, const object_store::Platform& platform) {
+  return object_store::Open(env, RestoreStoreOptions(config, config.config.dohle_restore_url, platform));
 }
 
 RestorePlane::RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
                            archive::ArchiveRules rules)
     : metadata_log_(components.metadata_log),
       config_(components.config),
-      environment_(components.environment),
+      platform_(components.platform),
       context_(
           ToRestoreContext(env, components, cluster_id, std::bind_front(&RestorePlane::OpenBucket, this))),
       service_(context_) {
@@ -176,7 +175,7 @@ env::Task<StatusOr<Offset>> RestorePlane::ReadControllerOffset() {
 
 StatusOr<std::shared_ptr<object_store::ObjectStore>> RestorePlane::OpenBucket(const backup::Bucket& bucket) {
   if (stop_.stopped()) return UnavailableError("The node is stopping.");
-  object_store::Options options = RestoreStoreOptions(config_, bucket.url, environment_);
+  object_store::Options options = RestoreStoreOptions(config_, bucket.url, platform_);
   if (!bucket.region.empty()) options.region = bucket.region;
   if (!bucket.encryption_keys_dir.empty()) options.encryption_keys_dir = bucket.encryption_keys_dir;
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<object_store::ObjectStore> store,

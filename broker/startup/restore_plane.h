@@ -20,7 +20,7 @@ bool HasSeparateRestoreStore(const server::LoadedConfig& config);
 // Returns the store of dohle.restore.url, without contacting it.
 StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(env::Env& env,
                                                                       const server::LoadedConfig& config,
-                                                                      object_store::Variables environment);
+                                                                      const object_store::Platform& platform);
 
 class RestorePlane {
  public:
@@ -36,7 +36,7 @@ class RestorePlane {
     ArchivePlane* archive;                      // It is null without object storage.
     object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().
     const server::LiveConfig& live_config;
-    object_store::Variables environment;
+    object_store::Platform platform;
   };
 
   // `env` connects to the controllers, and must outlive this object.
@@ -66,7 +66,7 @@ class RestorePlane {
 
   metadata::MetadataLog& metadata_log_;
   const server::LoadedConfig& config_;
-  const object_store::Variables environment_;
+  const object_store::Platform platform_;
   std::vector<std::weak_ptr<object_store::ObjectStore>>
       buckets_;  // The stores that OpenBucket() has returned.
   const archive::RestoreContext context_;

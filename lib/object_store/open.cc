@@ -73,6 +73,7 @@ class CheckedStore final : public ObjectStore {
 };
 
 StatusOr<std::unique_ptr<ObjectStore>> OpenUnchecked(env::Env& env, const Url& url, const Options& options) {
+  if (options.connect) return options.connect(url);
   if (url.scheme == Scheme::kFile) {
     if (!options.kms_key.empty())
       return InvalidArgumentError("a directory cannot encrypt its objects; remove the KMS key");

@@ -25,6 +25,16 @@ inline constexpr std::string_view kAzureStorageSasToken = "AZURE_STORAGE_SAS_TOK
 
 using Variables = std::map<std::string, std::string, std::less<>>;
 
+struct Url;
+
+// What the process provides to every store that it opens.
+struct Platform {
+  // The result of env::EnvironmentVariables(), in which the platforms announce a workload identity.
+  Variables environment;
+  // If it is set, it replaces the client for the server or the directory. Only simulations set it.
+  std::function<std::unique_ptr<ObjectStore>(const Url& url)> connect = {};
+};
+
 // The strings are the values of the settings dohle.object.storage.*. Only `url` is required.
 struct Options {
   std::string url;
@@ -35,13 +45,14 @@ struct Options {
   std::string kms_key;
   std::string encryption_keys_dir;
   std::string encryption_key;
-  // The result of env::EnvironmentVariables(), in which the platforms announce a workload identity.
+  // These two are the fields of a Platform.
   Variables environment;
+  decltype(Platform::connect) connect = {};
 };
 
 // Returns a store without contacting it and without reading any credential, so an outage cannot make this
 // function fail. Returns kInvalidArgument for malformed options, and kFailedPrecondition if libcurl cannot be
-// loaded. Only a file:// store works in a simulation. `env` must outlive the store.
+// loaded. A simulation needs `connect` or a file:// store. `env` must outlive the store.
 StatusOr<std::unique_ptr<ObjectStore>> Open(env::Env& env, Options options);
 
 }  // namespace dohle::object_store

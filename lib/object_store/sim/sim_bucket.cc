@@ -27,10 +27,12 @@ StatusOr<std::string> ReadContent(const std::string& key, const ObjectContent& c
 
 class SimBucket::Client : public ObjectStore {
  public:
-  Client(std::shared_ptr<State> state, std::string name) : state_(std::move(state)), name_(std::move(name)) {}
+  Client(std::shared_ptr<State> state, std::string name, std::string prefix)
+      : state_(std::move(state)), name_(std::move(name)), prefix_(std::move(prefix)) {}
 
   env::Task<Status> Create(std::string key, ObjectContent content) override {
     ++state_->counts.creates;
+    key.insert(0, prefix_);
     return Send<Status>(SimOperation::kCreate, key, [key, bytes = ReadContent(key, content)](State& state) {
       if (!bytes.ok()) return bytes.status();
       if (state.objects.try_emplace(key, *bytes).second) return OkStatus();
@@ -41,6 +43,7 @@ class SimBucket::Client : public ObjectStore {
   env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
     DOHLE_CHECK(max_bytes > 0);
     ++state_->counts.gets;
+    key.insert(0, prefix_);
     if (state_->faults.on_get) state_->faults.on_get(key, max_bytes);
     const bool corrupt = state_->random.Chance(state_->faults.corrupt_read);
     const bool shorten = state_->random.Chance(state_->faults.short_read);
@@ -64,6 +67,8 @@ class SimBucket::Client : public ObjectStore {
   env::Task<StatusOr<ObjectPage>> List(std::string prefix, std::string token) override {
     DOHLE_CHECK(prefix.empty() || prefix.ends_with('/'));
     ++state_->counts.lists;
+    prefix.insert(0, prefix_);
+    const size_t hidden = prefix_.size();
     const size_t limit = state_->random.Chance(state_->faults.empty_page) ? 0 : state_->faults.page_size;
     return Send<StatusOr<ObjectPage>>(SimOperation::kList, prefix, [=](State& state) {
       ObjectPage page;
@@ -73,7 +78,7 @@ class SimBucket::Client : public ObjectStore {
           page.next_token = "@" + next->first;
           break;
         }
-        page.objects.push_back({next->first, next->second.size()});
+        page.objects.push_back({next->first.substr(hidden), next->second.size()});
       }
       return page;
     });
@@ -81,6 +86,7 @@ class SimBucket::Client : public ObjectStore {
 
   env::Task<Status> Delete(std::string key) override {
     ++state_->counts.deletes;
+    key.insert(0, prefix_);
     return Send<Status>(SimOperation::kDelete, key, [key](State& state) {
       state.objects.erase(key);
       return OkStatus();
@@ -140,14 +146,15 @@ class SimBucket::Client : public ObjectStore {
 
   const std::shared_ptr<State> state_;
   const std::string name_;
+  const std::string prefix_;
   env::StopSignal stop_;
 };
 
 SimBucket::SimBucket(env::SimWorld& world)
     : state_(std::make_shared<State>(State{world, Xoshiro(world.random().Next())})) {}
 
-std::unique_ptr<ObjectStore> SimBucket::NewClient(std::string name) {
-  return std::make_unique<Client>(state_, std::move(name));
+std::unique_ptr<ObjectStore> SimBucket::NewClient(std::string name, std::string prefix) {
+  return std::make_unique<Client>(state_, std::move(name), std::move(prefix));
 }
 
 }  // namespace dohle::object_store

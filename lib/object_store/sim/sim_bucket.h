@@ -72,8 +72,9 @@ class SimBucket {
   // `world` must outlive the bucket and all calls of its clients.
   explicit SimBucket(env::SimWorld& world);
 
-  // Returns a client, which may be used on any simulated node and may outlive the bucket.
-  std::unique_ptr<ObjectStore> NewClient(std::string name = "");
+  // Returns a client, which may be used on any simulated node and may outlive the bucket. Its keys are
+  // relative to `prefix`.
+  std::unique_ptr<ObjectStore> NewClient(std::string name = "", std::string prefix = "");
 
   SimBucketFaults& faults() { return state_->faults; }
   SimRequestCounts& counts() { return state_->counts; }

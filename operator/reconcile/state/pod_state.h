@@ -10,7 +10,7 @@
 
 namespace dohle::reconcile {
 
-// These exit codes are defined in broker/main.cc. Only the second one is evidence of a failed disk.
+// These exit codes are defined in broker/broker_process.cc. Only the second is evidence of a failed disk.
 inline constexpr int64_t kDamagedDataExitCode = 3;
 inline constexpr int64_t kDiskFailureExitCode = 4;
 
