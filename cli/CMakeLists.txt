@@ -26,7 +26,8 @@ foreach(part IN LISTS parts)
 endforeach()
 list(TRANSFORM parts PREPEND cli_)
 
-dohle_program(dohle SRCS main.cc posix_terminal.cc subjects.cc DEPS ${parts} env_posix)
+dohle_library(cli_subjects SRCS subjects.cc DEPS ${parts})
+dohle_program(dohle SRCS main.cc posix_terminal.cc DEPS cli_subjects env_posix)
 
 # kubectl runs these links for `kubectl dohle` and for its completions, if they are in the PATH.
 add_custom_command(TARGET dohle POST_BUILD

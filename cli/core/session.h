@@ -33,6 +33,8 @@ struct SessionOptions {
   bool ignore_operator = false;                // True for --ignore-operator.
   // If this is set, it formats the results. It receives a Table as a report whose only table has no name.
   std::function<std::string(const Report&)> format = {};
+  // If this is set, it replaces the API server that the flags select. Only simulations set it.
+  k8s::Client* api = nullptr;
 };
 
 // Returns whether the code is kUnavailable or kDeadlineExceeded.

@@ -91,6 +91,7 @@ StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invoca
 
 Status WithApiClient(Session& session, const Invocation& invocation,
                      const std::function<Status(k8s::Client*)>& use) {
+  if (session.options().api != nullptr) return use(session.options().api);
   DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
   const Status status = use(client.get());
   session.Wait(DestroyOnExecutor(client));
