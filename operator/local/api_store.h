@@ -45,6 +45,8 @@ class ApiStore : public k8s::Client {
 
   // Returns the resource version of the latest change. It increases with every change to any object.
   uint64_t version() const { return store_->version(); }
+  // Gives tests direct access to the objects and their changes.
+  ObjectStore& objects() { return *store_; }
 
   env::Task<StatusOr<k8s::Json>> Get(k8s::Resource resource, k8s::ObjectName name) override;
   env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions options) override;

@@ -63,8 +63,8 @@ void GarbageCollector::CollectAll() {
   for (const Kind& kind : AllKinds()) {
     for (const auto& [name, record] : store_.All(kind)) {
       // Searching the text avoids parsing the many objects that have neither field.
-      if (record.text->find("\"ownerReferences\"") == std::string::npos &&
-          record.text->find("\"deletionTimestamp\"") == std::string::npos)
+      if (record.content->text.find("\"ownerReferences\"") == std::string::npos &&
+          record.content->text.find("\"deletionTimestamp\"") == std::string::npos)
         continue;
       const Json object = record.Object();
       if (k8s::Find(object, "metadata.ownerReferences") != nullptr || IsDeleting(object))

@@ -78,7 +78,7 @@ Json RequestTarget::Applied() const { return record == nullptr ? Json::object() 
 
 RequestTarget ObjectRegistry::Locate(const Kind& kind, const k8s::ObjectName& name) const {
   RequestTarget target{&kind, name, store_.Find(kind, name), {}};
-  if (target.record != nullptr) target.object = std::make_shared<const Json>(target.record->Object());
+  if (target.record != nullptr) target.object = target.record->content->Parsed();
   return target;
 }
 

@@ -27,7 +27,7 @@ std::vector<std::string> OwnersOf(const Json& object) {
 
 std::string PutRecord(const Kind& kind, const ObjectStore::Record& record) {
   return fmt::format(R"({{"applied":{},"kind":"{}","put":{}}})", record.applied, kind.resource.kind,
-                     *record.text);
+                     record.content->text);
 }
 
 // Serialises the ownership of fields. If a manager applied exactly the current status, which is the usual
@@ -42,25 +42,32 @@ std::string CompactApplied(Json applied, const Json& object) {
   return applied.is_object() ? k8s::WriteJson(applied) : "{}";
 }
 
-// Copies the text, because the copy has none of the spare capacity that serialisation leaves.
-ObjectStore::Text TextOf(const Json& object) {
-  const std::string text = k8s::WriteJson(object);
-  return std::make_shared<const std::string>(std::string_view(text));
-}
-
-ObjectStore::Record NewRecord(const Json& object, Json applied) {
-  const std::string compact = CompactApplied(std::move(applied), object);
-  return {TextOf(object), std::string(std::string_view(compact))};
-}
-
 // Estimates the memory of a change. `before` is not counted, because it is shared with the previous change.
 size_t BytesOf(const ObjectStore::Change& change) {
-  return sizeof(ObjectStore::Change) + change.name.name.size() + change.after->size();
+  return sizeof(ObjectStore::Change) + change.name.name.size() + change.after->text.size();
 }
 
 }  // namespace
 
-Json ObjectStore::Record::Object() const { return k8s::ReadJson(*text); }
+std::shared_ptr<const Json> ObjectStore::Content::Parsed() const {
+  return tree != nullptr ? tree : std::make_shared<const Json>(k8s::ReadJson(text));
+}
+
+// Copies the text, because the copy has none of the spare capacity that serialisation leaves.
+ObjectStore::SharedContent ObjectStore::ContentOf(const Json& object) const {
+  const std::string text = k8s::WriteJson(object);
+  return std::make_shared<const Content>(Content{
+      std::string(std::string_view(text)), keeps_trees_ ? std::make_shared<const Json>(object) : nullptr});
+}
+
+ObjectStore::Record ObjectStore::NewRecord(const Json& object, Json applied) const {
+  const std::string compact = CompactApplied(std::move(applied), object);
+  return {ContentOf(object), std::string(std::string_view(compact))};
+}
+
+Json ObjectStore::Record::Object() const {
+  return content->tree != nullptr ? *content->tree : k8s::ReadJson(content->text);
+}
 
 Json ObjectStore::Record::Applied(const Json& object) const {
   Json expanded = k8s::ReadJson(applied);
@@ -75,6 +82,7 @@ Json ObjectStore::Record::Applied(const Json& object) const {
 StatusOr<std::unique_ptr<ObjectStore>> ObjectStore::Open(env::FileSystem& file_system,
                                                          const std::string& directory) {
   auto store = std::make_unique<ObjectStore>();
+  store->keeps_trees_ = directory.empty();
   if (!directory.empty()) {
     DOHLE_ASSIGN_OR_RETURN(store->log_, ObjectLog::Open(file_system, directory, [&](const Json& record) {
                              return store->Replay(record);
@@ -130,9 +138,9 @@ void ObjectStore::Insert(const Kind& kind, const ObjectName& name, Record record
 void ObjectStore::Remove(const Kind& kind, const ObjectName& name) {
   const Record* record = Find(kind, name);
   if (record == nullptr) return;
-  const Json object = record->Object();
-  uids_.erase(UidOf(object));
-  for (const std::string& owner : OwnersOf(object)) {
+  const std::shared_ptr<const Json> object = record->content->Parsed();
+  uids_.erase(UidOf(*object));
+  for (const std::string& owner : OwnersOf(*object)) {
     const auto found = dependents_.find(owner);
     if (found == dependents_.end()) continue;
     found->second.erase({&kind, name});
@@ -183,12 +191,12 @@ Status ObjectStore::Put(const Kind& kind, const ObjectName& name, Json object, J
     return MakeStatus(StatusCode::kResourceExhausted, "the store has reached its limit of {} objects",
                       count_);
   }
-  Change change{version_ + 1, &kind, name, before == nullptr ? nullptr : before->text, nullptr, false};
+  Change change{version_ + 1, &kind, name, before == nullptr ? nullptr : before->content, nullptr, false};
   object["metadata"]["resourceVersion"] = std::to_string(change.version);
   Record record = NewRecord(object, std::move(applied));
   DOHLE_RETURN_IF_ERROR(Log(PutRecord(kind, record)));
   version_ = change.version;
-  change.after = record.text;
+  change.after = record.content;
   Insert(kind, name, std::move(record), object);
   AddToHistory(std::move(change));
   return OkStatus();
@@ -197,8 +205,8 @@ Status ObjectStore::Put(const Kind& kind, const ObjectName& name, Json object, J
 Status ObjectStore::PutApplied(const Kind& kind, const ObjectName& name, Json applied) {
   const Record* before = Find(kind, name);
   if (before == nullptr) return OkStatus();
-  const std::string compact = CompactApplied(std::move(applied), before->Object());
-  Record record{before->text, std::string(std::string_view(compact))};
+  const std::string compact = CompactApplied(std::move(applied), *before->content->Parsed());
+  Record record{before->content, std::string(std::string_view(compact))};
   if (record.applied == before->applied) return OkStatus();
   DOHLE_RETURN_IF_ERROR(Log(PutRecord(kind, record)));
   objects_[&kind][name] = std::move(record);
@@ -209,14 +217,14 @@ Status ObjectStore::PutApplied(const Kind& kind, const ObjectName& name, Json ap
 Status ObjectStore::Erase(const Kind& kind, const ObjectName& name) {
   const Record* before = Find(kind, name);
   if (before == nullptr) return OkStatus();
-  Change change{version_ + 1, &kind, name, before->text, nullptr, true};
+  Change change{version_ + 1, &kind, name, before->content, nullptr, true};
   const Json line = {
       {"kind", kind.resource.kind}, {"namespace", name.ns}, {"name", name.name}, {"version", change.version}};
   DOHLE_RETURN_IF_ERROR(Log(k8s::WriteJson(line)));
   version_ = change.version;
   Json last = before->Object();
   last["metadata"]["resourceVersion"] = std::to_string(change.version);
-  change.after = TextOf(last);
+  change.after = ContentOf(last);
   Remove(kind, name);
   AddToHistory(std::move(change));
   return OkStatus();

@@ -30,16 +30,24 @@ inline constexpr size_t kMaxObjects = 200'000;
 
 class ObjectStore {
  public:
-  // Objects are stored as JSON text, which needs a tenth of the memory of a parsed tree.
-  using Text = std::shared_ptr<const std::string>;
+  // One version of an object. It is stored as JSON text, which needs a tenth of the memory of a parsed tree. A store
+  // without a directory serves only tests, so it keeps the tree too.
+  struct Content {
+    std::string text;
+    std::shared_ptr<const k8s::Json> tree;
+
+    // Returns `tree`, or else parses `text` without caching the result.
+    std::shared_ptr<const k8s::Json> Parsed() const;
+  };
+  using SharedContent = std::shared_ptr<const Content>;
   struct Record {
-    Text text;
+    SharedContent content;
     // The fields that each field manager applied last, as JSON text. If a manager applied exactly the
     // object's current status, its entry is `true` instead of a second copy of that status. Read the value
     // with Applied(), which restores such entries from the object.
     std::string applied;
 
-    // Parses `text`. The result is not cached.
+    // Returns a copy of the object.
     k8s::Json Object() const;
     // Returns a JSON object that maps each field manager to the fields that it applied last. The key for a
     // manager of the status is "NAME/status". `object` must be the result of Object().
@@ -49,8 +57,8 @@ class ObjectStore {
     uint64_t version = 0;
     const Kind* kind = nullptr;
     k8s::ObjectName name;
-    Text before;  // Null if the object was created.
-    Text after;   // The new state, or the last state of a removed object. It carries `version`.
+    SharedContent before;  // Null if the object was created.
+    SharedContent after;   // The new state, or the last state of a removed object. It carries `version`.
     bool removed = false;
   };
   using Key = std::pair<const Kind*, k8s::ObjectName>;
@@ -91,6 +99,8 @@ class ObjectStore {
   bool closed() const { return closed_; }
 
  private:
+  SharedContent ContentOf(const k8s::Json& object) const;
+  Record NewRecord(const k8s::Json& object, k8s::Json applied) const;
   void WakeAll();
   Status Replay(const k8s::Json& record);
   void Insert(const Kind& kind, const k8s::ObjectName& name, Record record, const k8s::Json& object);
@@ -110,6 +120,7 @@ class ObjectStore {
   size_t history_bytes_ = 0;
   uint64_t forgotten_version_ = 1;  // Changes up to this version are no longer in history_.
   std::vector<std::weak_ptr<env::OneShot<bool>>> waiters_;
+  bool keeps_trees_ = false;
   bool closed_ = false;
 };
 

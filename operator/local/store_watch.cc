@@ -21,16 +21,16 @@ StoreWatch::StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std
   if (version != 0) return;
   for (const auto& [name, record] : store_->All(kind)) {
     if (!InScope(name)) continue;
-    auto object = std::make_shared<const Json>(record.Object());
+    const std::shared_ptr<const Json> object = record.content->Parsed();
     if (selector_.Matches(*object)) first_.push_back({WatchEvent::Type::kAdded, object});
   }
 }
 
 StoreWatch::~StoreWatch() { StoreWatch::Close(); }
 
-bool StoreWatch::Wanted(const ObjectStore::Text& object) const {
+bool StoreWatch::Wanted(const ObjectStore::SharedContent& object) const {
   if (object == nullptr || selector_.MatchesAll()) return object != nullptr;
-  return selector_.Matches(k8s::ReadJson(*object));
+  return selector_.Matches(*object->Parsed());
 }
 
 StatusOr<WatchEvent> StoreWatch::Take() {
@@ -50,7 +50,7 @@ StatusOr<WatchEvent> StoreWatch::Take() {
     const auto type = !after   ? WatchEvent::Type::kDeleted
                       : before ? WatchEvent::Type::kModified
                                : WatchEvent::Type::kAdded;
-    return WatchEvent{type, std::make_shared<const Json>(k8s::ReadJson(*change->after))};
+    return WatchEvent{type, change->after->Parsed()};
   }
 }
 

@@ -30,7 +30,7 @@ class StoreWatch : public k8s::Watch {
  private:
   bool InScope(const k8s::ObjectName& name) const { return ns_.empty() || name.ns == ns_; }
   // Returns true if `object` is not null and matches the selector.
-  bool Wanted(const ObjectStore::Text& object) const;
+  bool Wanted(const ObjectStore::SharedContent& object) const;
   // Returns the next event without waiting, or kNotFound if there is none.
   StatusOr<k8s::WatchEvent> Take();
 
