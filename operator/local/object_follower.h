@@ -21,8 +21,10 @@ class ObjectFollower : private runtime::ReflectorSink {
       std::function<void(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object)>;
 
   // `client` and `random` must outlive this object. `on_change` is called from Run().
-  ObjectFollower(k8s::Client& client, env::Random& random, k8s::Resource resource, OnChange on_change)
-      : reflector_(client, random, {resource}, *this), on_change_(std::move(on_change)) {}
+  ObjectFollower(k8s::Client& client, env::Random& random, k8s::Resource resource, OnChange on_change,
+                 k8s::Selector selector = {})
+      : reflector_(client, random, {resource, "", std::move(selector)}, *this),
+        on_change_(std::move(on_change)) {}
 
   // Runs until Stop(). Call it only once. This object must outlive the coroutine.
   env::Task<void> Run() { return reflector_.Run(stop_); }

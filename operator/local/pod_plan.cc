@@ -73,10 +73,14 @@ class Planner {
       DOHLE_RETURN_IF_ERROR(PlanVolume(volumes[i], fmt::format("spec.volumes[{}]", i)));
     const Json& containers = k8s::FindList(pod_, "spec.containers");
     if (containers.empty()) return InvalidFieldError("spec.containers", "Required value");
-    if (!k8s::FindList(pod_, "spec.initContainers").empty())
+    const Json& init_containers = k8s::FindList(pod_, "spec.initContainers");
+    if (!init_containers.empty() && !pod_context_.allows_init_containers)
       return InvalidFieldError("spec.initContainers", "not supported in local mode");
     plan_.directories.push_back(directory_);
     plan_.directories.push_back(env::JoinPath(pod_context_.data_directory, "logs"));
+    for (size_t i = 0; i < init_containers.size(); ++i)
+      DOHLE_RETURN_IF_ERROR(PlanContainer(init_containers[i], fmt::format("spec.initContainers[{}]", i)));
+    plan_.init_containers = std::exchange(plan_.containers, {});
     for (size_t i = 0; i < containers.size(); ++i)
       DOHLE_RETURN_IF_ERROR(PlanContainer(containers[i], fmt::format("spec.containers[{}]", i)));
     std::ranges::sort(secret_mounts_, std::greater(), [](const Mount& mount) { return mount.path.size(); });

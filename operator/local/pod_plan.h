@@ -57,6 +57,7 @@ struct SecretVolume {
 };
 
 struct PodPlan {
+  std::vector<ContainerPlan> init_containers;
   std::vector<ContainerPlan> containers;
   std::vector<std::string> directories;                    // The directories to create.
   std::vector<std::pair<std::string, std::string>> files;  // The path and the content of each file to write.
@@ -69,8 +70,10 @@ struct PodContext {
   std::string pod_ip, host_ip, node_name;
   // Returns a ConfigMap in the Pod's namespace, or null if it does not exist.
   std::function<const k8s::Json*(const std::string& name)> config_map;
-  // Returns the address of a Pod in the same namespace, even if that Pod does not exist yet.
+  // Returns the address of a Pod in the same namespace, even if that Pod does not exist yet. If it is null, DNS
+  // names stay as they are.
   std::function<std::string(const std::string& name)> address_of;
+  bool allows_init_containers = false;
 };
 
 // Return the paths that local mode uses below `data_directory`.

@@ -46,6 +46,7 @@ struct PodRunner::Pod {
   std::string ip;
   std::vector<std::string> claims;
   std::vector<std::shared_ptr<ContainerRunner>> containers;
+  std::vector<std::shared_ptr<ContainerRunner>> init_containers;  // Only the last one may still run.
   size_t containers_left = 0;
   bool planning = false;  // True while Plan() reads the Pod's claims and ConfigMaps.
   bool begun = false;     // True once the containers have been started.
@@ -69,7 +70,8 @@ PodRunner::PodRunner(env::Env& env, env::Executor& executor, k8s::Client& client
       launcher_(launcher),
       options_(std::move(options)),
       pod_follower_(client, env.random, k8s::kPods,
-                    [this](const auto& name, const auto& object) { OnPod(name, object); }),
+                    [this](const auto& name, const auto& object) { OnPod(name, object); },
+                    {.fields = is_only_kubelet() ? "spec.nodeName=" + options_.node_name : ""}),
       claims_(env, executor, client, options_.data_directory,
               [this](const ObjectName& claim) { return ClaimInUse(claim); }),
       secrets_(env, executor, client, options_.data_directory) {}
@@ -77,8 +79,10 @@ PodRunner::PodRunner(env::Env& env, env::Executor& executor, k8s::Client& client
 PodRunner::~PodRunner() = default;
 
 env::Task<void> PodRunner::Run() {
-  co_await RegisterNode();
-  env::Spawn(executor_, claims_.Run());
+  if (!is_only_kubelet()) {
+    co_await RegisterNode();
+    env::Spawn(executor_, claims_.Run());
+  }
   env::Spawn(executor_, secrets_.Run());
   co_await pod_follower_.Run();
 }
@@ -115,6 +119,7 @@ env::Task<void> PodRunner::RegisterNode() {
 
 void PodRunner::StopPod(Pod& pod, absl::Duration grace) {
   pod.stop.Stop();
+  for (const auto& container : pod.init_containers) container->Stop(grace);
   for (const auto& container : pod.containers) container->Stop(grace);
 }
 
@@ -133,7 +138,12 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
   const auto annotations = [](const Json& of) { return of["metadata"].value("annotations", Json()); };
   const bool annotated = annotations(*object) != annotations(*pod->object);
   pod->object = object;
-  if (annotated && pod->begun) env::Spawn(executor_, RefreshFiles(pod));
+  if (annotated && (pod->begun || !pod->init_containers.empty())) env::Spawn(executor_, RefreshFiles(pod));
+  // The node controller marks the Pods of a silent kubelet as not ready, which the kubelet must correct.
+  if (is_only_kubelet() && k8s::ReadyStatus(*object) == "False" && pod->conditions["Ready"].first == "True") {
+    pod->conditions.erase("Ready");
+    MarkChanged(pod);
+  }
   const std::string when = k8s::FindString(*object, "metadata.deletionTimestamp");
   if (when.empty()) return;
   if (!std::exchange(pod->deleting, true)) MarkChanged(pod);
@@ -152,7 +162,7 @@ void PodRunner::Begin(const ObjectName& name, const std::shared_ptr<const Json>&
   pod->start_time_ms = env_.clock.WallTimeMs();
   const std::string before = k8s::FindString(*object, "status.podIP");
   if (!before.empty() && !addresses_.contains(name) && !Taken(before)) addresses_[name] = before;
-  pod->ip = AddressOf(name);
+  pod->ip = is_only_kubelet() ? options_.assign_address(*object) : AddressOf(name);
   pod->deleting = IsDeleting(*object);
   if (pod->deleting) pod->stop.Stop();
   pods_[name] = pod;
@@ -244,9 +254,12 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     const auto found = maps.find(name);
     return found == maps.end() ? nullptr : &found->second;
   };
-  pod_context.address_of = [this, ns = pod->name.ns](const std::string& name) {
-    return AddressOf({ns, name});
-  };
+  pod_context.allows_init_containers = is_only_kubelet();
+  if (!is_only_kubelet()) {
+    pod_context.address_of = [this, ns = pod->name.ns](const std::string& name) {
+      return AddressOf({ns, name});
+    };
+  }
   co_return PlanPod(*pod->object, pod_context);
 }
 
@@ -284,6 +297,15 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
     if (status.ok()) status = secrets_.Mount(pod->name, plan->secrets);
     if (status.ok()) status = WriteFiles(*plan);
     if (pod->stop.stopped()) break;
+    if (status.ok() && pod->init_containers.size() < plan->init_containers.size()) {
+      const std::shared_ptr<ContainerRunner> container =
+          NewContainer(pod, plan->init_containers[pod->init_containers.size()], RestartPolicy::kOnFailure);
+      pod->init_containers.push_back(container);
+      pod->reason = "PodInitializing";
+      pod->message.clear();
+      co_await container->Run();
+      continue;  // The variables of the next container follow the annotations that the Pod has by now.
+    }
     if (status.ok()) {
       StartContainers(pod, *plan);
       co_return true;
@@ -302,25 +324,29 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
   co_return false;
 }
 
+std::shared_ptr<ContainerRunner> PodRunner::NewContainer(const std::shared_ptr<Pod>& pod,
+                                                         const ContainerPlan& container,
+                                                         RestartPolicy policy) {
+  ContainerRunner::Settings settings;
+  settings.plan = container;
+  settings.pod_ip = pod->ip;
+  settings.label = k8s::ToString(pod->name) + "/" + container.name;
+  settings.restart_policy = policy;
+  settings.liveness_grace = GraceOf(*pod->object);
+  settings.restarts = RestartsOf(*pod->object, container.name);
+  const std::weak_ptr<Pod> weak = pod;
+  // Prepare() or RunContainer() keeps the Pod alive while its container runs.
+  settings.plan_again = [this, weak] { return Plan(weak.lock()); };
+  return std::make_shared<ContainerRunner>(env_, executor_, launcher_, std::move(settings), [this, weak] {
+    if (const auto p = weak.lock()) MarkChanged(p);
+  });
+}
+
 void PodRunner::StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& plan) {
   pod->begun = true;
   pod->containers_left = plan.containers.size();
-  for (const ContainerPlan& container : plan.containers) {
-    ContainerRunner::Settings settings;
-    settings.plan = container;
-    settings.pod_ip = pod->ip;
-    settings.label = k8s::ToString(pod->name) + "/" + container.name;
-    settings.restart_policy = PolicyOf(*pod->object);
-    settings.liveness_grace = GraceOf(*pod->object);
-    settings.restarts = RestartsOf(*pod->object, container.name);
-    const std::weak_ptr<Pod> weak = pod;
-    // RunContainer() keeps the Pod alive while its container runs.
-    settings.plan_again = [this, weak] { return Plan(weak.lock()); };
-    pod->containers.push_back(
-        std::make_shared<ContainerRunner>(env_, executor_, launcher_, std::move(settings), [this, weak] {
-          if (const auto p = weak.lock()) MarkChanged(p);
-        }));
-  }
+  for (const ContainerPlan& container : plan.containers)
+    pod->containers.push_back(NewContainer(pod, container, PolicyOf(*pod->object)));
   const auto containers = pod->containers;
   for (const auto& container : containers) env::Spawn(executor_, RunContainer(pod, container));
 }

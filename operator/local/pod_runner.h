@@ -7,6 +7,7 @@
 // recreated. The files of a Secret follow its changes (secret_files.h).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -31,6 +32,10 @@ class PodRunner {
     std::string program_directory;  // The directory with the containers' programs.
     std::string node_name = "local";
     std::string host_ip = "127.0.0.1";
+    // If it is set, it returns the address of a new Pod, and the runner is only the kubelet of one of several Nodes,
+    // as in the simulation of the product. It then runs the Pods that are bound to its Node, with their init
+    // containers. It leaves the Node, the claims and the DNS names to the caller.
+    std::function<std::string(const k8s::Json& pod)> assign_address = {};
   };
 
   // All arguments except `options` must outlive this object.
@@ -47,6 +52,7 @@ class PodRunner {
  private:
   struct Pod;
 
+  bool is_only_kubelet() const { return options_.assign_address != nullptr; }
   void OnPod(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   void Begin(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   env::Task<void> RunPod(std::shared_ptr<Pod> pod);
@@ -61,6 +67,8 @@ class PodRunner {
   Status WriteFiles(const PodPlan& plan);
   // Writes the files of a running Pod again, so that its downwardAPI volumes follow its annotations.
   env::Task<void> RefreshFiles(std::shared_ptr<Pod> pod);
+  std::shared_ptr<ContainerRunner> NewContainer(const std::shared_ptr<Pod>& pod,
+                                                const ContainerPlan& container, RestartPolicy policy);
   void StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& plan);
   env::Task<void> RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerRunner> container);
   env::Task<void> Remove(std::shared_ptr<Pod> pod);
