@@ -130,9 +130,7 @@ env::Task<Status> ActiveJournal::TakeOver() {
 
 env::Task<Status> ActiveJournal::StageProposals() {
   staged_ = std::exchange(queued_, {});
-  UploadChecks checks;
-  if (options_.rules.refuse_collected_chunks)
-    checks = co_await CheckUploads(store_, writer_.state().catalog, staged_);
+  const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, staged_);
   if (!checks.store_error.ok()) next_probe_ = env_.clock.Now();
   if (!running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();

@@ -111,6 +111,7 @@ class TieringRun {
   Status RunUncleanElections();
   Status RunStranger();
   Status RunObjectDamage();
+  Status RunLateDeletion();
   Status ReplaceAllReplicas();
   Status SetLocalRetention(const std::string& bytes, const std::string& ms);
   Status Verify();
@@ -375,6 +376,33 @@ Status TieringRun::RunObjectDamage() {
   return UnavailableError("the damaged chunk at offset {} is not replaced", last_damaged);
 }
 
+// The responses to the uploads of kKept are lost until the collector tries to delete such an orphan. That deletion
+// takes effect only after the replicas have had time to verify the chunk and to drop their copies.
+Status TieringRun::RunLateDeletion() {
+  using object_store::SimOperation;
+  using object_store::SimOutcome;
+  faults_.SetStoreFaults(false);
+  faults_.Note("the store deletes an orphan of kept long after the request");
+  const std::string prefix =
+      fmt::format("{}{}/", archive::kChunkPrefix, ToString(workload_.topic_ids[kKept]));
+  std::set<std::string> orphans;
+  std::string deleted;
+  object_store::SimBucketFaults& store = cluster_.bucket()->faults();
+  store.timeout = absl::Seconds(1);
+  store.max_lateness = absl::Seconds(60);
+  store.decide = [&](SimOperation operation, const std::string& key) -> std::optional<SimOutcome> {
+    if (operation == SimOperation::kCreate && key.starts_with(prefix) && deleted.empty()) {
+      orphans.insert(key);
+      return SimOutcome::kLostResponse;
+    }
+    if (operation != SimOperation::kDelete || !orphans.contains(key)) return std::nullopt;
+    return std::exchange(deleted, key).empty() ? SimOutcome::kLate : SimOutcome::kError;
+  };
+  if (cluster_.RunUntil([&] { return !deleted.empty(); }, absl::Seconds(90))) RunFor(15, 20);
+  faults_.SetStoreFaults(false);
+  return AwaitFullIsr("recovery from a late deletion");
+}
+
 Status TieringRun::Verify() {
   faults_.SetStoreFaults(false);
   workload_.control.stopping = true;
@@ -409,6 +437,10 @@ Status TieringRun::RunPhases(QuietPeriods quiet) {
     if (cluster_.size() > 2 && world_.random().Chance(0.5)) DOHLE_RETURN_IF_ERROR(RunUncleanElections());
     if (world_.random().Chance(0.5)) {
       DOHLE_RETURN_IF_ERROR(RunObjectDamage());
+      faults_.SetStoreFaults(true);
+    }
+    if (world_.random().Chance(0.3)) {
+      DOHLE_RETURN_IF_ERROR(RunLateDeletion());
       faults_.SetStoreFaults(true);
     }
     RunFor(0, 20);
