@@ -309,17 +309,21 @@ Status Clone(const BucketCopy& source, ClusterOptions options, uint64_t seed, Au
   return OkStatus();
 }
 
-env::Task<void> RestoreTopic(Site* site, Audit* audit, bool disturbed, int* running) {
+backup::Request DrawTopicRestore(Site& site) {
   static constexpr std::array kSources{kLedger, kTiered, kKeyed, kKeyed, kGrowing, kRecreated};
+  Xoshiro& random = site.world.random();
+  return {.operation = backup::Operation::kRestoreTopic,
+          .time_ms = site.client.wall_ms() - random.Between(0, 12'000),
+          .allow_partial = random.Chance(0.5),
+          .topic = kSources[random.Below(kSources.size())],
+          .group_offsets = random.Chance(0.7)};
+}
+
+env::Task<void> RestoreTopic(Site* site, backup::Request request, Audit* audit, bool disturbed,
+                             int* running) {
   ++*running;
-  Xoshiro& random = site->world.random();
   Client client(site->client_node.env(), site->cluster.endpoints(), "restorer");
-  backup::Request request{.operation = backup::Operation::kRestoreTopic,
-                          .time_ms = client.wall_ms() - random.Between(0, 12'000),
-                          .allow_partial = random.Chance(0.5),
-                          .topic = kSources[random.Below(kSources.size())],
-                          .group_offsets = random.Chance(0.7)};
-  request.target_topic = fmt::format("{}.{:x}", request.topic, random.Next());
+  request.target_topic = fmt::format("{}.{:x}", request.topic, site->world.random().Next());
   const Status status = co_await RestoreAndCheck(site, &client, request, audit, disturbed);
   if (!status.ok())
     audit->violations.push_back(

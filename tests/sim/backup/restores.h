@@ -77,8 +77,11 @@ struct BucketCopy {
 // result.
 Status Clone(const BucketCopy& source, ClusterOptions options, uint64_t seed, Audit& audit);
 
-// Restores a random topic to a random time under a new name, checks it, and deletes it. It is counted in
-// `*running` until it returns. `disturbed` only affects the counts.
-env::Task<void> RestoreTopic(Site* site, Audit* audit, bool disturbed, int* running);
+// Returns a request to restore a random topic to a random time.
+backup::Request DrawTopicRestore(Site& site);
+
+// Restores the topic of `request` under a new name, checks it, and deletes it. It is counted in `*running` until it
+// returns. `disturbed` only affects the counts.
+env::Task<void> RestoreTopic(Site* site, backup::Request request, Audit* audit, bool disturbed, int* running);
 
 }  // namespace dohle::sim::backups

@@ -94,6 +94,7 @@ class Owner {
   Status RunChunkRemoval(Timeline& timeline);
   void RunCommitBurst();
   void RunLongStoreFault();
+  Status RunStalledRestore();
   Status AwaitPoint();
   env::Task<Status> CheckPointSince(int64_t time_ms);
   env::Task<Status> ReadOriginal(Timeline* timeline);
@@ -122,7 +123,8 @@ void Owner::Watch() {
   if (now < next_topic_restores_ || topic_restores_ > 0) return;
   next_topic_restores_ = now + absl::Milliseconds(random_.Between(3000, 10'000));
   for (int i = 0; i < kTopicRestoresAtOnce; ++i)
-    env::Spawn(site_.client.executor(), RestoreTopic(&site_, &audit_, faulty_, &topic_restores_));
+    env::Spawn(site_.client.executor(),
+               RestoreTopic(&site_, DrawTopicRestore(site_), &audit_, faulty_, &topic_restores_));
 }
 
 env::Task<Status> Owner::CheckPointSince(int64_t time_ms) {
@@ -301,6 +303,36 @@ void Owner::RunLongStoreFault() {
   faults_.SetStoreFaults(false);
 }
 
+// No point is complete during a restore, so the window keeps the last earlier one anyway. Only a source that is much
+// older than that point needs its own protection, and only if the restore lasts until the source has expired.
+Status Owner::RunStalledRestore() {
+  const int64_t retention_ms = std::stoll(site_.cluster.options().properties.at("dohle.backup.retention.ms"));
+  site_.RunFor(retention_ms / 2, retention_ms / 2);
+  DOHLE_RETURN_IF_ERROR(AwaitPoint());
+  faults_.Note("a restore from an old point cannot download its chunks for a long time");
+  // The controller reads one byte of each object before it begins the restore.
+  bool downloads = false;
+  object_store::SimBucketFaults& store = site_.cluster.bucket()->faults();
+  store.on_get = [&](const std::string&, uint64_t max_bytes) { downloads = max_bytes > 1; };
+  store.decide = [&](object_store::SimOperation operation, const std::string& key) {
+    const bool fails =
+        operation == object_store::SimOperation::kGet && downloads && key.starts_with("chunks/");
+    return fails ? object_store::SimOutcome::kError : object_store::SimOutcome::kSuccess;
+  };
+  const backup::Request request{.operation = backup::Operation::kRestoreTopic,
+                                .time_ms = site_.client.wall_ms() - retention_ms * 3 / 4,
+                                .allow_partial = false,
+                                .topic = kTiered};
+  env::Spawn(site_.client.executor(),
+             RestoreTopic(&site_, request, &audit_, /*disturbed=*/true, &topic_restores_));
+  site_.RunFor(100, 100);
+  const auto has_ended = [this] { return topic_restores_ == 0; };
+  site_.cluster.RunUntil(has_ended, absl::Seconds(30));
+  faults_.SetStoreFaults(false);
+  DOHLE_CHECK(site_.cluster.RunUntil(has_ended, absl::Hours(1)));
+  return OkStatus();
+}
+
 Status Owner::RunFaults(Timeline& timeline) {
   const Cluster& cluster = site_.cluster;
   const bool arranges = audit_.timelines.size() == 1 && cluster.size() > 2;
@@ -348,6 +380,7 @@ Status Owner::Run(Timeline& timeline, bool with_faults) {
   site_.RunFor(1000, 5000);
   site_.cluster.SetWatch(nullptr);
   DOHLE_CHECK(site_.cluster.RunUntil([this] { return topic_restores_ == 0; }, absl::Hours(1)));
+  if (with_faults && random_.Chance(0.25)) DOHLE_RETURN_IF_ERROR(RunStalledRestore());
   if (with_faults && random_.Chance(0.5)) DOHLE_RETURN_IF_ERROR(RunPackDamage(site_, faults_));
   DOHLE_RETURN_IF_ERROR(site_.Await("reading the original", [&] { return ReadOriginal(&timeline); }));
   DOHLE_RETURN_IF_ERROR(AwaitPoint());
