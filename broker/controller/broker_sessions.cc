@@ -103,4 +103,21 @@ std::optional<NodeId> BrokerSessions::BrokerBefore(const MetadataImage& image, O
   return std::nullopt;
 }
 
+void BrokerSessions::NoteDeletion(const std::string& name, Offset offset) {
+  constexpr size_t kMaxRememberedDeletions = 10'000;
+  deletions_[name] = offset;
+  if (deletions_.size() > kMaxRememberedDeletions) ForgetDeletions(offset);
+}
+
+void BrokerSessions::ForgetDeletions(Offset offset) {
+  deletions_.clear();
+  forgotten_deletions_ = offset;
+}
+
+std::optional<NodeId> BrokerSessions::BrokerBeforeDeletion(const MetadataImage& image,
+                                                           const std::string& name) const {
+  const auto found = deletions_.find(name);
+  return BrokerBefore(image, found == deletions_.end() ? forgotten_deletions_ : found->second);
+}
+
 }  // namespace dohle::controller

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "broker/controller/decision.h"
@@ -57,6 +58,13 @@ class BrokerSessions {
   // Returns a registered broker whose heartbeats have not shown that it has applied `offset`. It may be fenced.
   std::optional<NodeId> BrokerBefore(const MetadataImage& image, Offset offset) const;
 
+  // Records that the record at `offset` deletes the topic `name`.
+  void NoteDeletion(const std::string& name, Offset offset);
+  // Assumes from now on that any topic may have been deleted up to `offset`. A new active controller calls it.
+  void ForgetDeletions(Offset offset);
+  // Returns a registered broker that may still know a deleted topic with this name. It may be fenced.
+  std::optional<NodeId> BrokerBeforeDeletion(const MetadataImage& image, const std::string& name) const;
+
  private:
   struct State {
     std::optional<int64_t> last_contact_ms;
@@ -68,6 +76,8 @@ class BrokerSessions {
   int64_t session_timeout_ms_;
   std::map<NodeId, State> brokers_;
   std::map<NodeId, Offset> registration_offsets_;
+  std::map<std::string, Offset> deletions_;  // The last deletion of each name after `forgotten_deletions_`.
+  Offset forgotten_deletions_ = kNoOffset;
 };
 
 }  // namespace dohle::controller

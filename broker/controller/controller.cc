@@ -98,6 +98,7 @@ env::Task<Status> Controller::Activate(LeaderEpoch epoch, NodeId former) {
   DecisionRunner::Decide first = [this, former](const DecisionContext& context) {
     // The state of an earlier term as the active controller is out of date.
     sessions_->Reset(context.image, context.now_ms, former, config_.controller_quorum_fetch_timeout_ms);
+    sessions_->ForgetDeletions(context.next_offset - 1);
     periodic_tasks_->Reset(context);
     Changes changes;
     AppendOwnRegistration(context, &changes.records);

@@ -55,6 +55,16 @@ StatusOr<metadata::EncodedRecords> BootstrapRecords(const DecisionContext& conte
   return records;
 }
 
+void NoteDeletions(const DecisionContext& context, const RecordList& records, BrokerSessions& sessions) {
+  Offset offset = context.next_offset;
+  for (const VersionedRecord& each : records) {
+    const auto* removal = std::get_if<kafka::RemoveTopicRecord>(&each.record);
+    const auto* topic = removal == nullptr ? nullptr : context.image.topics.Find(removal->topic_id);
+    if (topic != nullptr) sessions.NoteDeletion(topic->name, offset);
+    ++offset;
+  }
+}
+
 Status NotLeading(LeaderEpoch epoch) {
   return UnavailableError("this node is not the leader of the metadata quorum in epoch {}", epoch.value());
 }
@@ -189,6 +199,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
         DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
         DOHLE_RETURN_IF_ERROR(limits_.Admit(write.image, after, changes.records, *client));
       }
+      NoteDeletions(context, changes.records, sessions_);
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
       RecordList losses;
       AppendLosses(context, LossesOfElections(context, changes.records), &losses);

@@ -166,6 +166,18 @@ def test_topic_is_replaced_under_a_running_producer(cluster, store):
         equal([*range(101), number, MARK], cluster.numbers("orders"), "the records")
 
 
+def test_offsets_are_not_restored_while_a_broker_has_missed_the_deletion(cluster):
+    cluster.await_point()
+    cluster.nodes[3].stop()
+    cluster.dohle("topic", "delete", "orders", "--yes")
+    words = ("backup", "restore", "--topic=orders", "--group-offsets", "--allow-partial")
+    contains(cluster.dohle.run(*words, code=1).err, "broker 3 does not respond", "the error")
+    cluster.nodes[3].start()
+    cluster.await_brokers()
+    cluster.dohle(*words)
+    equal([*range(100), MARK], cluster.numbers("orders"), "the records")
+
+
 def test_offsets_are_replaced_only_while_every_broker_responds(cluster):
     reader = cluster.start_client("follow", "orders", "readers")
     eventually(lambda: cluster.state.committed_offset("readers", "orders") == 101, "the group commits", 60)

@@ -24,7 +24,7 @@ constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
 constexpr int kMaxRunningJobs = 2;
 constexpr int kMaxKeptJobs = 64;
 constexpr absl::Duration kRetentionReportLifetime = absl::Seconds(5);
-// Brokers confirm the announcement of a replacement with their next heartbeat.
+// Brokers confirm a deletion or the announcement of a replacement with their next heartbeat.
 constexpr absl::Duration kAnnouncementTimeout = absl::Seconds(10);
 constexpr absl::Duration kAnnouncementPollInterval = absl::Milliseconds(100);
 constexpr size_t kCompletionBatchRecords = 200;
@@ -255,7 +255,7 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
       CheckReplacement(*context_.metadata.Current(), context_.settings, loaded, request));
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request));
   Status refusal;
-  // The response is false while the replacement waits for the brokers.
+  // The response is false while the restore waits for the brokers.
   const auto decide = [&](const controller::DecisionContext& context) {
     refusal = OkStatus();
     // An earlier attempt, for example on another controller, may have succeeded since this job began.
@@ -266,9 +266,10 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
     }
     StatusOr<metadata::RecordList> records = BeginTopicRestore(context, loaded, request);
     metadata::RecordList announcement;
-    refusal = records.ok() ? AnnounceReplacement(context, context_.runner.sessions(), request, &announcement)
+    refusal = records.ok() ? AwaitCoordinators(context, context_.runner.sessions(), request, &announcement)
                            : records.status();
-    if (!refusal.ok()) return controller::Decision<bool>{{std::move(announcement)}, !records.ok()};
+    const bool waits = records.ok() && absl::IsUnavailable(refusal);
+    if (!refusal.ok()) return controller::Decision<bool>{{std::move(announcement)}, !waits};
     return controller::Decision<bool>{{*std::move(records)}, true};
   };
   const env::MonotonicTime deadline = context_.env.clock.Now() + kAnnouncementTimeout;

@@ -357,7 +357,7 @@ TEST_F(RestoreControlTest, OffsetsAreReplacedOnlyAfterEveryBrokerHasSeenTheAnnou
   controller::BrokerSessions sessions(9000);
   const auto announce = [&] {
     metadata::RecordList records;
-    const Status status = AnnounceReplacement(target_.Context(), sessions, request_, &records);
+    const Status status = AwaitCoordinators(target_.Context(), sessions, request_, &records);
     target_.Replay(records);
     return status.code();
   };
@@ -378,6 +378,30 @@ TEST_F(RestoreControlTest, OffsetsAreReplacedOnlyAfterEveryBrokerHasSeenTheAnnou
     EXPECT_EQ(Begin(), fenced ? StatusCode::kFailedPrecondition : StatusCode::kOk);
   }
   EXPECT_TRUE(WithdrawReplacement(target_.image(), "copy").empty());
+}
+
+TEST_F(RestoreControlTest, OffsetsAreRestoredOnlyAfterEveryBrokerHasSeenTheDeletion) {
+  AddTargetBrokers({1, 2, 3});
+  controller::BrokerSessions sessions(9000);
+  const auto await = [&] {
+    metadata::RecordList records;
+    return AwaitCoordinators(target_.Context(), sessions, request_, &records).code();
+  };
+  for (const int id : {1, 2, 3}) sessions.Touch(NodeId(id), id == 3 ? 49 : 60, 0);
+  sessions.NoteDeletion("another", Offset(50));
+  request_.group_offsets = true;
+  EXPECT_EQ(await(), StatusCode::kOk);
+  sessions.NoteDeletion("copy", Offset(50));
+  EXPECT_EQ(await(), StatusCode::kUnavailable);
+  sessions.ForgetDeletions(Offset(55));
+  EXPECT_EQ(await(), StatusCode::kUnavailable) << "a new controller does not know the deletion";
+
+  metadata::BrokerRegistration broker = *target_.image().cluster.Broker(NodeId(3));
+  broker.fenced = true;
+  target_.Set(broker);
+  EXPECT_EQ(await(), StatusCode::kFailedPrecondition);
+  sessions.Touch(NodeId(3), 55, 0);
+  EXPECT_EQ(await(), StatusCode::kOk) << "the broker has stopped after it had seen the deletion";
 }
 
 TEST_F(RestoreControlTest, ATopicIsReplacedWithItselfOnlyForAnExplicitTime) {

@@ -156,7 +156,8 @@ bool Overlaps(const backup::Omission& a, const backup::Omission& b) {
 std::string DescribeSilentBroker(NodeId broker, const std::string& topic) {
   return fmt::format(
       "The topic {} has not been replaced, because broker {} does not respond and could report to consumers "
-      "that they have no offsets. Start or unregister that broker, or restore the topic under another name.",
+      "that they have no offsets. Start or unregister that broker, or restore the topic without the offsets "
+      "of its groups.",
       topic, broker.value());
 }
 
@@ -212,11 +213,21 @@ Status CheckReplacement(const MetadataImage& image, const kafka::BrokerSettings&
   return OkStatus();
 }
 
-Status AnnounceReplacement(const DecisionContext& context, const controller::BrokerSessions& sessions,
-                           const backup::Request& request, RecordList* records) {
+Status AwaitCoordinators(const DecisionContext& context, const controller::BrokerSessions& sessions,
+                         const backup::Request& request, RecordList* records) {
   const std::string& topic = request.target_topic;
-  if (request.replacement_id == 0 || !request.group_offsets || context.image.topics.Find(topic) == nullptr)
-    return OkStatus();
+  if (!request.group_offsets) return OkStatus();
+  if (context.image.topics.Find(topic) == nullptr) {
+    const std::optional<NodeId> unaware = sessions.BrokerBeforeDeletion(context.image, topic);
+    if (!unaware) return OkStatus();
+    const bool fenced = context.image.cluster.Broker(*unaware)->fenced;
+    return MakeStatus(
+        fenced ? StatusCode::kFailedPrecondition : StatusCode::kUnavailable,
+        "The topic {} has not been restored, because broker {} does not respond. It may still know a "
+        "deleted topic of that name, and could report to consumers that they have no offsets. Start or "
+        "unregister that broker, or restore the topic without the offsets of its groups.",
+        topic, unaware->value());
+  }
   Offset announced(NumberSetting(context.image.configs.Topic(topic), kafka::kRestorePendingProperty, -1));
   if (announced < Offset(0)) {
     announced = context.next_offset + std::ssize(*records);

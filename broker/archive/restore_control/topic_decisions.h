@@ -31,14 +31,16 @@ Status CheckReplacement(const metadata::MetadataImage& image, const kafka::Broke
 // equal, even if there are newer points by now.
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request);
 
-// A coordinator that is cut off from the controller reports "no offset" for a topic that it knows. A topic is therefore
-// replaced together with its offsets only after every broker has seen an announcement, which suspends that response.
+// A coordinator that is cut off from the controller reports "no offset" for a topic that it knows. Offsets are therefore
+// restored only after every broker has seen the deletion of any earlier topic with that name, or the announcement of
+// its replacement, which suspends that response.
 //
-// Appends the announcement to `records` if `request` needs one that does not exist. Returns kUnavailable until all
-// brokers have seen it. The caller writes `records` in either case.
-Status AnnounceReplacement(const controller::DecisionContext& context,
-                           const controller::BrokerSessions& sessions, const backup::Request& request,
-                           metadata::RecordList* records);
+// Appends the announcement to `records` if `request` needs one that does not exist. Returns kUnavailable while the
+// caller should wait for a broker, and kFailedPrecondition if a fenced one may have missed a deletion. The caller
+// writes `records` in any case.
+Status AwaitCoordinators(const controller::DecisionContext& context,
+                         const controller::BrokerSessions& sessions, const backup::Request& request,
+                         metadata::RecordList* records);
 // Returns the records that withdraw the announcement for `topic`, if it has one.
 metadata::RecordList WithdrawReplacement(const metadata::MetadataImage& image, const std::string& topic);
 
