@@ -20,6 +20,8 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
   options.consume_quota =
       std::bind_front(&archive::Tiering::ConsumeCopyQuota, components.archive_plane.tiering());
   options.rules = rules;
+  options.stored_losses = components.archive_plane.tiering()->options().stored_losses;
+  options.report_loss = components.archive_plane.tiering()->options().report_loss;
   // With a short window, the default ages would keep removed records in the bucket for many windows.
   const absl::Duration window = absl::Milliseconds(components.config.dohle_backup_retention_ms);
   options.max_prefix_age = std::min(options.max_prefix_age, window);

@@ -30,6 +30,7 @@ constexpr LossCauseText kLossCauses[] = {
     {"corrupt-batch", "no replica has an intact copy"},
     {"stray-log", "the cluster does not use the log that has them"},
     {"archive-truncated", "the elected leader lacks these archived records"},
+    {"backup-truncated", "the leader has continued without these records of the backup"},
     {"partial-restore", "a restore left out damaged objects"},
     {"not-listed", ""},
 };

@@ -34,6 +34,7 @@ enum class LossCause : uint8_t {
   kCorruptBatch,      // No replica has an intact copy of a batch.
   kStrayLog,          // A broker has found a log that the cluster does not use.
   kArchiveTruncated,  // A new leader lacks records that the archive has.
+  kBackupTruncated,   // A new leader lacks records that the backup has.
   kPartialRestore,    // A restore has left out damaged objects.
   kNotListed,         // The entry counts the losses for which the metadata had no room.
 };

@@ -1,5 +1,5 @@
-// The fixture of simulations that follow a fixed sequence of steps. It has three nodes, which are all controllers, and a
-// topic with one partition.
+// The fixture of simulations that follow a fixed sequence of steps. It has three nodes, which by default are all
+// controllers, and a topic with one partition.
 #pragma once
 
 #include <functional>
@@ -16,7 +16,9 @@ namespace dohle::sim {
 struct DirectedRun {
   static constexpr absl::Duration kStepTimeout = absl::Seconds(90);
 
-  explicit DirectedRun(uint64_t seed) : world(seed) {}
+  // By default, no segment is rolled, because that would flush the logs.
+  explicit DirectedRun(uint64_t seed, ClusterOptions options = {.nodes = 3, .roll_ms = 3'600'000})
+      : world(seed), cluster(world, std::move(options)) {}
   ~DirectedRun() { node.Crash(env::SimNode::CrashKind::kPower); }
 
   Status Retry(const std::function<env::Task<Status>()>& attempt) {
@@ -58,7 +60,7 @@ struct DirectedRun {
   }
 
   env::SimWorld world;
-  Cluster cluster{world, {.nodes = 3, .roll_ms = 3'600'000}};  // A roll would flush the logs.
+  Cluster cluster;
   env::SimNode& node = world.AddNode("client");
   Client client{node.env(), cluster.endpoints(), "client"};
   const TopicPartition partition{"orders", PartitionIndex(0)};

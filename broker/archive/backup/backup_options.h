@@ -2,11 +2,13 @@
 #pragma once
 
 #include <functional>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "broker/archive/catalog/backup_log.h"
 #include "broker/archive/catalog/rules.h"
 #include "lib/env/task.h"
+#include "lib/kafka/loss.h"
 
 namespace dohle::archive {
 
@@ -30,6 +32,9 @@ struct BackupOptions {
   // A sampling step waits this long for the lanes that are occupied. If that outlasts the pause, the controller
   // repeats the cut. A lane that hangs delays only one step. The value must fit into a step of the longest pause.
   absl::Duration lane_wait = absl::Milliseconds(300);
+  // See TieringOptions. A backup gives up records only after the metadata has their loss.
+  std::function<std::vector<kafka::Loss>(const TopicId&, PartitionIndex)> stored_losses;
+  kafka::LossSink report_loss;
 };
 
 }  // namespace dohle::archive

@@ -1,5 +1,7 @@
 #include "broker/archive/backup/leader_backup.h"
 
+#include <algorithm>
+
 #include "lib/base/backoff.h"
 
 namespace dohle::archive {
@@ -27,7 +29,24 @@ void LeaderBackup::SetSample(LogSample sample) {
   quiet_until_ = {};
 }
 
+bool LeaderBackup::AwaitsLossReport(const Catalog& catalog) const {
+  const auto backup = catalog.FindBackup(id_);
+  const std::string& topic = partition_->name().topic;
+  if (backup == nullptr || context_.options.report_loss == nullptr || kafka::HasDisposableRecords(topic))
+    return false;
+  std::optional<kafka::Loss> loss = LossOfBackup(*backup, sample_);
+  if (!loss) return false;
+  loss->topic = topic;
+  loss->topic_id = id_.topic_id;
+  loss->partition = id_.index.value();
+  const std::vector<kafka::Loss> stored = context_.options.stored_losses(id_.topic_id, id_.index);
+  if (std::ranges::count(stored, kafka::LossIdOf(*loss), &kafka::Loss::id) > 0) return false;
+  context_.options.report_loss(*std::move(loss));
+  return true;
+}
+
 BackupPlan LeaderBackup::Plan(const Catalog& catalog) {
+  if (AwaitsLossReport(catalog)) return {.stale = StaleCause::kLeaderChanging};
   BackupPlan plan = planner_.Plan(sample_, catalog, context_.env.clock.WallTimeMs());
   const absl::Duration delay = DelayAfterRefusals(planner_.refusals());
   if (delay == absl::ZeroDuration() || !(plan.append || plan.rewrite)) return plan;

@@ -87,6 +87,8 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
  private:
   using Hold = env::RunningTasks::Hold;
 
+  // Reports the records that the backup would have to give up, and returns true until the metadata has their loss.
+  bool AwaitsLossReport(const Catalog& catalog) const;
   // After repeated refusals, the plan has no uploads until the controller has accepted a probe.
   BackupPlan Plan(const Catalog& catalog);
   // Returns true if the last plan was empty, and nothing has happened that could change it.

@@ -81,6 +81,25 @@ std::optional<BackupChange> Difference(const BackupLog& committed, const BackupL
 
 }  // namespace
 
+std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample) {
+  // A deposed leader can see a backup that its successor has extended.
+  if (sample.unusable || backup.epochs.empty() || backup.epochs.back().epoch >= sample.leader_epoch)
+    return std::nullopt;
+  const LeaderEpoch last_epoch = backup.epochs.back().epoch;
+  // Compaction can hide an older epoch from a replica, so only the start of a newer one is evidence.
+  Offset older_end = sample.high_watermark;
+  for (const storage::EpochStart& entry : sample.epochs) {
+    if (entry.epoch > last_epoch) older_end = std::min(older_end, entry.start_offset);
+  }
+  if (std::max(older_end, backup.start_offset) >= backup.end_offset) return std::nullopt;
+  const Offset agreed = storage::AgreedEnd({backup.start_offset, backup.end_offset, backup.epochs},
+                                           sample.epochs, sample.log_start, sample.high_watermark);
+  return kafka::Loss{.cause = kafka::LossCause::kBackupTruncated,
+                     .first_offset = std::max(std::min(agreed, older_end), backup.start_offset).value(),
+                     .end_offset = backup.end_offset.value(),
+                     .leader_epoch = last_epoch.value()};
+}
+
 bool BackupPlanner::BeginRound(const Catalog& catalog) {
   bool refused = false;
   if (reported_) {

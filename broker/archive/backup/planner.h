@@ -53,6 +53,10 @@ struct BackupPlan {
   std::optional<UploadRequest> rewrite;
 };
 
+// Returns the cause, the offsets and the leader epoch of the records that `backup` has, and that the sampled leader
+// has replaced or lacks. Returns nothing if there are none, or if the sample cannot prove it.
+std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample);
+
 // One object serves one leader epoch. It remembers the uploads that are not committed yet, and is not thread-safe.
 class BackupPlanner {
  public:

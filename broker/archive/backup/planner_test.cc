@@ -198,6 +198,23 @@ int FirstFailingSeed(ArchiveRules rules, int seeds = 1000) {
 
 TEST(BackupPlannerTest, EveryPointRestoresTheTableOfItsCut) { EXPECT_EQ(FirstFailingSeed({}, 250), -1); }
 
+TEST(BackupPlannerTest, OnlyRecordsThatANewerLeaderLacksAreALoss) {
+  const BackupLog backup{.end_offset = Offset(10),
+                         .epochs = {{LeaderEpoch(1), Offset(0)}, {LeaderEpoch(2), Offset(8)}}};
+  // The leader knows only the first epoch and its own one, which begins at `start`.
+  const auto lost = [&](int32_t epoch, int64_t start, int64_t end) {
+    const LogSample sample{.leader_epoch = LeaderEpoch(epoch),
+                           .high_watermark = Offset(end),
+                           .epochs = {{LeaderEpoch(1), Offset(0)}, {LeaderEpoch(epoch), Offset(start)}}};
+    const std::optional<kafka::Loss> loss = LossOfBackup(backup, sample);
+    return loss ? kafka::LostOffsetsText(*loss) : "none";
+  };
+  EXPECT_EQ(lost(4, 5, 5), "5 to 9");
+  EXPECT_EQ(lost(4, 5, 20), "5 to 9");
+  EXPECT_EQ(lost(4, 10, 20), "none") << "compaction has removed the records of epoch 2";
+  EXPECT_EQ(lost(2, 8, 9), "none") << "a successor has extended the backup";
+}
+
 TEST(BackupPlannerTest, TheModelDetectsEachDisabledRule) {
   EXPECT_NE(FirstFailingSeed({.backup_only_dense = false}), -1);
   EXPECT_NE(FirstFailingSeed({.truncate_diverged_backup = false}), -1);

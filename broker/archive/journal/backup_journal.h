@@ -45,7 +45,8 @@ struct RestoreDemands {
   bool metadata_incomplete = false;
   // It has no effect on another archive, or once this cluster has taken the archive over.
   std::optional<ResetRequest> reset;
-  std::vector<int64_t> held_points;  // The sources of the running restores from this archive.
+  // The sources of the running restores from this archive. It holds 0 while a loss needs all points.
+  std::vector<int64_t> held_points;
 };
 
 // Keeps a point in the window until the last copy is destroyed, or the controller's term ends.

@@ -8,6 +8,7 @@
 #include "broker/controller/features.h"
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/image_writer.h"
+#include "broker/metadata/losses.h"
 #include "broker/metadata/object_storage_feature.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/metadata_frame.h"
@@ -163,6 +164,10 @@ std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded, const Me
 RestoreDemands DemandsOfRestores(const kafka::BrokerSettings& settings, const MetadataImage& image) {
   RestoreDemands demands;
   if (const std::optional<int64_t> point = OldestPointInUse(image)) demands.held_points.push_back(*point);
+  // Only the older points have these records.
+  for (const kafka::Loss& loss : metadata::LossesIn(image)) {
+    if (loss.cause == kafka::LossCause::kBackupTruncated && !loss.acknowledged()) demands.held_points = {0};
+  }
   const std::optional<backup::ClusterRestore> restore = ClusterRestoreOf(image);
   if (!restore) return demands;
   demands.metadata_incomplete = restore->phase < RestorePhase::kTakingOver;

@@ -3,3 +3,4 @@ dohle_library(sim_damage PROFILE broker_compact
   DEPS sim_transactions)
 
 dohle_test(sim_damage_test SRCS damage_test.cc DEPS sim_allocator sim_damage LABELS sim TIMEOUT 7200)
+dohle_test(sim_rollback_test SRCS rollback_test.cc DEPS broker_archive_history sim_damage)
