@@ -74,9 +74,8 @@ std::set<PackId> PacksOf(const Catalog& catalog) {
   return packs;
 }
 
-// A restore replays hundreds of appends for each partition. They neither check the older extents again, nor copy
-// them unless another catalog shares the log.
-Status ApplyBackupChange(Catalog& catalog, const BackupChange& change) {
+// An append does not check the older extents again, because a restore replays hundreds for each partition.
+Status ApplyBackupChange(Catalog& catalog, const BackupChange& change, OwnBackups* own) {
   std::shared_ptr<const BackupLog> before = catalog.FindBackup(change.partition);
   if (before == nullptr) before = std::make_shared<BackupLog>();
   if (before->sequence != change.expected_sequence)
@@ -94,17 +93,18 @@ Status ApplyBackupChange(Catalog& catalog, const BackupChange& change) {
   DOHLE_RETURN_IF_ERROR(CheckBackup(log, kept, tail));
   log.epochs = change.epochs.value_or(before->epochs);
 
-  std::shared_ptr<const BackupLog>& slot = BackupSlot(catalog, change.partition);
-  if (expired == 0 && slot.use_count() == 2) {
-    before = nullptr;  // This decrement synchronizes with the threads that have released the log.
-    log.extents = std::move(const_cast<BackupLog&>(*slot).extents);
+  std::shared_ptr<BackupLog> unowned;
+  std::shared_ptr<BackupLog>& result = own == nullptr ? unowned : (*own)[change.partition];
+  if (expired == 0 && result == before) {
+    log.extents = std::move(result->extents);
     log.extents.resize(kept.size());
   } else {
     log.extents.reserve(kept.size() + tail.size());
     log.extents.assign(kept.begin(), kept.end());
   }
   log.extents.insert(log.extents.end(), tail.begin(), tail.end());
-  slot = std::make_shared<BackupLog>(std::move(log));
+  result = std::make_shared<BackupLog>(std::move(log));
+  BackupSlot(catalog, change.partition) = result;
   return OkStatus();
 }
 

@@ -16,7 +16,7 @@ class BackupChangeTest : public testing::Test {
     BackupChange change{{}, {}, log.sequence, Offset(start), Offset(chunks_end), Offset(end)};
     for (const auto& [from, to] : extents) change.extents.push_back({Offset(from), Offset(to)});
     ++catalog_.sequence;
-    const bool applied = ApplyBackupChange(catalog_, change).ok();
+    const bool applied = ApplyBackupChange(catalog_, change, own_ ? &*own_ : nullptr).ok();
     EXPECT_TRUE(applied || *catalog_.FindBackup({}) == log);
     return applied;
   }
@@ -28,6 +28,7 @@ class BackupChangeTest : public testing::Test {
   }
 
   Catalog catalog_;
+  std::optional<OwnBackups> own_;
 };
 
 TEST_F(BackupChangeTest, ReplacesAppendsAndTrims) {
@@ -58,6 +59,18 @@ TEST_F(BackupChangeTest, LeavesCopiesUnchanged) {
   ASSERT_TRUE(Apply(0, 0, 60, {{50, 60}}));
   EXPECT_EQ(copy.FindBackup({})->extents.size(), 4u);
   EXPECT_EQ(log->extents.size(), 5u);
+}
+
+TEST_F(BackupChangeTest, AReplayChangesOnlyItsOwnLogsInPlace) {
+  const Catalog start = catalog_;
+  own_.emplace();
+  ASSERT_TRUE(Apply(0, 0, 50, {{40, 50}}));
+  const Extent* storage = catalog_.FindBackup({})->extents.data();
+  EXPECT_FALSE(Apply(0, 0, 60, {{51, 60}}));
+  ASSERT_TRUE(Apply(0, 0, 60, {{30, 60}}));
+  EXPECT_EQ(Extents(), (Ranges{{0, 10}, {10, 20}, {20, 30}, {30, 60}}));
+  EXPECT_EQ(catalog_.FindBackup({})->extents.data(), storage);
+  EXPECT_EQ(start.FindBackup({})->extents.size(), 4u);
 }
 
 TEST(PackKeyTest, ParsesOnlyItsOwnKeys) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/catalog/log_change.h"
 #include "broker/archive/journal/field_codec.h"
 #include "lib/base/crc32c.h"
@@ -88,8 +87,8 @@ Status CheckPoint(const RestorePoint& point) {
 class RecordReplayer {
  public:
   // Other states share the last span, so the records change a copy. Without a window, that copy is discarded.
-  explicit RecordReplayer(JournalState& state)
-      : state_(state), catalog_(state.catalog), window_(state.window) {
+  explicit RecordReplayer(JournalState& state, OwnBackups* own = nullptr)
+      : state_(state), catalog_(state.catalog), window_(state.window), own_(own) {
     if (window_.spans.empty()) return;
     *span_ = *window_.spans.back();
     window_.spans.back() = span_;
@@ -173,7 +172,7 @@ class RecordReplayer {
     for (const Extent& extent : change.extents) {
       if (extent.range.bytes > 0) NoteUpload(extent.range.pack.sequence);
     }
-    return ApplyBackupChange(catalog_, change);
+    return ApplyBackupChange(catalog_, change, own_);
   }
 
   Status Apply(RestorePoint point) {
@@ -225,6 +224,7 @@ class RecordReplayer {
   JournalState& state_;
   Catalog& catalog_;
   Window& window_;
+  OwnBackups* const own_;
   const std::shared_ptr<WindowSpan> span_ = std::make_shared<WindowSpan>();
   Findings findings_;
   bool has_reset_ = false;
@@ -304,7 +304,7 @@ StatusOr<RestorePoint> DecodePoint(std::string_view object) {
   return *state.catalog.point;
 }
 
-StatusOr<JournalState> Replay(JournalState state, std::string_view object) {
+StatusOr<JournalState> Replay(JournalState state, std::string_view object, OwnBackups* own) {
   DOHLE_ASSIGN_OR_RETURN(OpenedObject opened, OpenObject(object));
   if (opened.is_checkpoint) {
     state = JournalState();
@@ -314,7 +314,7 @@ StatusOr<JournalState> Replay(JournalState state, std::string_view object) {
   }
   state.last = std::move(opened.header);
   state.catalog.sequence = state.last.sequence;
-  RecordReplayer replayer(state);
+  RecordReplayer replayer(state, own);
   while (!opened.records.done()) {
     const Status replayed = replayer.ReplayNext(opened.records);
     if (!opened.records.ok()) return DataLossError("The object has a malformed record.");

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/catalog/catalog.h"
 #include "broker/archive/catalog/stored_objects.h"
 #include "broker/archive/journal/window.h"
@@ -77,7 +78,8 @@ StatusOr<std::string> EncodeCheckpoint(const JournalState& state);
 StatusOr<CommitHeader> DecodeCommitHeader(std::string_view object);
 // Returns the point of a commit, which must have one.
 StatusOr<RestorePoint> DecodePoint(std::string_view object);
-// Returns the state after `object`, which is any checkpoint or the commit that follows `state`.
-StatusOr<JournalState> Replay(JournalState state, std::string_view object);
+// Returns the state after `object`, which is any checkpoint or the commit that follows `state`. A caller
+// that replays many commits passes the same `own` each time, and keeps no earlier state.
+StatusOr<JournalState> Replay(JournalState state, std::string_view object, OwnBackups* own = nullptr);
 
 }  // namespace dohle::archive

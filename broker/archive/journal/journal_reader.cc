@@ -31,9 +31,10 @@ env::Task<void> ReadCommitInto(ObjectStore& store, int64_t sequence, StatusOr<Jo
 
 std::string GroupDirectory(int64_t group) { return fmt::format("{}{:010}/", kCommitPrefix, group); }
 
-env::Task<StatusOr<JournalState>> ReplayIn(env::BlockingPool* pool, JournalState state, std::string bytes) {
-  auto replay = [state = std::move(state), bytes = std::move(bytes)]() mutable {
-    return Replay(std::move(state), bytes);
+env::Task<StatusOr<JournalState>> ReplayIn(env::BlockingPool* pool, JournalState state, std::string bytes,
+                                           std::shared_ptr<OwnBackups> own = nullptr) {
+  auto replay = [state = std::move(state), bytes = std::move(bytes), own]() mutable {
+    return Replay(std::move(state), bytes, own.get());
   };
   if (pool == nullptr) co_return replay();
   co_return co_await env::RunBlocking<StatusOr<JournalState>>(*pool, std::move(replay));
@@ -42,6 +43,7 @@ env::Task<StatusOr<JournalState>> ReplayIn(env::BlockingPool* pool, JournalState
 // Advances `loaded` to the commit `last`, or to the first damage.
 env::Task<StatusOr<LoadedJournal>> ReplayCommits(ObjectStore& store, env::BlockingPool* pool,
                                                  LoadedJournal loaded, int64_t last) {
+  const auto own = std::make_shared<OwnBackups>();
   while (loaded.state.last.sequence < last) {
     const int64_t first = loaded.state.last.sequence + 1;
     std::vector<StatusOr<JournalObject>> commits(std::min(last - first, kParallelReads - 1) + 1);
@@ -55,7 +57,7 @@ env::Task<StatusOr<LoadedJournal>> ReplayCommits(ObjectStore& store, env::Blocki
         co_return loaded;
       }
       if (!commit.ok()) co_return commit.status();
-      StatusOr<JournalState> next = co_await ReplayIn(pool, std::move(loaded.state), commit->bytes);
+      StatusOr<JournalState> next = co_await ReplayIn(pool, std::move(loaded.state), commit->bytes, own);
       if (!next.ok()) co_return InObject(next.status(), JournalKey(kCommitPrefix, commit->header.sequence));
       loaded.state = *std::move(next);
       if (last - first < 2 * kParallelReads) loaded.last_commits.push_back(*std::move(commit));
