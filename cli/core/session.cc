@@ -45,8 +45,8 @@ Session::Session(env::Env& env, Terminal& terminal, Target& target, SessionOptio
 Session::~Session() {
   if (client_ == nullptr) return;
   // The calls that Close() ends run between these two tasks.
-  Wait(FunctionTask([this] { client_->Close(); }));
-  Wait(FunctionTask([this] { client_.reset(); }));
+  OnExecutor([this] { client_->Close(); });
+  OnExecutor([this] { client_.reset(); });
 }
 
 StatusOr<Access> Session::Open() {
@@ -110,8 +110,10 @@ kafka::health::Deployment Session::deployment() {
 
 void Session::ForgetCoordinator(const kafka::client::Route& route) {
   if (route.kind != kafka::client::Route::Kind::kCoordinator) return;
-  Wait(FunctionTask([&] { client_->ForgetCoordinator(route.group); }));
+  OnExecutor([&] { client_->ForgetCoordinator(route.group); });
 }
+
+void Session::OnExecutor(const std::function<void()>& function) { Wait(FunctionTask(function)); }
 
 void Session::Sleep(absl::Duration duration) { Wait(SleepTask(duration)); }
 

@@ -71,6 +71,8 @@ class Session {
   T Wait(env::Task<T> task) {
     return env::RunAndWait(*env_.executors[0], std::move(task));
   }
+  // Calls `function` on the client's executor, and returns afterwards.
+  void OnExecutor(const std::function<void()>& function);
   void Sleep(absl::Duration duration);
 
   // Connects if necessary, and sends one request as ClusterClient::Call() does. A coordinator is looked up

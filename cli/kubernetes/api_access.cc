@@ -17,11 +17,6 @@ std::string SelectedKubeconfig(const Invocation& invocation) {
                              env::EnvironmentVariable("HOME"));
 }
 
-env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
-  client.reset();
-  co_return;
-}
-
 }  // namespace
 
 Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal& terminal) {
@@ -94,7 +89,7 @@ Status WithApiClient(Session& session, const Invocation& invocation,
   if (session.options().api != nullptr) return use(session.options().api);
   DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
   const Status status = use(client.get());
-  session.Wait(DestroyOnExecutor(client));
+  session.OnExecutor([&] { client.reset(); });
   return status;
 }
 

@@ -35,16 +35,6 @@ constexpr absl::Duration kPartitionCountInterval = absl::Seconds(5);
 // A rebalance waits for the slowest member, whose max.poll.interval.ms is five minutes by default.
 constexpr absl::Duration kLongestRebalance = absl::Minutes(30);
 
-env::Task<void> CloseClient(ClusterClient& client) {
-  client.Close();
-  co_return;
-}
-
-env::Task<void> ForgetCoordinatorOf(ClusterClient& client, const std::string& group) {
-  client.ForgetCoordinator(group);
-  co_return;
-}
-
 }  // namespace
 
 Status GroupMembership::Connect() {
@@ -64,7 +54,7 @@ Status GroupMembership::Connect() {
 }
 
 void GroupMembership::Disconnect() {
-  if (client_ != nullptr) session_.Wait(CloseClient(*client_));
+  if (client_ != nullptr) session_.OnExecutor([this] { client_->Close(); });
   client_.reset();
 }
 
@@ -93,7 +83,7 @@ Status GroupMembership::Send(bool joining, const Exchange& exchange) {
     Disconnect();
     if (!status.ok()) status = absl::DeadlineExceededError("the coordinator did not respond in time");
   } else if (IsTransient(status)) {
-    session_.Wait(ForgetCoordinatorOf(*client_, group_));
+    session_.OnExecutor([this] { client_->ForgetCoordinator(group_); });
   }
   return joining && session_.terminal().Interrupted() ? absl::CancelledError("interrupted") : status;
 }

@@ -21,11 +21,6 @@ constexpr size_t kPageTokenBytes = 16;
 constexpr absl::Duration kAccessRetryPause = absl::Seconds(2);
 constexpr absl::Duration kBrowserStartTime = absl::Seconds(60);
 
-env::Task<void> PassAccess(ui::Collector* collector, StatusOr<Access> access) {
-  collector->SetAccess(access);
-  co_return;
-}
-
 // Every user of the machine can read the arguments of a process. The browser therefore gets the name of a
 // private file, which forwards it to the address with the token.
 env::Task<void> OpenInBrowser(env::Env* env, std::string file, std::string address) {
@@ -50,7 +45,7 @@ Status ServePage(const Invocation& invocation, Session& session) {
 
   env::Env& env = session.env();
   ui::Collector collector(env, session.deployment(), api.ok() ? std::optional(*api) : std::nullopt);
-  session.Wait(PassAccess(&collector, access));
+  session.OnExecutor([&] { collector.SetAccess(access); });
   const std::string token = absl::BytesToHexString(kafka::SecureRandomBytes(kPageTokenBytes));
   const std::vector<http::HttpRoute> routes =
       ui::PageRoutes(token, {[&] { return collector.Snapshot(); },
@@ -84,7 +79,7 @@ Status ServePage(const Invocation& invocation, Session& session) {
     session.Sleep(access.ok() ? absl::Hours(1) : kAccessRetryPause);
     if (access.ok()) continue;
     access = session.Open();
-    session.Wait(PassAccess(&collector, access));
+    session.OnExecutor([&] { collector.SetAccess(access); });
   }
 }
 
