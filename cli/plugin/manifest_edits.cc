@@ -28,6 +28,12 @@ struct ParsedManifest {
     local::ParseYaml(text, &documents, &errors);
   }
 
+  // Returns the first syntax error, for the file `path`. `advice` follows its message.
+  Status Check(StatusCode code, std::string_view path, std::string_view advice = "") const {
+    return errors.empty() ? OkStatus()
+                          : MakeStatus(code, "{}:{}: {}{}", path, errors[0].line, errors[0].message, advice);
+  }
+
   std::string text;
   std::vector<local::YamlDocument> documents;
   std::vector<local::YamlError> errors;
@@ -146,15 +152,11 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination
   const StatusOr<std::string> text = files.ReadFileToString(destination);
   if (absl::IsNotFound(text.status())) return OkStatus();
   DOHLE_RETURN_IF_ERROR(text.status());
-  std::vector<local::YamlDocument> before;
-  std::vector<local::YamlError> errors;
-  local::ParseYaml(*text, &before, &errors);
-  if (!errors.empty()) {
-    return FailedPreconditionError(
-        "{}:{}: {}; correct or remove that file first, because it may describe other resources", destination,
-        errors[0].line, errors[0].message);
-  }
-  std::set<std::string> lost = Described(before);
+  const ParsedManifest before(*text);
+  DOHLE_RETURN_IF_ERROR(
+      before.Check(StatusCode::kFailedPrecondition, destination,
+                   "; correct or remove that file first, because it may describe other resources"));
+  std::set<std::string> lost = Described(before.documents);
   for (const std::string& object : Described(documents)) lost.erase(object);
   if (lost.empty()) return OkStatus();
   return FailedPreconditionError(
@@ -187,12 +189,9 @@ Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument
 StatusOr<std::string> ApplyLocalManifest(env::FileSystem& files, const std::string& directory,
                                          const std::string& file) {
   DOHLE_ASSIGN_OR_RETURN(const std::string text, files.ReadFileToString(file));
-  std::vector<local::YamlDocument> documents;
-  std::vector<local::YamlError> errors;
-  local::ParseYaml(text, &documents, &errors);
-  if (!errors.empty()) {
-    return InvalidArgumentError("{}:{}: {}", file, errors[0].line, errors[0].message);
-  }
+  const ParsedManifest manifest(text);
+  const std::vector<local::YamlDocument>& documents = manifest.documents;
+  DOHLE_RETURN_IF_ERROR(manifest.Check(StatusCode::kInvalidArgument, file));
   DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
   const std::string name = file.substr(file.rfind('/') + 1);
   if (!local::IsManifestName(name)) {
@@ -244,9 +243,7 @@ StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& dire
                                           const k8s::Json& stored, const std::string& file) {
   DOHLE_ASSIGN_OR_RETURN(std::string text, env.file_system.ReadFileToString(file));
   const ParsedManifest manifest(std::move(text));
-  if (!manifest.errors.empty()) {
-    return InvalidArgumentError("{}:{}: {}", file, manifest.errors[0].line, manifest.errors[0].message);
-  }
+  DOHLE_RETURN_IF_ERROR(manifest.Check(StatusCode::kInvalidArgument, file));
   std::set<ResourceKey> targets;
   for (const local::YamlDocument& document : manifest.documents) {
     const ResourceKey key = KeyOfResource(*document.value);
