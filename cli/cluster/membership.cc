@@ -23,8 +23,6 @@ using kafka::client::QuorumReplica;
 using kafka::client::Route;
 
 Status RunBrokers(const Invocation&, Session& session) {
-  // The index is a kafka::health::BrokerState.
-  constexpr std::string_view kStates[] = {"online", "offline", "silent", "unknown"};
   DOHLE_ASSIGN_OR_RETURN(const kafka::health::Observation observed, session.Observe());
   std::map<NodeId, int64_t> leaders, replicas;
   for (const kafka::health::Topic& topic : observed.topics) {
@@ -36,7 +34,7 @@ Status RunBrokers(const Invocation&, Session& session) {
   Table table{{"broker", "address", "rack", "state", "leaders", "replicas"}};
   for (const kafka::health::Broker& broker : observed.brokers) {
     table.rows.push_back({broker.id, broker.address, broker.rack.empty() ? Cell() : Cell(broker.rack),
-                          kStates[static_cast<size_t>(broker.state)],
+                          kafka::health::BrokerStateName(broker.state),
                           observed.stale() ? Cell() : Cell(leaders[broker.id]), replicas[broker.id]});
   }
   return session.Print(table);

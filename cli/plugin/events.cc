@@ -19,11 +19,11 @@ using k8s::Json;
 // The same events as k8s::kEvents, in the core API group.
 constexpr k8s::Resource kCoreEvents{"", "v1", "Event", "events"};
 
+}  // namespace
+
 std::string SubjectOfEvent(const Json& event) {
   return FindString(event, "regarding.kind") + "/" + FindString(event, "regarding.name");
 }
-
-}  // namespace
 
 int64_t EventTimeMs(const Json& event) {
   for (const char* field : {"series.lastObservedTime", "deprecatedLastTimestamp", "lastTimestamp",

@@ -11,6 +11,8 @@
 
 namespace dohle::plugin {
 
+// Returns the kind and the name of the event's object, such as "Topic/orders".
+std::string SubjectOfEvent(const k8s::Json& event);
 // Returns the Unix time at which the event last occurred, or 0 if it is unknown.
 int64_t EventTimeMs(const k8s::Json& event);
 

@@ -98,8 +98,7 @@ Status DescribeResource(const Invocation& invocation, Session& session, k8s::Cli
     DOHLE_RETURN_IF_ERROR(session.terminal().Write(PrintableLines(k8s::WriteJson(object, 2)) + "\n"));
     DOHLE_ASSIGN_OR_RETURN(std::vector<Json> events, session.Wait(plugin::ListEvents(client, name.ns)));
     std::erase_if(events, [&](const Json& event) {
-      return k8s::FindString(event, "regarding.kind") != kind->resource.kind ||
-             k8s::FindString(event, "regarding.name") != name.name;
+      return plugin::SubjectOfEvent(event) != fmt::format("{}/{}", kind->resource.kind, name.name);
     });
     DOHLE_RETURN_IF_ERROR(events.empty() ? session.terminal().Write("There are no events.\n")
                                          : PrintEvents(session, events));

@@ -11,6 +11,7 @@
 #include "cli/ui/snapshot.h"
 #include "lib/base/check.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::ui {
 namespace {
@@ -40,8 +41,7 @@ void Collector::SetAccess(const StatusOr<cli::Access>& access) {
   }
   // The session's client would wait half a minute for a frozen broker, and its first failure is final.
   kafka::client::ClusterClientOptions options;
-  // Brokers know this id, and do not take its requests for the start position of a consumer.
-  options.connection.client_id = "dohle-lag-monitor";
+  options.connection.client_id = kafka::kMonitorClientId;
   options.connection.request_timeout = kPageRequestTimeout;
   options.max_backoff = kMinRefreshPause;
   client_ = std::make_shared<kafka::client::ClusterClient>(*access->transport, *env_.executors[0],

@@ -33,19 +33,6 @@ const char* WordFor(health::Verdict verdict) {
   }
 }
 
-const char* WordFor(health::BrokerState state) {
-  switch (state) {
-    case health::BrokerState::kOnline:
-      return "online";
-    case health::BrokerState::kFenced:
-      return "offline";
-    case health::BrokerState::kSilent:
-      return "silent";
-    default:
-      return "unknown";
-  }
-}
-
 const char* WordFor(health::PartitionState state) {
   switch (state) {
     case health::PartitionState::kHealthy:
@@ -79,7 +66,7 @@ std::string BrokerJson(const health::Broker& broker) {
     percent = std::max(percent, static_cast<int64_t>(100 * (1 - std::min(free, 1.0))));
   }
   return fmt::format(R"({{"id":{},"state":"{}","rack":{},"address":{},"diskPercent":{}}})", broker.id.value(),
-                     WordFor(broker.state), Quoted(broker.rack), Quoted(broker.address),
+                     health::BrokerStateName(broker.state), Quoted(broker.rack), Quoted(broker.address),
                      NumberOrNull(percent));
 }
 
@@ -139,11 +126,10 @@ std::string EventsJson(const std::vector<k8s::Json>& events) {
     // The routine events of Pods would bury the operator's decisions.
     if (!warning && text("regarding.kind") == "Pod") continue;
     ++shown;
-    AppendElement(
-        fmt::format(R"({{"time":{},"warning":{},"reason":{},"object":{},"message":{}}})",
-                    plugin::EventTimeMs(*event), warning, Quoted(text("reason")),
-                    Quoted(text("regarding.kind") + "/" + text("regarding.name")), Quoted(text("note"))),
-        out);
+    AppendElement(fmt::format(R"({{"time":{},"warning":{},"reason":{},"object":{},"message":{}}})",
+                              plugin::EventTimeMs(*event), warning, Quoted(text("reason")),
+                              Quoted(plugin::SubjectOfEvent(*event)), Quoted(text("note"))),
+                  out);
   }
   return out + ']';
 }

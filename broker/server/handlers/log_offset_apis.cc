@@ -15,6 +15,7 @@
 #include "lib/kafka/messages/offset_for_leader_epoch_request.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_response.h"
 #include "lib/kafka/partition_history.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
 namespace {
@@ -62,7 +63,7 @@ bool IsSearch(int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTim
 
 // These clients poll all partitions, and their lookups would only take up memory in the histories.
 bool MeasuresLag(std::string_view client_id) {
-  return client_id == "dohle-operator" || client_id == "dohle-lag-monitor";
+  return client_id == "dohle-operator" || client_id == kafka::kMonitorClientId;
 }
 
 // Replaces the count of a duplicated partition once its single error result has been added.

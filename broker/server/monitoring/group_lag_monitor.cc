@@ -11,6 +11,7 @@
 #include "lib/env/env.h"
 #include "lib/env/run_on.h"
 #include "lib/env/yield.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
 namespace {
@@ -177,7 +178,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     Peer& peer = peers_[leader];
     if (peer.client == nullptr || peer.address != env::ToString(*endpoint)) {
       kafka::client::ClusterClientOptions options;
-      options.connection.client_id = "dohle-lag-monitor";
+      options.connection.client_id = kafka::kMonitorClientId;
       options.connection.connect_timeout = options.connection.request_timeout = kLagRequestTimeout;
       options.max_backoff = kLagReconnectPause;
       peer.address = env::ToString(*endpoint);

@@ -291,6 +291,12 @@ std::string_view ProblemName(ProblemKind kind) {
   return kNames[static_cast<size_t>(kind)];
 }
 
+std::string_view BrokerStateName(BrokerState state) {
+  static constexpr std::string_view kNames[] = {"online", "offline", "silent", "unknown"};
+  static_assert(std::size(kNames) == static_cast<size_t>(BrokerState::kUnknown) + 1);
+  return kNames[static_cast<size_t>(state)];
+}
+
 Assessment Assess(const Observation& observation, const Deployment& deployment) {
   return Assessor(observation, deployment).Run();
 }

@@ -40,6 +40,9 @@ enum class ProblemKind : uint8_t {
 // Returns a stable name for scripts, such as "offline_partitions".
 std::string_view ProblemName(ProblemKind kind);
 
+// Returns the word that the tool and the page show, such as "online".
+std::string_view BrokerStateName(BrokerState state);
+
 // Both texts are complete sentences. They contain names that clients have chosen.
 struct Problem {
   ProblemKind kind = ProblemKind::kUnreachable;

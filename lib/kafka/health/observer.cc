@@ -17,6 +17,7 @@
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/health/health.h"
 #include "lib/kafka/registry_views.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::kafka::health {
 namespace {
@@ -114,9 +115,8 @@ struct Observer::State {
   };
 
   std::unique_ptr<ClusterClient> NewClient(std::vector<env::Endpoint> bootstrap) const {
-    // Brokers do not take the offset lookups of this client id for the start of a consumer.
     return origin->NewClient(
-        {.connection = {"dohle-lag-monitor", patience, patience}, .max_backoff = absl::Milliseconds(200)},
+        {.connection = {kMonitorClientId, patience, patience}, .max_backoff = absl::Milliseconds(200)},
         std::move(bootstrap));
   }
 
