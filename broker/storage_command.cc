@@ -79,7 +79,7 @@ Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
 
 Status RunStorageForgetDirectory(env::Env& env, const std::string& path, const server::BrokerConfig& config) {
   // This removes the clean shutdown files. The next start therefore reports to the controller that records may be
-  // missing, and an empty replica is not elected in place of a complete one.
+  // missing, and an empty replica is not elected instead of a complete one.
   DOHLE_ASSIGN_OR_RETURN(
       const auto logs,
       storage::LogRegistry::Open(env.file_system, env.random, config.log_dirs, config.metadata_log_dir));

@@ -1,4 +1,4 @@
-// The entry point of `dohle`. The same program is the kubectl plugin, and it stands in for Kafka's scripts. The
+// The entry point of `dohle`. The same program is the kubectl plugin, and it replaces Kafka's scripts. The
 // name under which it runs selects the role.
 
 #include <memory>

@@ -85,7 +85,7 @@ ApiError AlterEntity(const MetadataImage& image, const QuotaEntity& entity,
     if (!keys.insert(key).second)
       return InvalidQuota(fmt::format("Duplicate quota key {} not updating quota for this entity", key));
     if (!operation.remove) DOHLE_RETURN_IF_API_ERROR(CheckQuota(entity, key, operation.value));
-    // An unknown quota cannot be stored, and looking for it would copy the entity's names once more.
+    // An unknown quota cannot be stored, and looking for it would copy the entity's names again.
     if (TypeOfQuota(entity, key) == QuotaType::kUnknown) continue;
     kafka::ClientQuotaRecord record;
     kafka::WriteQuotaEntity(entity, &record.entity);

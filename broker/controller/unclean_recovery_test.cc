@@ -9,7 +9,7 @@
 namespace dohle::controller {
 namespace {
 
-// The parameter says whether the cluster has eligible leader replicas. In each test, all three replicas have shut
+// The parameter selects whether the cluster has eligible leader replicas. In each test, all three replicas have shut
 // down uncleanly, and broker 1 was the last leader.
 class UncleanRecoveryTest : public ::testing::TestWithParam<bool> {
  protected:

@@ -380,7 +380,7 @@ TEST_F(LogDamageTest, ASegmentFromBeforeTheCompactionExposesNoAbortedRecord) {
         testing::ProducerBatchOf(1, 0, 1, 1, true), testing::MarkerBatch(1, 0, /*abort=*/false)})
     ASSERT_TRUE(original.log->Append(batch, AppendOrigin::kCoordinator, LeaderEpoch(0), 0).ok());
   const std::string uncompacted = original.Image().at(kFirstSegment);
-  // The second round drops the entry of the transaction index, because the aborted batch is gone.
+  // The second round drops the entry of the transaction index, because the aborted batch was removed.
   original.Compact();
   ASSERT_TRUE(original.log->Roll(0).ok());
   original.config->segment_bytes = 50;

@@ -38,7 +38,7 @@ Status ApplyDefaultLocalMode(CommandLine& line, env::FileSystem& files, Terminal
                                !terminal.Variable("DOHLE_COMMAND_CONFIG").empty();
     if (names_brokers || !files.Exists(ApiAccessFile(LocalDataDirectory(with_flag)))) return OkStatus();
   }
-  // Anybody can create the directory in a place such as /tmp, and would then receive the records and passwords.
+  // Any user can create the directory in a place such as /tmp, and would then receive the records and passwords.
   if (env::BelongsToAnotherUser(kDirectoryOfMakeRun)) {
     return FailedPreconditionError(
         "./{0} belongs to another user. Pass --local {0} if you trust it, or select another cluster.",

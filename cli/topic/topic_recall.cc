@@ -181,7 +181,8 @@ CommandSpec TopicRecallCommand() {
       "Copies tiered topics back to the brokers' disks, and turns tiering off.",
       RunTopicRecall,
       {{"--skip-space-check", "", "Starts even if the estimated size exceeds the free space."}},
-      "Use it before you compact a topic or return to Apache Kafka. Clients keep working meanwhile. The "
+      "Use it before you compact a topic or return to Apache Kafka. Clients keep working during the recall. "
+      "The "
       "command first shows the download for all replicas together, whose size it estimates from a sample. "
       "It turns tiering off only when every replica has all records and no partition is being reassigned.\n\n"
       "If you interrupt the command, the brokers keep downloading and upload nothing. Repeat it to finish "

@@ -227,7 +227,8 @@ Status CheckTransactionsAreVisible(Session& session, bool read_acls) {
   if (results.size() != ids.size() || std::ranges::any_of(results, is_hidden) ||
       absl::IsPermissionDenied(topic))
     return absl::PermissionDeniedError(
-        "Cannot tell whether a coordinator owns the transaction. This needs the permission Describe on all "
+        "Cannot determine whether a coordinator owns the transaction. This needs the permission Describe on "
+        "all "
         "transactional ids and on the topic __transaction_state.");
   return absl::IsNotFound(topic) ? OkStatus() : topic;
 }

@@ -128,8 +128,9 @@ class GssapiServer : public sasl::ServerMechanism {
             settings->keytab.principal, Message(realm.status()));
       }
       if (realm->default_realm.empty())
-        log::Warning("sasl",
-                     "krb5.conf is missing or has no default_realm, so the rule DEFAULT matches nobody.");
+        log::Warning(
+            "sasl",
+            "krb5.conf is missing or has no default_realm, so the rule DEFAULT matches no principal.");
       settings->realm = *realm;
       return OkStatus();
     });

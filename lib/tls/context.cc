@@ -84,7 +84,7 @@ Status SetTrust(SSL_CTX* context, const ContextOptions& options) {
     if (sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) <= static_cast<int>(options.trusted.size()))
       SSL_CTX_load_verify_file(context, kSystemCertificates);
   } else {
-    // Public authorities keep OpenSSL's stricter rules, because everybody can get a certificate from them.
+    // Public authorities keep OpenSSL's stricter rules, because any party can get a certificate from them.
     SSL_CTX_set_cert_verify_callback(context, &ValidatePeer, nullptr);
   }
   return OkStatus();

@@ -14,7 +14,7 @@ constexpr env::IoResult kFailedIo{env::IoResult::Kind::kFailed, 0};
 
 // One system call sends this much plaintext, which also bounds the memory for a peer that does not read.
 constexpr size_t kWriteBatchBytes = 4 * kMaxRecordBytes;
-// A peer that reads quickly never blocks the writer. The other connections of the event loop get a turn after
+// A peer that reads quickly never blocks the writer. The other connections of the event loop may run after
 // this many bytes of files, which take about a millisecond to encrypt.
 constexpr size_t kMaxBytesPerTurn = size_t{1} << 20;
 

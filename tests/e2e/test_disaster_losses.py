@@ -1,4 +1,4 @@
-"""Destroys volumes for good, and follows the advice in the status until the Cluster is healthy again."""
+"""Destroys volumes permanently, and follows the advice in the status until the Cluster is healthy again."""
 
 import datetime
 import re

@@ -306,7 +306,7 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     exchange->context.OnNextAllowed([this] { WakeReader(); });
     // The task runs inline until it first suspends. Most requests complete without suspending.
     env::Spawn(stream_->executor(), HandleRequest(self, exchange));
-    // If the request has completed, its exchange may be gone.
+    // If the request has completed, its exchange may have been destroyed.
     if (!exchanges_.empty() && exchanges_.back()->context.quota_clock != nullptr) {
       env::MonotonicTime& suspended_at = exchanges_.back()->context.suspended_at;
       suspended_at = std::min(suspended_at, clock.Now());

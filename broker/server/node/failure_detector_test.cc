@@ -23,7 +23,7 @@ using controller::testing::TestNode;
 constexpr NodeId kOther{2};
 constexpr int kTimeoutMs = 20'000;
 
-// Runs a controller at which a second broker is registered. A listener of the test stands in for that broker.
+// Runs a controller at which a second broker is registered. A listener of the test acts as that broker.
 class FailureDetectorTest : public testing::Test {
  protected:
   void SetUp() override {

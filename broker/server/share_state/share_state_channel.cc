@@ -96,7 +96,7 @@ env::Task<void> SendShareRequest(NodeClient& client, const ShareRequestCalls& ca
                             kafka::ReadShareGroupStateSummaryResponse>(client, calls, status);
 }
 
-// A request names only one group. The requests of a turn are pipelined, so that many groups do not wait for the
+// A request names only one group. The requests of one pass are pipelined, so that many groups do not wait for the
 // replication one after another.
 env::Task<Status> SendWaitingShareCalls(NodeClient& client, std::deque<QueuedShareCall>& waiting) {
   std::vector<ShareRequestCalls> requests;

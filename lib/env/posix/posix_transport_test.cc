@@ -285,7 +285,7 @@ TEST_F(PosixTransportTest, ConnectReturnsDocumentedErrors) {
   const Status refused = ConnectStatus(endpoint, absl::Seconds(10));
   EXPECT_EQ(refused.code(), StatusCode::kUnavailable);
   EXPECT_TRUE(IsRefused(refused));
-  // The resolver rejects a name with an empty label by itself, so the test does not wait for a name server.
+  // The resolver rejects a name with an empty label locally, so the test does not wait for a name server.
   const Status unknown = ConnectStatus({"no-such-host..invalid", 1}, absl::Seconds(30));
   EXPECT_EQ(unknown.code(), StatusCode::kUnavailable);
   EXPECT_FALSE(IsRefused(unknown));

@@ -219,7 +219,7 @@ env::Task<void> ExplainInternalTopics(Admin* admin, const std::vector<TopicDescr
   for (const TopicDescription& topic : *topics) {
     if (!HasStreamsInternalName(topic.name) || ordinary.contains(topic.name)) continue;
     const ReadingGroup* owner = MarkOwnersOf(topic.name, *readers);
-    if (owner != nullptr && owner->rebalancing) continue;  // That is an obstacle by itself.
+    if (owner != nullptr && owner->rebalancing) continue;  // The rebalance is already an obstacle.
     if (owner == nullptr || !HasInputFor(*owner, topic.partitions.size(), *result))
       result->unexplained.try_emplace(topic.partitions.size(), topic.name);
     if (owner != nullptr && !owner->lists_all_inputs) of_stopped[owner->id].push_back(&topic);

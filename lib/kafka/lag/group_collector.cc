@@ -17,7 +17,7 @@ bool AnyFetchFailed(const Results& results) {
 }
 
 // Apache Kafka reports a state that it cannot read like a partition in which the group has no position yet. A
-// position never disappears, so the earlier response tells the two cases apart.
+// position never disappears, so the earlier response distinguishes the two cases.
 void MarkLostPositions(const std::vector<ShareOffset>& before, std::vector<ShareOffset>& now) {
   std::set<std::pair<std::string_view, int32_t>> positioned;
   for (const ShareOffset& offset : before) {

@@ -306,7 +306,7 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
     planned->throttle = throttle.operator_rate;
   }
   if (throttle.operator_rate <= 0) {
-    // A list has no effect without a rate, but it would take effect as soon as somebody sets one.
+    // A list has no effect without a rate, but it would take effect as soon as a user sets one.
     return throttle.rate_removed && !copies ? ThrottleTopics(topology, {})
                                             : ThrottleListedReplicas(topology, {}, {});
   }

@@ -21,7 +21,7 @@ constexpr double kMinExchangeDifference = 0.1;
 // The number of pairs grows quadratically. With more busy partitions than this, single transfers are enough.
 constexpr size_t kMaxExchangedPartitions = 64;
 constexpr int kMaxTrafficSweeps = 20;
-// A solution that is barely within the tolerance is accepted only in place of one that is clearly outside.
+// A solution that is barely within the tolerance is accepted only to replace one that is clearly outside.
 constexpr double kBarelyWithin = 0.95;
 constexpr double kClearlyOutside = 1.5;
 

@@ -75,7 +75,7 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
                   ToString(*input.ownership.other_owner), input.resource->KafkaName()));
 }
 
-// Makes the Topic the owner in place of the deleted one. The pending deletion is dropped only after this status
+// Makes the Topic the owner instead of the deleted one. The pending deletion is dropped only after this status
 // has been stored, so the topic always has an owner.
 void CancelDeletion(TopicDecision& decision, const TopicInput& input) {
   const api::TopicStatus& deleted = input.pending->topic.status;

@@ -127,7 +127,7 @@ enum class Fate { kKeep, kSuspend, kRevoke };
 Fate FateOf(const std::string& username, const UserRecord& record, const UserRef& user,
             const UserOrigins& origins, UserPlan* plan) {
   DOHLE_CHECK(user == nullptr || user->meta.name.name == record.name);
-  // A revocation is never reversed, because some of the ACLs that restrict the principal may be gone already.
+  // A revocation is never reversed, because some of the ACLs that restrict the principal may already be deleted.
   if (record.state == UserRecord::State::kRevoking) return Fate::kRevoke;
   const auto keep_if = [&](bool same_user) {
     return same_user && KeepsPrincipal(*user, username, record) ? Fate::kKeep : Fate::kRevoke;

@@ -31,7 +31,7 @@ std::string CredentialOwner(const k8s::ObjectMeta& secret, const std::string& us
   return BelongsTo(secret, k8s::kUsers, {.name = {secret.name.ns, user}}, !owner.empty()) ? owner : "";
 }
 
-// A backup tool does not overwrite a Secret, so a new one would replace the credentials for good.
+// A backup tool does not overwrite a Secret, so a new one would replace the credentials permanently.
 bool AwaitsRestoredSecret(const UserResource& user, const CredentialMark& mark) {
   return mark.owner != user.meta.uid && user.status.secret.empty() &&
          !user.spec.authentication.password_secret;
