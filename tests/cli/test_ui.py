@@ -22,8 +22,8 @@ needs_chromium = pytest.mark.skipif(not shutil.which("chromium"), reason="Chromi
 class Page:
     """Starts `dohle ui`, and sends requests to it. The Tool ends the process."""
 
-    def __init__(self, dohle, *flags):
-        self.child = dohle.start("ui", *flags)
+    def __init__(self, dohle, *flags, **options):
+        self.child = dohle.start("ui", *flags, **options)
         self.url = self.child.wait_for(lambda lines: lines, "the address")[0]
         parts = urllib.parse.urlsplit(self.url)
         self.port, self.token = parts.port, parts.fragment

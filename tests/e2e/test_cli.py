@@ -1,17 +1,20 @@
 """Runs the documented commands of `kubectl dohle` on three secured brokers with internal listeners."""
 
+import base64
 import contextlib
+import json
 import pathlib
 
 import pytest
 
+from cli.test_ui import Page
 from e2e import deadlines
 from e2e.world import PLUGIN, ROOT, VERSION, cluster, topic
 from harness import packages
 from harness.guide_commands import shell_commands, tool_commands
 from harness.guide_yaml import guide_yaml
 from harness.process import run
-from harness.scenario import contains, equal, eventually
+from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
 
 PLACE = "tool"
@@ -65,6 +68,59 @@ def test_cli_sends_a_record_as_the_guide_shows(editor):
     plugin(editor, "topic create greetings")
     commands = " && ".join(tool_commands("docs/getting-started-kubernetes.md"))
     equal("hello\n", editor.shell(commands.replace("orders", "greetings")).out, "the records")
+
+
+def test_cli_shows_resources_and_events(editor, world):
+    """The roles edit and view may list events only in the core API group, unlike the administrator."""
+
+    def names(table):
+        return [line.split()[0] for line in table.splitlines()]
+
+    listed = world.kubectl("get", "topics.dohle.dev", "-n", PLACE)[1]
+    equal(
+        listed.split("\n")[0].split(), plugin(editor, "get topics").out.split("\n")[0].split(), "the columns"
+    )
+    equal(names(listed), names(plugin(editor, "get topics").out), "the Topics")
+    contains(plugin(editor, "get pods").out, "main-broker-2", "the Pods")
+    contains(plugin(editor, "get topic missing", code=5).err, "does not exist", "the error")
+    (secret,) = json.loads(plugin(editor, "get secret billing -o json").out)
+    equal({""}, set(secret["data"].values()), "the values of a Secret")
+
+    for run_plugin in (
+        lambda words: plugin(editor, words).out,
+        lambda words: world.dohle(*words.split(), namespace=PLACE),
+    ):
+        events = json.loads(run_plugin("events -o json"))
+        subjects = {event["object"] for event in events}
+        check(
+            {"Cluster/main", "Topic/orders", "Pod/main-broker-0"} <= subjects,
+            f"the events concern {subjects}",
+        )
+        check(all(event["message"] and event["age"] < 3600 for event in events), f"the events are {events}")
+        described, end = json.JSONDecoder().raw_decode(text := run_plugin("describe topic orders"))
+        equal("main", described["spec"]["cluster"], "the Cluster of the described Topic")
+        contains(text[end:], "Topic/orders", "the events of the Topic")
+        check("Cluster/main" not in text[end:], "the description has the events of another object")
+    world.note(plugin(editor, "events").out)
+
+
+def test_cli_serves_the_page_of_a_cluster(editor):
+    plugin(editor, "group import watcher - --yes", stdin="orders,0,0\norders,1,0\norders,2,1\n")
+    page = Page(editor, "main", program=PLUGIN)
+    eventually(
+        lambda: page.part("cluster").get("verdict") == "healthy",
+        "the page shows a healthy cluster",
+        deadlines.KCAT,
+    )
+    equal(["online"] * 3, [broker["state"] for broker in page.part("cluster")["brokers"]], "the brokers")
+    operator = eventually(lambda: page.part("operator"), "the page shows the operator")
+    equal(("Ready", []), (operator["phase"], operator["warnings"]), "the phase and the warnings")
+    check(operator["events"], "the page has no events")
+    group = page.await_item("lag", "groups", "watcher", lambda item: item["records"] == 2)
+    (record,) = page.records(**group["oldest"])["records"]
+    equal(b"not an order", base64.b64decode(record["value"][1]), "the record at which the group is stuck")
+    page.child.kill()
+    plugin(editor, "group delete watcher --yes")
 
 
 def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
