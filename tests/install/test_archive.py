@@ -60,6 +60,7 @@ def test_contains_the_service_and_the_licenses(tree):
         "lib/dohle/libcurl.so.4",
         "etc/dohle/server.properties",
         "share/doc/dohle/LICENSE",
+        "share/doc/dohle/licenses/libjs-chart.js",
         "share/doc/dohle/licenses/libstdc++6",
     ]:
         assert (tree / path).is_file()
