@@ -5,8 +5,8 @@
 
 #include "broker/coordinator/testing/consumer_harness.h"
 #include "broker/coordinator/testing/shard_text.h"
-#include "broker/coordinator/testing/test_transcript.h"
 #include "lib/env/posix/testing/test_seed.h"
+#include "tests/support/transcript.h"
 
 namespace dohle::coordinator {
 namespace {

@@ -1,10 +1,10 @@
-// Runs the transcripts in testdata/*.txt. testing/test_transcript.h describes their format.
+// Runs the transcripts in testdata/*.txt. tests/support/transcript.h describes their format.
 #include <gtest/gtest.h>
 
 #include <sstream>
 
 #include "broker/coordinator/testing/shard_harness.h"
-#include "broker/coordinator/testing/test_transcript.h"
+#include "tests/support/transcript.h"
 
 namespace dohle::coordinator {
 namespace {

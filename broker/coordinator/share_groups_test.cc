@@ -4,7 +4,6 @@
 #include "broker/coordinator/share/share_group.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "broker/coordinator/testing/share_harness.h"
-#include "broker/coordinator/testing/test_transcript.h"
 #include "lib/kafka/messages/share_group_current_member_assignment_key.h"
 #include "lib/kafka/messages/share_group_member_metadata_key.h"
 #include "lib/kafka/messages/share_group_metadata_key.h"
@@ -12,6 +11,7 @@
 #include "lib/kafka/messages/share_group_target_assignment_member_key.h"
 #include "lib/kafka/messages/share_group_target_assignment_metadata_key.h"
 #include "lib/kafka/messages/share_group_target_assignment_metadata_value.h"
+#include "tests/support/transcript.h"
 
 namespace dohle::coordinator {
 namespace {

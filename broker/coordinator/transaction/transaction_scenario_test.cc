@@ -1,8 +1,8 @@
 // Runs the transcripts in testdata/*.txt. testing/transaction_harness.h lists their commands.
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/testing/test_transcript.h"
 #include "broker/coordinator/transaction/testing/transaction_harness.h"
+#include "tests/support/transcript.h"
 
 namespace dohle::coordinator {
 namespace {

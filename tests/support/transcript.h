@@ -1,6 +1,6 @@
-// Runs the text scenarios of the coordinators. Each step of a file consists of commands, a `----` line, the
+// Runs the text scenarios of state machines. Each step of a file consists of commands, a `----` line, the
 // expected output and a blank line. A line that starts with `%` is a comment, and a line that starts with `config`
-// sets up the harness. After each file, a replay of the written records must reproduce the state.
+// sets up the harness.
 //
 // With DOHLE_REWRITE_TESTDATA=1, a test writes the actual output to its file instead. Review the diff.
 #pragma once
@@ -11,14 +11,38 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <sstream>
 #include <string>
 #include <vector>
 
-namespace dohle::coordinator {
+namespace dohle {
+
+// A command of the form `verb key=value ...`. A word without a value counts as a key.
+class TranscriptCommand {
+ public:
+  explicit TranscriptCommand(const std::string& line) {
+    std::istringstream words(line);
+    words >> verb_;
+    for (std::string word; words >> word;)
+      values_[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
+  }
+
+  const std::string& verb() const { return verb_; }
+  bool Has(const std::string& key) const { return values_.contains(key); }
+  std::string Text(const std::string& key) const { return Has(key) ? values_.at(key) : ""; }
+  int32_t Number(const std::string& key, int32_t otherwise = 0) const {
+    return Has(key) ? std::stoi(values_.at(key)) : otherwise;
+  }
+
+ private:
+  std::string verb_;
+  std::map<std::string, std::string> values_;
+};
 
 // Runs the commands in `text`, and returns the transcript with the actual output. `make_harness` takes the
-// `config` line and returns a unique_ptr to an object with the methods Run() and CompareWithReplay().
+// `config` line and returns a unique_ptr to an object with the method Run(). If that object also has
+// CompareWithReplay(), a replay of the written records must reproduce the state at the end.
 template <typename MakeHarness>
 std::string PlayTranscript(const std::string& text, MakeHarness make_harness) {
   std::istringstream in(text);
@@ -49,7 +73,8 @@ std::string PlayTranscript(const std::string& text, MakeHarness make_harness) {
   }
   EXPECT_EQ(commands, "") << "the last commands have no expected output";
   EXPECT_NE(harness, nullptr) << "the file contains no commands";
-  if (harness != nullptr) {
+  if constexpr (requires { harness->CompareWithReplay(); }) {
+    if (harness == nullptr) return result;
     harness->Run("commit-writes");
     EXPECT_EQ(harness->CompareWithReplay(), "");
   }
@@ -79,4 +104,4 @@ inline std::vector<std::filesystem::path> TranscriptFiles(const std::filesystem:
   return files;
 }
 
-}  // namespace dohle::coordinator
+}  // namespace dohle
