@@ -1,8 +1,11 @@
 #include "broker/replica/log_directories.h"
 
+#include "absl/container/flat_hash_set.h"
 #include "broker/replica/closing_logs.h"
+#include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
@@ -100,6 +103,32 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
   };
   co_await OnIoThread(env_.blocking_pool, describe);
   co_return summaries;
+}
+
+env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary& described) {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  auto count = [&]() -> int32_t {
+    const auto entries = env_.file_system.List(described.path);
+    if (!entries.ok()) return -1;
+    absl::flat_hash_set<TopicPartition> listed;
+    for (const PartitionSummary& partition : described.partitions) listed.insert(partition.partition);
+    int32_t copies = 0;
+    for (const env::DirectoryEntry& entry : *entries) {
+      const auto name = storage::ParsePartitionDirectoryName(entry.name);
+      if (!name) continue;
+      if (name->kind == storage::PartitionDirectoryKind::kStray) {
+        const auto files = env_.file_system.List(env::JoinPath(described.path, entry.name));
+        if (!files.ok()) return -1;
+        for (const env::DirectoryEntry& file : *files)
+          copies += file.name == storage::kUnverifiedFile ? 1 : 0;
+      } else if (logs_.DirectoryOf(name->partition) && !listed.contains(name->partition) &&
+                 name->kind == storage::PartitionDirectoryKind::kCurrent) {
+        ++copies;  // The broker has stopped serving this replica, and may be about to set it aside.
+      }
+    }
+    return copies;
+  };
+  co_return co_await OnIoThread(env_.blocking_pool, count);
 }
 
 env::Task<Status> LogDirectories::WriteCheckpoints(std::optional<DirectoryId> only) {

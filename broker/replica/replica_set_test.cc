@@ -392,5 +392,24 @@ TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerificati
   EXPECT_EQ(copies[0].segments.at(0).end_offset, Offset(3));
 }
 
+TEST_F(ReplicaSetTest, CountsTheCopiesThatAreNotVerified) {
+  Publish(true);
+  Assign(0, {kSelf, kTwo}, kSelf);
+  Publish();
+  Append(0);
+  LogDirectories& directories = replicas_->directories();
+  DirectorySummary described = Run(directories.Describe()).at(0);
+  const std::string copy = Path() + "/t-1." + std::string(32, '0') + "-stray";
+  ASSERT_TRUE(directory_.file_system().CreateDirectories(copy).ok());
+  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 0);
+  const std::string mark = env::JoinPath(copy, storage::kUnverifiedFile);
+  ASSERT_TRUE(directory_.file_system().WriteFileAtomically(mark, "damaged").ok());
+  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 1);
+  described.partitions.clear();
+  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), 2) << "a log that is being removed counts too";
+  described.path += "/missing";
+  EXPECT_EQ(Run(directories.CountUnverifiedCopies(described)), -1);
+}
+
 }  // namespace
 }  // namespace dohle::replica

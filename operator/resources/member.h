@@ -23,6 +23,19 @@ enum class Removal {
   kDone,
 };
 
+// States whether a broker's volumes hold former replicas of tiered topics whose objects it has not verified yet. They
+// may be the last copy of records. A stopped broker cannot report them, so its claims record its last report.
+enum class UnverifiedCopies {
+  kNotTiered,  // The Cluster has no object storage, or the node is a dedicated controller.
+  kUnknown,    // The broker has not been drained, or it has never reported.
+  kPossible,   // The drain has begun, and the broker has copies or may have made some since its last report.
+  kNone,
+};
+
+inline bool MayExist(UnverifiedCopies copies) {
+  return copies == UnverifiedCopies::kUnknown || copies == UnverifiedCopies::kPossible;
+}
+
 // The main role of a node, which follows from its ID.
 enum class Role {
   // The node serves clients. It may also have the controller role (see Quorum::IsController).
@@ -51,6 +64,7 @@ struct Member {
   // even if `removal` is kNone, so that cancelling a removal overwrites the recorded stage with "none".
   // The claims of a node whose removal never started do not get the annotation.
   bool marked = false;
+  UnverifiedCopies copies = UnverifiedCopies::kNotTiered;
 
   Role role() const { return RoleOf(id); }
   friend bool operator==(const Member&, const Member&) = default;

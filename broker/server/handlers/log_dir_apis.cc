@@ -180,6 +180,9 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
       continue;
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
+    // The count reads the whole directory, and it only matters before a drained broker loses its volume.
+    if (result.is_cordoned)
+      result.unverified_copies = co_await replicas.directories().CountUnverifiedCopies(directory);
     std::map<std::string, DescribeLogDirsResponse::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
       const int32_t index = partition.partition.value();

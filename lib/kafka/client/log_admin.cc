@@ -51,6 +51,7 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.total_bytes = result.total_bytes;
   dir.usable_bytes = result.usable_bytes;
   dir.cordoned = result.is_cordoned;
+  dir.unverified_copies = result.unverified_copies;
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.is_future_key) continue;

@@ -34,6 +34,9 @@ struct LogDirDescription {
   bool cordoned = false;
   // The replicas in this directory, excluding future replicas that are still being moved into it.
   std::vector<ReplicaSize> replicas;
+  // The number of former replicas that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
+  // reports it, and only for a cordoned directory.
+  int32_t unverified_copies = -1;
 };
 struct LogDirs {
   std::vector<LogDirDescription> dirs;

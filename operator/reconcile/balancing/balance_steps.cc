@@ -132,10 +132,10 @@ class Steps {
     }
     const BalanceBlock* block = DrainBlock(plan);
     const bool stalled = wave.waiting > 0 && wave.in_progress == 0;
-    steps_.push_back(WaitingReplacement(broker.value(), reason,
-                                        block != nullptr ? block->message
-                                        : stalled        ? wave.wait_reason
-                                                         : StopBlocker(topology, broker)));
+    std::string blocker = block != nullptr ? block->message
+                          : stalled        ? wave.wait_reason
+                                           : StopBlocker(topology, broker);
+    if (!blocker.empty()) steps_.push_back(WaitingReplacement(broker.value(), reason, std::move(blocker)));
   }
 
   void RequestApproval(const BalancePlan& plan, const std::string& id) {

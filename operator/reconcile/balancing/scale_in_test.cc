@@ -137,7 +137,7 @@ TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
     auto steps =
         PlanMembers(cluster, membership, DesiredObjects(cluster, membership, live_, {}), live_, &*topology_);
-    return ToText(PlanClaimRemoval(cluster, membership, live_)) + ToText(steps);
+    return ToText(PlanClaimRemoval(cluster, membership, live_, &*topology_)) + ToText(steps);
   };
   const std::string budget =
       "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from the desired "

@@ -222,7 +222,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Grow, replace and delete volumes.
   const PlannedSteps growth = PlanVolumeGrowth(volumes, desired.objects);
   const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, live, topology);
-  const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live);
+  const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live, topology);
 
   // Decide which of the nodes that need a restart get it now.
   NeededRestarts needed = FindNeededRestarts(observed, volumes, objects, windows);

@@ -86,7 +86,7 @@ std::string Steps(const ClusterResource& cluster, const LiveObjects& live, TestT
       steps, [](const PlannedStep& step) { return step.object()->resource == k8s::kPodDisruptionBudgets; });
   return ToText(steps) +
          ToText(PlanScale(cluster, membership, pods, &*topology, resources::Addressing::kDns)) +
-         ToText(PlanClaimRemoval(cluster, membership, live)) +
+         ToText(PlanClaimRemoval(cluster, membership, live, &*topology)) +
          ToText(VolumeReplacementSteps(cluster, membership, live, &*topology)) +
          ToText(RefusedControllers(cluster, membership));
 }

@@ -68,7 +68,8 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
   std::vector<resources::Member> members = membership.members;
   if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete) {
     std::erase_if(members, [](const resources::Member& member) {
-      return member.role() == Role::kBroker && member.removal == resources::Removal::kDone;
+      return member.role() == Role::kBroker && member.removal == resources::Removal::kDone &&
+             !MayExist(member.copies);
     });
   }
   std::vector<resources::DesiredObject> desired =

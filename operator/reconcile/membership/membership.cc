@@ -110,19 +110,24 @@ std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32
 }
 
 // Returns the next removal state of `member`.
-Removal NextRemoval(const Member& member, bool leaves, bool has_pod, const Topology* topology) {
+Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, bool has_pod,
+                    const Topology* topology) {
   const NodeId id(member.id);
+  // A broker that is down cannot verify anything, so it is removed and its claims are kept.
+  const bool verifies = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete &&
+                        MayExist(member.copies) && topology != nullptr && IsServing(*topology, id);
   switch (member.removal) {
     case Removal::kNone:
       return leaves ? Removal::kDraining : Removal::kNone;
     case Removal::kDraining:
       if (topology == nullptr) return Removal::kDraining;
-      if (leaves) return IsRemovable(*topology, id) ? Removal::kStopping : Removal::kDraining;
+      if (leaves) return IsRemovable(*topology, id) && !verifies ? Removal::kStopping : Removal::kDraining;
       return RejectsNewReplicas(*topology, id) ? Removal::kDraining : Removal::kNone;
     case Removal::kStopping:
       // Replicas may have been assigned before the controller learned of the cordon. They must move away
       // first.
-      if (!leaves || (topology != nullptr && !IsRemovable(*topology, id))) return Removal::kDraining;
+      if (!leaves || verifies || (topology != nullptr && !IsRemovable(*topology, id)))
+        return Removal::kDraining;
       return topology != nullptr && !has_pod && FindBroker(*topology, id) == nullptr ? Removal::kDone
                                                                                      : Removal::kStopping;
     case Removal::kDone:
@@ -172,7 +177,10 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
   std::map<int32_t, Member> members = data.brokers;
   std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
   AddMissingMembers(cluster, data, quorum, topology, &members);
-  for (const auto& [id, member] : members) membership.members.push_back(member);
+  for (auto& [id, member] : members) {
+    member.copies = CopiesOf(cluster, member, topology);
+    membership.members.push_back(member);
+  }
 
   membership.leaving = SurplusBrokers(cluster, members);
   DOHLE_CHECK(std::ssize(members) - std::ssize(membership.leaving) == cluster.spec.brokers);
@@ -193,10 +201,11 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
   for (Member& member : membership.members) {
     const bool has_pod = HasPod(cluster, live, member.id);
     const bool replacing = membership.IsReplacingVolumes(member.id);
-    member.removal = replacing ? NextReplacementState(
-                                     member, has_pod,
-                                     AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
-                               : NextRemoval(member, membership.IsLeaving(member.id), has_pod, topology);
+    member.removal =
+        replacing
+            ? NextReplacementState(member, has_pod,
+                                   AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
+            : NextRemoval(cluster, member, membership.IsLeaving(member.id), has_pod, topology);
     if (replacing && membership.broker_replacement.down) member.removal = Removal::kStopping;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a

@@ -212,7 +212,7 @@ std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membersh
                                   const LiveObjects& live) {
   std::vector<int32_t> removed;
   for (const Member& member : membership.brokers()) {
-    if (member.removal == Removal::kDone) removed.push_back(member.id);
+    if (member.removal == Removal::kDone && !MayExist(member.copies)) removed.push_back(member.id);
   }
   for (const auto& [id, member] : ReadClaims(cluster, live).controllers) {
     if (member.removal == Removal::kDone && membership.IsLeaving(id) && !HasPod(cluster, live, id))
@@ -242,9 +242,24 @@ PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& members
 }
 
 PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                              const LiveObjects& live) {
+                              const LiveObjects& live, const Topology* topology) {
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return {};
   PlannedSteps steps;
+  for (const auto& [id, recorded] : ReadClaims(cluster, live).brokers) {
+    if (!MayExist(CopiesOf(cluster, recorded, topology))) continue;
+    const bool kept = recorded.removal == Removal::kDone && membership.Find(id) == nullptr;
+    const bool verifies = membership.IsLeaving(id) && membership.Find(id)->runs && topology != nullptr &&
+                          IsRemovable(*topology, NodeId(id));
+    if (!kept && !verifies) continue;
+    const char* advice = kept ? "; add the broker again, or delete its claims if their data is not needed"
+                              : "; to remove the broker now, set spec.storage.scaleDownPolicy to Retain";
+    steps.push_back(
+        {.description = {"DeleteClaim", resources::NodeObjectText(id),
+                         "spec.storage.scaleDownPolicy is Delete", std::string(kCopiesNotVerified) + advice},
+         .waiting = true,
+         .background = kept,
+         .long_wait = kept});
+  }
   for (const int32_t id : RemovedNodes(cluster, membership, live)) {
     const char* reason = resources::IsDedicated(id)
                              ? "the claim's controller has left the quorum and has been removed"

@@ -33,9 +33,10 @@ PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& members
 PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
                        const Topology* topology, int64_t now_ms);
 
-// Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete.
+// Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete. A step
+// explains each wait for a broker that may hold unverified tiered copies.
 PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                              const LiveObjects& live);
+                              const LiveObjects& live, const Topology* topology);
 
 // Explains the removal state of each member, by ID, for the steps that record that state on its claims.
 std::map<int32_t, std::string> RemovalReasons(const Membership& membership);

@@ -66,8 +66,10 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
                                      const Topology* topology) {
   // The balance planner drains the broker and reports its progress.
   if (topology != nullptr && member.role() == Role::kBroker && member.runs &&
-      RejectsNewReplicas(*topology, NodeId(member.id)))
-    return {};
+      RejectsNewReplicas(*topology, NodeId(member.id))) {
+    if (!MayExist(member.copies) || !StopBlocker(*topology, NodeId(member.id)).empty()) return {};
+    return {WaitingReplacement(member.id, reason, std::string(kCopiesNotVerified))};
+  }
   std::string blocker = ClaimDeletionBlocker(member, HasPod(cluster, live, member.id), topology);
   if (blocker.empty()) return DeleteClaims(cluster, member, live, reason);
   return {WaitingReplacement(member.id, reason, std::move(blocker))};
@@ -87,7 +89,7 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
       continue;
     }
     ids.push_back(member.id);
-    VolumeReplacement replacement{.node = member.id, .new_bytes = 0};
+    VolumeReplacement replacement{.node = member.id, .new_bytes = 0, .copies = member.copies};
     // The only controller never gives up its volume, even while it is not a voter.
     replacement.in_progress =
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
@@ -118,11 +120,13 @@ Removal NextReplacementState(const Member& member, bool has_pod, bool others_rea
     return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
   const NodeId id(member.id);
   if (stopping) {
-    const bool back = has_pod ? !StopBlocker(*topology, id).empty() : HoldsLastInSyncReplica(*topology, id);
+    const bool back = has_pod ? !StopBlocker(*topology, id, member.copies).empty()
+                              : HoldsLastInSyncReplica(*topology, id) || MayExist(member.copies);
     return back ? Removal::kDraining : Removal::kStopping;
   }
   const bool draining = member.removal == Removal::kDraining;
-  return draining && StopBlocker(*topology, id).empty() ? Removal::kStopping : Removal::kDraining;
+  return draining && StopBlocker(*topology, id, member.copies).empty() ? Removal::kStopping
+                                                                       : Removal::kDraining;
 }
 
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -15,6 +16,7 @@ namespace {
 using resources::Member;
 using resources::Quorum;
 using resources::Removal;
+using resources::UnverifiedCopies;
 
 void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
   if (!*quorum) {
@@ -49,6 +51,9 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
     member.marked = member.marked || !claim->meta.Annotation(resources::kRemovalAnnotation).empty();
     const Removal removal = resources::ReadRemoval(claim->meta);
     member.removal = std::max(member.removal, removal);
+    const std::string_view copies = claim->meta.Annotation(resources::kUnverifiedCopiesAnnotation);
+    if (removal != Removal::kNone && !copies.empty() && member.copies != UnverifiedCopies::kPossible)
+      member.copies = copies == "none" ? UnverifiedCopies::kNone : UnverifiedCopies::kPossible;
     std::optional<Quorum> quorum = resources::ReadQuorum(claim->meta);
     if (!quorum) continue;
     // The retained claim of a removed node is no longer updated, so this annotation may be stale.
@@ -65,6 +70,17 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
     if (!claim_state.quorum || rank(*quorum) > rank(*claim_state.quorum)) claim_state.quorum = quorum;
   }
   return claim_state;
+}
+
+UnverifiedCopies CopiesOf(const ClusterResource& cluster, const Member& recorded, const Topology* topology) {
+  using enum UnverifiedCopies;
+  if (!cluster.spec.object_storage || resources::IsDedicated(recorded.id)) return kNotTiered;
+  const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, NodeId(recorded.id));
+  if (broker != nullptr && broker->unverified_copies)
+    return *broker->unverified_copies == 0 ? kNone : kPossible;
+  // A report only stays true if no replica has left the broker since.
+  if (recorded.copies == kNone && recorded.removal == Removal::kDraining) return kPossible;
+  return recorded.copies == kNotTiered ? kUnknown : recorded.copies;
 }
 
 void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,

@@ -31,6 +31,10 @@ struct ClaimState {
 // the operator's finalizer, or while its node has a Pod that is not being deleted.
 ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
 
+// Combines the broker's current report with `recorded`, which comes from ReadClaims(). `topology` may be null.
+resources::UnverifiedCopies CopiesOf(const ClusterResource& cluster, const resources::Member& recorded,
+                                     const Topology* topology);
+
 // Removes the observers from `quorum` that were last caught up before the claim of their node's first volume
 // was created. That volume holds the metadata log. The quorum leader keeps reporting a node's previous disk
 // for minutes, and if that disk were added as a voter, it would never vote. `now_ms` is the wall-clock time.

@@ -41,6 +41,11 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
     const std::string brokers = NamedNodes("broker", s.membership.leaving);
     int64_t replicas = 0;
     for (const int32_t id : s.membership.leaving) replicas += ReplicasOn(s.topology, NodeId(id));
+    const bool verifies = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
+      return step.description.action == "DeleteClaim" && step.blocked() && !step.background;
+    });
+    if (replicas == 0 && verifies)
+      return Operation{"DrainingBrokers", "Waiting for the verification of the tiered records on " + brokers};
     if (replicas == 0) return Operation{"DrainingBrokers", "Stopping and unregistering " + brokers};
     return Operation{"DrainingBrokers", "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};
   }

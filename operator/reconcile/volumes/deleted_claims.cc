@@ -62,7 +62,8 @@ bool HasReadyPod(const StorageInput& input, int32_t id) {
 bool IsDispensable(const StorageInput& input, int32_t id) {
   return input.topology != nullptr && WipeBlocker(*input.topology, NodeId(id), WipeScope::kBroker).empty() &&
          std::ranges::all_of(input.members, [&](const resources::Member& other) {
-           return other.id == id || HasReadyPod(input, other.id);
+           return other.id == id ? other.copies != resources::UnverifiedCopies::kPossible
+                                 : HasReadyPod(input, other.id);
          });
 }
 
@@ -127,6 +128,18 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const OwnedOb
                      fmt::format("claim {} was deleted while it is in use", claim.meta.name.name));
 }
 
+// The record of a broker's unverified copies ends with its claims, so their volume must stay retained afterwards.
+std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, const OwnedObject& claim) {
+  const auto member = std::ranges::find(input.members, NodeOf(claim.meta), &resources::Member::id);
+  const OwnedObject* volume = RetainedVolumeOf(input.storage, claim);
+  if (member == input.members.end() || member->copies != resources::UnverifiedCopies::kPossible ||
+      volume == nullptr || volume->meta.Annotation(kPreviousPolicyAnnotation) != "Delete")
+    return std::nullopt;
+  return PatchVolume(*volume, PolicyPatch("Retain", RetainedVolumeOwner(input.cluster, input.live), "Retain"),
+                     "RetainVolume",
+                     "the volume may hold tiered records that are not verified, so it stays retained");
+}
+
 // Returns true if the deleted `claim` may hold data that the Cluster would use.
 bool IsNeeded(const StorageInput& input, const OwnedObject& claim,
               const std::vector<DesiredObject>& desired) {
@@ -157,6 +170,7 @@ PlannedStep FinishDeletion(const StorageInput& input, const OwnedObject& claim,
   std::string reason = "the Cluster needs no data from it";
   if (IsNeeded(input, claim, desired)) {
     if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
+    if (std::optional<PlannedStep> retain = RetainUnverifiedCopies(input, claim)) return *std::move(retain);
     reason = ReleaseReason(input, claim);
   }
   const std::string& name = claim.meta.name.name;

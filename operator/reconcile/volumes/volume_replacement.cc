@@ -146,6 +146,10 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
 // Returns an obstacle that the user must remove before the replacement can start, or "" if none is known.
 std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement, size_t members) {
   if (replacement.down && members > 1) {
+    if (replacement.copies == resources::UnverifiedCopies::kPossible) {
+      return fmt::format("{}; repair the node, or remove the annotation {} from its claims to give them up",
+                         kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation);
+    }
     const NodeId id(replacement.node);
     const std::string blocker =
         WipeBlocker(*topology, id, IsVoter(*topology, id) ? WipeScope::kBroker : WipeScope::kLostNode);
@@ -229,7 +233,7 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
   return plan;
 }
 
-std::string StopBlocker(const Topology& topology, NodeId id) {
+std::string StopBlocker(const Topology& topology, NodeId id, resources::UnverifiedCopies copies) {
   if (!RejectsNewReplicas(topology, id)) return "the broker has not been cordoned yet";
   int64_t left = 0, moving = 0;
   for (const PartitionInfo& partition : topology.partitions) {
@@ -244,7 +248,7 @@ std::string StopBlocker(const Topology& topology, NodeId id) {
     if (std::string blocker = PartitionWipeBlocker(topology, partition, id); !blocker.empty()) return blocker;
   }
   DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
-  return QuorumBlocker(topology, id);
+  return MayExist(copies) ? std::string(kCopiesNotVerified) : QuorumBlocker(topology, id);
 }
 
 std::string DeletionBlocker(const Topology& topology, NodeId id) {

@@ -18,14 +18,20 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/volumes/claim.h"
 #include "operator/reconcile/volumes/volume_size.h"
+#include "operator/resources/member.h"
 
 namespace dohle::reconcile {
+
+inline constexpr std::string_view kCopiesNotVerified =
+    "the broker has not reported that the object store has intact copies of the tiered records that it has "
+    "set aside";
 
 // Returns why the volume of `claim` must be replaced, or "" if it need not be. `size` is the result of
 // DesiredVolumeSize() for that claim.
@@ -41,6 +47,7 @@ struct VolumeReplacement {
   // volumes/heal_safety.h decides whether its data may be discarded.
   bool down = false;
   bool checked = true;  // False until the new volumes are known to be available (see volume_trial.h).
+  resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
 };
 
 struct VolumeReplacementPlan {
@@ -71,8 +78,9 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
 
 // Returns why broker `id` may not be stopped for the replacement yet, or "" if it may. The broker must be
 // cordoned, all movable replicas must have moved, and neither the remaining partitions nor the quorum may
-// depend on it.
-std::string StopBlocker(const Topology& topology, NodeId id);
+// depend on it. It must also have reported that it holds no unverified copies.
+std::string StopBlocker(const Topology& topology, NodeId id,
+                        resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered);
 // Returns why the volumes of the stopped node `id` may not be deleted yet, or "" if neither a partition nor
 // the quorum needs them.
 std::string DeletionBlocker(const Topology& topology, NodeId id);

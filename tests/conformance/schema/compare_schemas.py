@@ -20,6 +20,7 @@ EXTENSIONS = {
     ("AlterPartitionRequest", "catalog_request"),
     ("AlterPartitionResponse", "catalog_response"),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
+    ("DescribeLogDirsResponse", "unverified_copies"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
     ("ListPartitionReassignmentsRequest", "backup_request"),

@@ -1,0 +1,114 @@
+// Tests that a drained broker keeps its volume until it has reported that it holds no unverified tiered copies.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/membership/volume_replacement_steps.h"
+#include "operator/resources/node_requests.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Broker 3 is cordoned and has no replicas left.
+class UnverifiedCopiesTest : public testing::Test {
+ protected:
+  UnverifiedCopiesTest() {
+    cluster_.status.cluster_id = "the-cluster";
+    topology_.Topic("t", {{0, 1, 2}});
+  }
+
+  // Runs a few passes that change Pods and claims, and returns the steps of the last one.
+  std::string Settle() {
+    PlannedSteps steps;
+    for (int pass = 0; pass < 3; ++pass) {
+      const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
+      steps =
+          PlanMembers(cluster_, membership, SizedObjects(cluster_, membership, live_), live_, &*topology_);
+      steps = Concatenate(steps, PlanClaimRemoval(cluster_, membership, live_, &*topology_));
+      steps = Concatenate(steps, VolumeReplacementSteps(cluster_, membership, live_, &*topology_));
+      for (const PlannedStep& step : steps) {
+        if (!step.runnable()) continue;
+        if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);
+        if (step.deletion() == nullptr) continue;
+        live_[step.object()->resource.plural].erase(step.object()->name);
+        if (step.object()->name.name.starts_with("data-")) lost_volume_ = true;
+      }
+      if (FindBroker(*topology_, NodeId(3)) != nullptr) topology_.Cordon(3);
+    }
+    return ToText(steps);
+  }
+  void RequestNewVolumes() {
+    cluster_.meta.annotations = {{resources::ReplaceVolumesAnnotation(3), "uid-of-data-quickstart-3"}};
+  }
+  void Report(std::optional<int32_t> copies) { topology_.Broker(3).unverified_copies = copies; }
+  void GoDown() {
+    Report(std::nullopt);
+    topology_.Fence(3);
+    live_["pods"].erase({"ns", "quickstart-broker-3"});
+  }
+
+  ClusterResource cluster_ = TestCluster(
+      R"({"brokers":4,"objectStorage":{"url":"s3://bucket/prefix"},"storage":{"scaleDownPolicy":"Delete"}})");
+  LiveObjects live_ = ConvergedObjects(cluster_);
+  TestTopology topology_{{0, 1, 2, 3}, {0, 1, 2}};
+  bool lost_volume_ = false;
+};
+
+TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
+  cluster_.spec.brokers = 3;
+  for (const std::optional<int32_t> copies : {std::optional<int32_t>(), std::optional(2)}) {
+    Report(copies);
+    EXPECT_THAT(Settle(), testing::HasSubstr("has not reported that the object store has intact copies"));
+    EXPECT_TRUE(HasPod(cluster_, live_, 3));
+  }
+  Report(0);
+  Settle();
+  EXPECT_FALSE(HasPod(cluster_, live_, 3));
+  GoDown();
+  topology_->brokers.pop_back();
+  Settle();
+  EXPECT_TRUE(lost_volume_);
+}
+
+TEST_F(UnverifiedCopiesTest, ABrokerThatNeverReportsIsRemovedButKeepsItsVolume) {
+  cluster_.spec.brokers = 3;
+  GoDown();
+  Settle();
+  topology_->brokers.pop_back();
+  EXPECT_THAT(Settle(), testing::HasSubstr("delete its claims if their data is not needed"));
+  EXPECT_TRUE(ComputeMembership(cluster_, live_, &*topology_).leaving.empty());
+  EXPECT_FALSE(lost_volume_);
+}
+
+TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
+  RequestNewVolumes();
+  topology_.Topic("late", {{3}});
+  Report(0);
+  Settle();
+  topology_->partitions.pop_back();
+  GoDown();
+  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
+  topology_.Broker(3).fenced = false;
+  Report(1);
+  EXPECT_THAT(Settle(), testing::HasSubstr("has not reported"));
+  EXPECT_FALSE(lost_volume_);
+  Report(0);
+  Settle();
+  GoDown();
+  topology_.SetLag(3, 60'000);
+  Settle();
+  EXPECT_TRUE(lost_volume_);
+}
+
+TEST_F(UnverifiedCopiesTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
+  GoDown();
+  topology_.SetLag(3, 60'000);
+  RequestNewVolumes();
+  Settle();
+  EXPECT_TRUE(lost_volume_);
+}
+
+}  // namespace
+}  // namespace dohle::reconcile
