@@ -49,6 +49,18 @@ def _await_ready(world, kind, name, status):
     return world.until(kind, name, lambda o: condition(o).get("status") == status, f"Ready is {status}", LONG)
 
 
+def test_frozen_broker_is_reported_within_seconds(world):
+    """The Pod stays ready for half a minute, and an idle Cluster is reconciled only every ten seconds."""
+    for broker in (2, 0):
+        world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Ready", "Ready", LONG)
+        with _frozen(world, broker):
+            cluster = world.until(
+                "Cluster", "main", lambda c: c["status"]["phase"] == "Degraded", "Degraded", 8
+            )
+            contains(condition(cluster, "Degraded")["message"], f"Broker {broker} is offline", "the message")
+            equal(2, cluster["status"]["readyReplicas"], "the number of ready brokers")
+
+
 def test_frozen_majority_makes_the_figures_unknown(world):
     with _frozen(world, 1, 2):
         contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "recover-quorum", "the message")

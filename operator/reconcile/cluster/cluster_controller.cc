@@ -98,6 +98,23 @@ LiveObjects ClusterController::LiveOf(const k8s::ObjectName& cluster) const {
 void ClusterController::Watch(env::StopSignal& stop) {
   env::Spawn(context_.executor, clusters_.Run(stop));
   for (const Kind& kind : kinds_) env::Spawn(context_.executor, kind.informer->Run(stop));
+  env::Spawn(context_.executor, WatchBrokers(&stop));
+}
+
+env::Task<void> ClusterController::WatchBrokers(env::StopSignal* stop) {
+  for (;;) {
+    const bool stopped = co_await stop->SleepFor(kClusterPoll);
+    if (stopped) co_return;
+    for (const auto& [name, cluster] : clusters_.all()) {
+      if (checking_.insert(name).second) env::Spawn(context_.executor, CheckBrokers(name));
+    }
+  }
+}
+
+env::Task<void> ClusterController::CheckBrokers(k8s::ObjectName cluster) {
+  const bool changed = co_await reconciler_.HaveBrokersChanged(cluster);
+  if (changed) Wake(cluster);
+  checking_.erase(cluster);
 }
 
 void ClusterController::StartReconciling() {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/env/with_timeout.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
@@ -16,6 +17,14 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr absl::Duration kObserveTimeoutWithMissingNodes = absl::Seconds(3);
+constexpr absl::Duration kBrokerListTimeout = absl::Milliseconds(1500);
+
+std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
+
+void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* addresses) {
+  std::stable_partition(addresses->begin(), addresses->end(),
+                        [&](const KafkaAddress& address) { return address.bootstrap == responder; });
+}
 
 // Returns true if the Cluster has dedicated controllers, and at most half of them are ready.
 bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& live) {
@@ -85,6 +94,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   LearnClusterId(*cluster, observed.live, context_.env.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
+  FindDroppedBrokers(pods, &observation);
   observation.listeners =
       ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
   observation.local_mode = dependencies_.options.addressing != resources::Addressing::kDns;
@@ -153,12 +163,13 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // short timeout, so that the missing Pod is recreated soon.
   const bool quorum_in_doubt = LacksControllerMajority(*cluster, live_(cluster->meta.name));
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
-  absl::Duration timeout =
-      all_brokers_ready && !quorum_in_doubt ? absl::InfiniteDuration() : kObserveTimeoutWithMissingNodes;
   History& history = histories_[cluster->meta.name];
-  std::stable_partition(addresses.begin(), addresses.end(), [&](const KafkaAddress& address) {
-    return address.bootstrap == history.last_responder;
-  });
+  const bool unresponsive = std::exchange(history.unresponsive, false);
+  absl::Duration timeout = all_brokers_ready && !quorum_in_doubt && !unresponsive
+                               ? absl::InfiniteDuration()
+                               : kObserveTimeoutWithMissingNodes;
+  history.addresses.clear();
+  PreferResponder(history.last_responder, &addresses);
   for (const KafkaAddress& address : addresses) {
     // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
     // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
@@ -178,12 +189,53 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
                                        &observation->topology.quorum);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
+    history.addresses = addresses;
+    history.serving.clear();
+    for (const BrokerInfo& broker : observation->topology.brokers) {
+      if (!broker.fenced) history.serving.push_back(broker.id);
+    }
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
     env::Task<StatusOr<std::vector<kafka::Loss>>> losses_task = dependencies_.kafka.DescribeLosses(address);
     auto losses = co_await env::WithTimeout(kObserveTimeoutWithMissingNodes, std::move(losses_task));
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
   }
+}
+
+void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
+                                         ClusterObservation* observation) {
+  const Topology* topology = observation->observed_topology();
+  if (topology == nullptr) return;
+  std::map<NodeId, std::string>& served = histories_[observation->cluster->meta.name].served;
+  for (const PodState& pod : before) {
+    if (pod.started && IsServing(*topology, pod.id)) served[pod.id] = ProcessOf(pod);
+  }
+  for (const PodState& pod : observation->brokers()) {
+    if (pod.started && !pod.deleting && !IsServing(*topology, pod.id) && served[pod.id] == ProcessOf(pod))
+      observation->dropped_out.push_back(pod.id);
+  }
+}
+
+env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {
+  auto history = histories_.find(cluster);
+  if (history == histories_.end() || history->second.addresses.empty()) co_return false;
+  std::vector<KafkaAddress> addresses = history->second.addresses;
+  PreferResponder(history->second.last_responder, &addresses);
+  // Two brokers suffice to get past a frozen one.
+  if (addresses.size() > 2) addresses.resize(2);
+  for (const KafkaAddress& address : addresses) {
+    env::Task<StatusOr<std::vector<NodeId>>> request = dependencies_.kafka.ServingBrokers(address);
+    const auto serving = co_await env::WithTimeout(kBrokerListTimeout, std::move(request));
+    history = histories_.find(cluster);
+    if (history == histories_.end() || absl::IsUnimplemented(serving.status()) ||
+        absl::IsCancelled(serving.status()))
+      co_return false;
+    if (!serving.ok()) continue;
+    history->second.last_responder = address.bootstrap;
+    co_return *serving != history->second.serving;
+  }
+  history->second.unresponsive = true;
+  co_return true;
 }
 
 void ClusterObserver::Forget(const k8s::ObjectName& cluster) {

@@ -70,6 +70,10 @@ class ClusterObserver {
   env::Task<ClusterSnapshot> Observe(std::shared_ptr<const ClusterResource> cluster,
                                      std::shared_ptr<const ClientSecurity> security);
 
+  // Returns true if other brokers serve than in the last observation, or if none responds any more. Kubernetes needs
+  // half a minute to notice a frozen broker, so the controller calls this between passes. It may overlap Observe().
+  env::Task<bool> HaveBrokersChanged(k8s::ObjectName cluster);
+
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
   // progress for that Cluster.
   void Forget(const k8s::ObjectName& cluster);
@@ -80,6 +84,12 @@ class ClusterObserver {
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
+    std::vector<KafkaAddress>
+        addresses;                // The ready brokers. It is empty if the last observation has failed.
+    std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
+    bool unresponsive = false;    // True if HaveBrokersChanged() has reached none of `addresses`.
+    std::map<NodeId, std::string>
+        served;  // Identifies the last process of each broker that was seen to serve.
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
     bool may_retain_volumes = true;  // False once no retained PersistentVolume is known to be left.
@@ -89,6 +99,9 @@ class ClusterObserver {
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
+
+  // Sets `observation->dropped_out`. `before` holds the brokers' Pods from before the topology was read.
+  void FindDroppedBrokers(const std::vector<PodState>& before, ClusterObservation* observation);
 
   // Sets `observation->object_storage`, and discounts the uploaded bytes in its topology.
   env::Task<void> ObserveObjectStorage(std::vector<PodState> brokers, ClusterObservation* observation);

@@ -48,6 +48,10 @@ class ClusterReconciler {
   // the pass first writes that field (see broker_count_writer.h), even if the Cluster is paused. Passes for
   // one Cluster must not overlap.
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
+  // See ClusterObserver::HaveBrokersChanged().
+  env::Task<bool> HaveBrokersChanged(k8s::ObjectName name) {
+    return observer_.HaveBrokersChanged(std::move(name));
+  }
   // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
   void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,
                        const k8s::ObjectMeta* meta) {

@@ -10,6 +10,7 @@
 #include "lib/base/parse_number.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/loss_admin.h"
+#include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 
@@ -219,6 +220,16 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
       lists_due_until_[topology.cluster_id] = clock_.Now() + kTopicConfigCacheTtl;
   }
   co_return topology;
+}
+
+env::Task<StatusOr<std::vector<NodeId>>> KafkaAdminControl::ServingBrokers(KafkaAddress bootstrap) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
+  // This also refreshes the client's view, so that the next observation sends nothing to a frozen broker.
+  DOHLE_CO_ASSIGN_OR_RETURN(const client::ClusterView view, co_await client::ServingBrokers(kafka->client));
+  std::vector<NodeId> ids;
+  for (const client::BrokerAddress& broker : view.brokers) ids.push_back(broker.id);
+  std::ranges::sort(ids);
+  co_return ids;
 }
 
 bool HasThrottle(const Topology& topology) {

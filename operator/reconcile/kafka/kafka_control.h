@@ -36,6 +36,10 @@ class KafkaControl {
   // that does not describe its log directories is marked as `silent`, and is not cordoned. The traffic of the
   // partitions is not measured here (see PartitionInfo::steady_traffic).
   virtual env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) = 0;
+  // Returns the brokers that are not fenced, sorted by ID. It costs far less than Observe().
+  virtual env::Task<StatusOr<std::vector<NodeId>>> ServingBrokers(KafkaAddress /*bootstrap*/) {
+    co_return MakeStatus(StatusCode::kUnimplemented, "the brokers cannot be listed");
+  }
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.
   virtual env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) = 0;

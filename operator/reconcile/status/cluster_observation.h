@@ -16,6 +16,7 @@
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/networking/gateway_routes.h"
@@ -49,6 +50,8 @@ struct ClusterObservation {
   ClusterPlan plan;
   Membership membership;
   std::vector<PodState> pods;  // The result of NodePods().
+  // The brokers that the controller has fenced although their process has served and is still running.
+  std::vector<NodeId> dropped_out;
   // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
   // kFailedPrecondition if no broker was ready.
   Status observe_status;
@@ -78,10 +81,18 @@ struct ClusterObservation {
 
   std::span<const PodState> brokers() const { return WithRole(pods, Role::kBroker); }
   std::span<const PodState> controllers() const { return WithRole(pods, Role::kController); }
-  int32_t ready_brokers() const {
-    return static_cast<int32_t>(std::ranges::count_if(brokers(), &PodState::ready));
+  // The Pod of a frozen broker stays ready long after the controller has fenced the broker.
+  bool serves(const PodState& pod) const {
+    const BrokerInfo* broker = observe_status.ok() ? FindBroker(topology, pod.id) : nullptr;
+    return pod.ready && (broker == nullptr || !broker->fenced);
   }
-  bool all_ready() const { return std::ranges::all_of(pods, &PodState::ready); }
+  int32_t ready_brokers() const {
+    return static_cast<int32_t>(
+        std::ranges::count_if(brokers(), [this](const PodState& pod) { return serves(pod); }));
+  }
+  bool all_ready() const {
+    return std::ranges::all_of(pods, [this](const PodState& pod) { return serves(pod); });
+  }
   // Returns the topology, or null if the cluster could not be observed.
   const Topology* observed_topology() const { return observe_status.ok() ? &topology : nullptr; }
 };

@@ -205,7 +205,8 @@ api::ClusterPhase PhaseOf(const ClusterObservation& s, const ConditionValue& rea
 template <typename NodeStatus>
 NodeStatus NodeStatusOf(const ClusterObservation& s, const PodState& pod) {
   const std::string version = s.versions.contains(pod.id) ? s.versions.at(pod.id) : "";
-  return {.id = pod.id.value(), .pod = pod.name, .node = pod.node, .version = version, .ready = pod.ready};
+  return {
+      .id = pod.id.value(), .pod = pod.name, .node = pod.node, .version = version, .ready = s.serves(pod)};
 }
 
 std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s, const ClusterSummary* summary) {

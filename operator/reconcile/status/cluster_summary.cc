@@ -8,7 +8,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// The operator judges the quorum by its Pods, so the result has no voters.
+// The diagnosis names the missing voters itself, so the result has none.
 kafka::health::Observation HealthObservationOf(const Topology& topology) {
   using enum kafka::health::BrokerState;
   kafka::health::Observation observed;

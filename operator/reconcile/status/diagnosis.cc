@@ -293,6 +293,12 @@ class ProblemFinder {
                   /*transient=*/true});
     }
     for (const kafka::health::Problem& problem : summary_->health.problems) {
+      if (problem.kind == HealthKind::kOfflineBroker) {
+        // No restart explains a broker that has dropped out, so it gets no grace period.
+        const bool dropped_out = Has(s_.dropped_out, problem.node);
+        if (dropped_out || IsPodReady(problem.node))
+          Add({kReasonUnreachable, MessageOf(problem), !dropped_out});
+      }
       if (problem.kind != HealthKind::kSilentBroker || !IsPodReady(problem.node)) continue;
       Add({.reason = kReasonUnreachable,
            .message = fmt::format(

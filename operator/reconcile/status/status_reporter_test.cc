@@ -252,5 +252,17 @@ TEST_F(StatusReporterTest, ReportsTheMostSevereAilment) {
   EXPECT_EQ(Condition("Degraded").message, "broker 2");
 }
 
+TEST_F(StatusReporterTest, AFrozenBrokerIsReportedAtOnceAlthoughItsPodIsReady) {
+  ReportAfter(1);
+  topology_.Fence(4);
+  EXPECT_THAT(ReportAfter(1), ::testing::EndsWith("Ready=True Degraded=False"))
+      << "the broker may have just started";
+  observed_.dropped_out = {NodeId(4)};
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=True Degraded=True");
+  EXPECT_THAT(Condition("Degraded").message, ::testing::StartsWith("Broker 4 is offline."));
+  EXPECT_EQ(Condition("Ready").message, "4 of 5 brokers are serving.");
+  EXPECT_FALSE(status_.brokers[4].ready);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
