@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/reconcile/backup/backup_controller.h"
-#include "operator/reconcile/backup/cluster_restorer.h"
+#include "operator/reconcile/backup/restore_driver.h"
 #include "operator/reconcile/backup/restored_objects.h"
 #include "operator/reconcile/ownership/attachment.h"
 #include "operator/reconcile/topic/topic_restore.h"

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "lib/env/with_timeout.h"
+#include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
-#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/volumes/unbound_claims.h"
 

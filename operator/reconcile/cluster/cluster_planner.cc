@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/reconcile/backup/cluster_restorer.h"
+#include "operator/reconcile/adoption/volume_identity.h"
+#include "operator/reconcile/backup/restore_driver.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
@@ -25,7 +26,6 @@
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
-#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/rolling/proven_revision.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/live_objects.h"

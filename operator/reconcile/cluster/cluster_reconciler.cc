@@ -16,6 +16,9 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/encode.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/adoption/adoption.h"
+#include "operator/reconcile/adoption/cluster_deletion.h"
+#include "operator/reconcile/adoption/restore_record.h"
 #include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/message_text.h"
@@ -25,9 +28,6 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
-#include "operator/reconcile/restore/adoption.h"
-#include "operator/reconcile/restore/cluster_deletion.h"
-#include "operator/reconcile/restore/restore_record.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/records_lost.h"
 #include "operator/reconcile/status/cluster_status.h"
@@ -212,7 +212,7 @@ ClusterReconciler::State& ClusterReconciler::StateOf(const ClusterResource& clus
   State state{cluster.meta.uid, ClusterPlanner({context_.env.clock, d.options, expected_, rolls_, d.copies}),
               CertificateKeeper({context_.client, context_.events, context_.env.clock, d.options,
                                  credentials_, d.fetch_certificates}),
-              ClusterRestorer(context_, d.options, cluster)};
+              RestoreDriver(context_, d.options, cluster)};
   return states_.emplace(cluster.meta.name, std::move(state)).first->second;
 }
 

@@ -10,7 +10,7 @@
 #include <map>
 #include <memory>
 
-#include "operator/reconcile/backup/cluster_restorer.h"
+#include "operator/reconcile/backup/restore_driver.h"
 #include "operator/reconcile/certificates/certificate_keeper.h"
 #include "operator/reconcile/cluster/cluster_observer.h"
 #include "operator/reconcile/cluster/cluster_planner.h"
@@ -82,7 +82,7 @@ class ClusterReconciler {
     std::string uid;  // The UID of the Cluster that this state belongs to.
     ClusterPlanner planner;
     CertificateKeeper certificates;
-    ClusterRestorer restorer;
+    RestoreDriver restorer;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
     KafkaAddress bootstrap;              // The broker that responded in the previous pass, if any.

@@ -106,7 +106,7 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
   Json settings = {{"config", ConfigOfConfigMap(cluster, live)}};
   const bool lists_volumes = k8s::Find(k8s::ReadJson(cluster.stated_spec), "storage.volumes") != nullptr;
   for (const auto& [name, volume] : nodes.broker_volumes) {
-    // A claim that the spec does not list blocks its node (restore/volume_identity.h).
+    // A claim that the spec does not list blocks its node (adoption/volume_identity.h).
     if (!lists_volumes ||
         std::ranges::count(cluster.spec.storage.volumes, name, &api::StorageVolume::name) > 0)
       settings["storage"]["volumes"].push_back({{"name", name}});

@@ -296,7 +296,7 @@ Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& 
                              const Topology* topology, const StorageState* storage) {
   ClaimState data = ReadClaims(cluster, live);
   if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &data);
-  // Claims without annotations start with a provisional cluster id (see restore/volume_identity.h).
+  // Claims without annotations start with a provisional cluster id (see adoption/volume_identity.h).
   if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
   Membership membership = data.quorum ? ExistingMembership(cluster, live, data, topology, storage)
                                       : NewClusterMembership(cluster);

@@ -28,11 +28,11 @@ struct ClusterResource {
   // The earlier spec.objectStorage if `stated_spec` omits it, until no Pod uses it. It is also part of `spec`
   // until the status confirms that no topic is tiered.
   api::RawJson omitted_object_storage;
-  // The reconciler sets this while the nodes restore that point (see backup/cluster_restorer.h).
+  // The reconciler sets this while the nodes restore that point (see backup/restore_driver.h).
   std::optional<int64_t> restore_point;
 };
 
-// The annotation that holds a Cluster's restore record (see restore/restore_record.h).
+// The annotation that holds a Cluster's restore record (see adoption/restore_record.h).
 inline constexpr std::string_view kRestoreRecordAnnotation = "dohle.dev/restore-record";
 
 // Returns the restore record of `cluster`. It is empty if the annotation was copied from a Cluster of another

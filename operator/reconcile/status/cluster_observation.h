@@ -21,11 +21,11 @@
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/networking/gateway_routes.h"
 #include "operator/reconcile/plan/planned_step.h"
-#include "operator/reconcile/restore/restore_report.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/progress.h"
+#include "operator/reconcile/status/restore_report.h"
 #include "operator/reconcile/tiering/object_storage_report.h"
 
 namespace dohle::reconcile {

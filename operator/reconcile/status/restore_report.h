@@ -1,4 +1,4 @@
-// The state of a Cluster's restore from object storage. backup/cluster_restorer.h computes it, and the status of
+// The state of a Cluster's restore from object storage. backup/restore_driver.h computes it, and the status of
 // the Cluster shows it.
 #pragma once
 

@@ -1,4 +1,4 @@
-#include "operator/reconcile/restore/cluster_deletion.h"
+#include "operator/reconcile/adoption/cluster_deletion.h"
 
 #include <nlohmann/json.hpp>
 #include <string>
@@ -7,9 +7,9 @@
 #include "lib/base/log.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/resources/names.h"
 #include "operator/resources/secrets.h"
 

@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "lib/kafka/foreign_directory.h"
+#include "operator/reconcile/adoption/adoption.h"
+#include "operator/reconcile/adoption/restore_record.h"
+#include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
-#include "operator/reconcile/restore/adoption.h"
-#include "operator/reconcile/restore/restore_record.h"
-#include "operator/reconcile/restore/volume_identity.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 
 constexpr char kOldId[] = "AAAAAAAAQACAAAAAAAAACg", kOtherId[] = "AAAAAAAAQACAAAAAAAAACw";
 
-class RestoreTest : public testing::Test {
+class AdoptionTest : public testing::Test {
  protected:
   // Makes the broker `id` exit with a volume of `cluster_id`, or run without becoming ready if that is empty.
   void Start(int32_t id, const std::string& cluster_id) {
@@ -47,7 +47,7 @@ class RestoreTest : public testing::Test {
   LiveObjects live_ = ConvergedObjects(cluster_);
 };
 
-TEST_F(RestoreTest, ReplacesAStaleOwnerButNotAForeignOne) {
+TEST_F(AdoptionTest, ReplacesAStaleOwnerButNotAForeignOne) {
   OwnedObject pod = *FindPod(cluster_, live_, 0);
   EXPECT_TRUE(AdoptionPatch(cluster_, k8s::kPods, pod).is_null());
   cluster_.meta.uid = "restored";
@@ -63,7 +63,7 @@ TEST_F(RestoreTest, ReplacesAStaleOwnerButNotAForeignOne) {
   EXPECT_FALSE(IsPreparedClaim(k8s::kPersistentVolumeClaims, pod.meta));
 }
 
-TEST_F(RestoreTest, TheRecordReplacesTheStatusOfTheSameClusterOnly) {
+TEST_F(AdoptionTest, TheRecordReplacesTheStatusOfTheSameClusterOnly) {
   cluster_.status.upgrade.image = "proven";
   Json restored = RestoreRecordPatch(cluster_, live_);
   restored["metadata"]["name"] = "quickstart";
@@ -73,7 +73,7 @@ TEST_F(RestoreTest, TheRecordReplacesTheStatusOfTheSameClusterOnly) {
   EXPECT_EQ(ReadCluster(restored)->spec.brokers, 1);
 }
 
-TEST_F(RestoreTest, OneVolumeDecidesOnlyAfterTheOthersHaveProvenEmpty) {
+TEST_F(AdoptionTest, OneVolumeDecidesOnlyAfterTheOthersHaveProvenEmpty) {
   Start(0, "");
   Start(1, "");
   Start(2, kOldId);
@@ -83,7 +83,7 @@ TEST_F(RestoreTest, OneVolumeDecidesOnlyAfterTheOthersHaveProvenEmpty) {
   EXPECT_FALSE(Learn(60'000).quorum.formed);
 }
 
-TEST_F(RestoreTest, RecordsTheIdOfTheMajorityBeforeItDeletesPods) {
+TEST_F(AdoptionTest, RecordsTheIdOfTheMajorityBeforeItDeletesPods) {
   Start(0, kOtherId);
   Start(1, kOldId);
   Start(2, kOldId);
@@ -93,7 +93,7 @@ TEST_F(RestoreTest, RecordsTheIdOfTheMajorityBeforeItDeletesPods) {
               HasSubstr("AdoptClusterId Pod/quickstart-broker-2"));
 }
 
-TEST_F(RestoreTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
+TEST_F(AdoptionTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   cluster_.status.cluster_id = Learn(0).quorum.cluster_id;
   Start(0, kOtherId);
   Start(1, kOtherId);
@@ -110,7 +110,7 @@ TEST_F(RestoreTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   EXPECT_TRUE(steps[1].runnable());
 }
 
-TEST_F(RestoreTest, InitialVotersWaitForOtherNodesWithAdoptedClaims) {
+TEST_F(AdoptionTest, InitialVotersWaitForOtherNodesWithAdoptedClaims) {
   cluster_ = TestCluster(R"({"brokers":2})");
   live_ = ConvergedObjects(cluster_);
   Store(live_, k8s::kPersistentVolumeClaims, *FindClaim(cluster_, live_, "data", 1)->body,

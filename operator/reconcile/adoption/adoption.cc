@@ -1,4 +1,4 @@
-#include "operator/reconcile/restore/adoption.h"
+#include "operator/reconcile/adoption/adoption.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "operator/reconcile/backup/cluster_restorer.h"
+#include "operator/reconcile/backup/restore_driver.h"
 
 #include "operator/reconcile/membership/testing/test_objects.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
@@ -20,7 +20,7 @@ class DeletedDuringRestoreTest : public TopicPassTest {
     WriteLog client;
     const ControllerContext context{node_.env(), executor_, client, *this};
     const resources::Options options;
-    ClusterRestorer restorer(context, options, cluster_);
+    RestoreDriver restorer(context, options, cluster_);
     EXPECT_TRUE(Do(restorer.Prepare(&cluster_, &live_)));
     EXPECT_EQ(restorer.report().reason, kReasonRestoring);
     EXPECT_TRUE(restorer.report().preparation.empty()) << "The point must not be selected again.";

@@ -1,4 +1,4 @@
-#include "operator/reconcile/restore/restore_record.h"
+#include "operator/reconcile/adoption/restore_record.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 
 #include "lib/base/text_list.h"
 #include "operator/api/kinds.h"
+#include "operator/reconcile/adoption/cluster_deletion.h"
 #include "operator/reconcile/ownership/finalizers.h"
-#include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/state/internal_tls.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/resources/objects.h"

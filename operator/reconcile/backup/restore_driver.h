@@ -18,8 +18,8 @@
 #include "lib/backup/messages.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/kafka_control.h"
-#include "operator/reconcile/restore/restore_report.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/status/restore_report.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -35,11 +35,11 @@ void MarkRestoredClaims(const ClusterResource& cluster, const RestoreReport& rep
 void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* report);
 
 // Use one object for each Cluster. It is not thread-safe, and its tasks must not overlap.
-class ClusterRestorer {
+class RestoreDriver {
  public:
   // Continues from the status of `cluster`. The other arguments must outlive this object.
-  ClusterRestorer(const ControllerContext& context, const resources::Options& options,
-                  const ClusterResource& cluster);
+  RestoreDriver(const ControllerContext& context, const resources::Options& options,
+                const ClusterResource& cluster);
 
   // Advances the first stage, and sets `cluster->restore_point` during the second one. It must precede all other
   // work of a pass. The arguments must outlive the task.

@@ -1,4 +1,4 @@
-#include "operator/reconcile/backup/cluster_restorer.h"
+#include "operator/reconcile/backup/restore_driver.h"
 
 #include <fmt/format.h>
 
@@ -130,8 +130,8 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
   }
 }
 
-ClusterRestorer::ClusterRestorer(const ControllerContext& context, const resources::Options& options,
-                                 const ClusterResource& cluster)
+RestoreDriver::RestoreDriver(const ControllerContext& context, const resources::Options& options,
+                             const ClusterResource& cluster)
     : context_(context), options_(options) {
   if (const api::Condition* condition = api::FindCondition(cluster.status.conditions, kRestoredCondition)) {
     report_ = {condition->reason, condition->message, cluster.status.restore};
@@ -139,7 +139,7 @@ ClusterRestorer::ClusterRestorer(const ControllerContext& context, const resourc
   }
 }
 
-env::Task<void> ClusterRestorer::Prepare(ClusterResource* cluster, const LiveObjects* live) {
+env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjects* live) {
   report_.preparation.clear();
   const bool new_spec = std::exchange(generation_, cluster->meta.generation) != cluster->meta.generation;
   if (report_.complete() || !cluster->errors.empty()) co_return;
@@ -168,7 +168,7 @@ env::Task<void> ClusterRestorer::Prepare(ClusterResource* cluster, const LiveObj
   if (report_.in_progress() && report_.preparation.empty()) cluster->restore_point = report_.status->point;
 }
 
-env::Task<void> ClusterRestorer::RunPlanPod(const ClusterResource* cluster, const LiveObjects* live) {
+env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const LiveObjects* live) {
   const resources::ClusterContext subject{
       .meta = cluster->meta, .spec = cluster->spec, .options = options_, .restore_point = -1};
   const DesiredObject wanted = resources::BuildRestorePlanPod(subject);
@@ -214,7 +214,7 @@ env::Task<void> ClusterRestorer::RunPlanPod(const ClusterResource* cluster, cons
                         &report_);
 }
 
-env::Task<Status> ClusterRestorer::AcceptPlan(const ClusterResource* cluster, std::string response) {
+env::Task<Status> RestoreDriver::AcceptPlan(const ClusterResource* cluster, std::string response) {
   const StatusOr<backup::Response> parsed = backup::ParseResponse(response);
   if (backup::CauseOf(parsed.status()) == backup::ErrorCause::kTakeoverNeedsConsent) {
     SetRestoreCondition(kReasonTakeoverNeedsConsent, std::string(Message(parsed.status())), &report_);
@@ -245,8 +245,8 @@ env::Task<Status> ClusterRestorer::AcceptPlan(const ClusterResource* cluster, st
   co_return OkStatus();
 }
 
-env::Task<void> ClusterRestorer::Observe(const ClusterResource* cluster, std::vector<PodState> pods,
-                                         KafkaControl* kafka, KafkaAddress address) {
+env::Task<void> RestoreDriver::Observe(const ClusterResource* cluster, std::vector<PodState> pods,
+                                       KafkaControl* kafka, KafkaAddress address) {
   if (!cluster->restore_point) co_return;
   StatusOr<backup::BackupStatus> observed = UnavailableError("no node has responded");
   if (!address.bootstrap.empty()) observed = co_await kafka->DescribeBackup(address);
@@ -270,7 +270,7 @@ env::Task<void> ClusterRestorer::Observe(const ClusterResource* cluster, std::ve
                            {!report_.status->omissions.empty(), report_.reason, report_.message});
 }
 
-env::Task<StatusOr<std::string>> ClusterRestorer::Fetch(PodState pod, std::string path) {
+env::Task<StatusOr<std::string>> RestoreDriver::Fetch(PodState pod, std::string path) {
   if (pod.pod_ip.empty()) co_return UnavailableError("the Pod has no address");
   const env::Endpoint endpoint{pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)};
   http::HttpGetOptions options;

@@ -1,4 +1,4 @@
-#include "operator/reconcile/restore/volume_identity.h"
+#include "operator/reconcile/adoption/volume_identity.h"
 
 #include <fmt/format.h>
 
