@@ -49,7 +49,7 @@ StatusOr<backup::Response> CallBackup(Session& session, backup::Operation operat
     // Checking a large topic can outlast the timeout, and its restore would begin after the command has failed.
     for (;; session.Note(backup::kStillReading)) {
       response = session.Wait(backup::Call(*client, request));
-      if (Message(response.status()) != backup::kStillReading) return response.status();
+      if (CauseOf(response.status()) != ErrorCause::kStillReading) return response.status();
     }
   }));
   return response;

@@ -1,5 +1,7 @@
 #include "cli/configs/admin_calls.h"
 
+#include "lib/base/error_cause.h"
+
 namespace dohle::cli {
 namespace {
 
@@ -41,11 +43,10 @@ StatusCode CodeForAdminError(const Status& status) {
 }  // namespace
 
 Status WithAction(std::string_view action, const Status& status) {
-  if (status.ok()) return status;
+  if (status.ok() || CauseOf(status) == ErrorCause::kNamesAction) return status;
   std::string_view reason = Message(status);
-  if (reason.starts_with("Cannot ")) return status;  // An inner step has already named its action.
   if (reason.ends_with('.') || reason.ends_with('!')) reason.remove_suffix(1);
-  return MakeStatus(CodeForAdminError(status), "Cannot {}: {}{}.", action, reason,
+  return MakeStatus(CodeForAdminError(status), ErrorCause::kNamesAction, "Cannot {}: {}{}.", action, reason,
                     AdviceForAdminError(status));
 }
 

@@ -11,7 +11,8 @@
 
 namespace dohle::cli {
 
-// Prefixes an error with the action that has failed, and adds advice for well-known Kafka errors.
+// Prefixes an error with the action that has failed, and adds advice for well-known Kafka errors. An error
+// with ErrorCause::kNamesAction stays unchanged, and the result has that cause.
 Status WithAction(std::string_view action, const Status& status);
 
 // Connects, and calls `attempt` until it succeeds or fails permanently.

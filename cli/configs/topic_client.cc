@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/backoff.h"
+#include "lib/base/error_cause.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/list_offsets_request.h"
 #include "lib/kafka/messages/list_offsets_response.h"
@@ -33,7 +34,8 @@ Status TopicFailure(const Session& session, std::string_view action, std::string
   } else if (kafka::client::KafkaError(status) == kafka::ErrorCode::kMessageTooLarge) {
     advice = " Raise the topic's max.message.bytes, or pass --compression.";
   }
-  return MakeStatus(status.code(), "Cannot {} topic {}: {}.{}", action, topic, reason, advice);
+  return MakeStatus(status.code(), ErrorCause::kNamesAction, "Cannot {} topic {}: {}.{}", action, topic,
+                    reason, advice);
 }
 
 Status OffsetBeyondEnd(std::string_view topic, int32_t partition, int64_t offset, int64_t end) {

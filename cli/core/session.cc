@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/backoff.h"
+#include "lib/base/error_cause.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/health/observer.h"
 
@@ -82,9 +83,9 @@ Status Session::MakeFirstContact() {
   std::string_view reason = Message(status);
   if (reason.ends_with('.')) reason.remove_suffix(1);
   // A malformed response comes from a port that speaks another protocol, which is no usage error.
-  return MakeStatus(absl::IsInvalidArgument(status) ? StatusCode::kUnavailable : status.code(),
-                    "Cannot reach the cluster: {}.\nRun `{} doctor` to find the cause.", reason,
-                    options_.program);
+  return MakeStatus(
+      absl::IsInvalidArgument(status) ? StatusCode::kUnavailable : status.code(), ErrorCause::kNamesAction,
+      "Cannot reach the cluster: {}.\nRun `{} doctor` to find the cause.", reason, options_.program);
 }
 
 StatusOr<kafka::health::Observation> Session::Observe(std::vector<std::string> topics) {
@@ -95,8 +96,8 @@ StatusOr<kafka::health::Observation> Session::Observe(std::vector<std::string> t
   kafka::health::Observation observed =
       Wait(kafka::health::ObserveCluster(client_, patience, std::move(topics)));
   if (observed.status.ok()) return observed;
-  return MakeStatus(observed.status.code(), "Cannot read the cluster's metadata: {}",
-                    Message(observed.status));
+  return MakeStatus(observed.status.code(), ErrorCause::kNamesAction,
+                    "Cannot read the cluster's metadata: {}", Message(observed.status));
 }
 
 kafka::health::Deployment Session::deployment() {

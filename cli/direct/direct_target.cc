@@ -2,6 +2,7 @@
 
 #include "broker/client_security/client_security.h"
 #include "broker/server/config/properties.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/text_list.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/kafka/client/cluster_client.h"
@@ -77,8 +78,8 @@ StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Termi
     const StatusOr<std::string> text = terminal.ReadFile(file, server::kMaxPropertiesBytes);
     StatusOr<server::ConfigMap> parsed = text.ok() ? server::ParseProperties(*text) : text.status();
     if (!parsed.ok()) {
-      return InvalidArgumentError("Cannot load the client's properties from {}: {}", file,
-                                  Message(parsed.status()));
+      return MakeStatus(StatusCode::kInvalidArgument, ErrorCause::kNamesAction,
+                        "Cannot load the client's properties from {}: {}", file, Message(parsed.status()));
     }
     properties = *std::move(parsed);
   }

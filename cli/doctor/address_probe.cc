@@ -1,5 +1,6 @@
 #include "cli/doctor/address_probe.h"
 
+#include "lib/base/error_cause.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 
@@ -8,17 +9,12 @@ namespace {
 
 using kafka::client::ClusterView;
 
-// The transports report the causes of a failure with the same status code, so only the text distinguishes them.
-bool Mentions(const Status& status, std::string_view words) {
-  return Message(status).find(words) != std::string_view::npos;
-}
-
 Diagnosis DiagnoseConnection(const Status& error) {
-  if (Mentions(error, "kubectl") || Mentions(error, " Pod "))
+  if (CauseOf(error) == ErrorCause::kPodUnreachable)
     return {"kubernetes", error,
             "Check the Pods with `kubectl dohle status CLUSTER`, and check that you can run `kubectl "
             "port-forward`."};
-  if (Mentions(error, "cannot resolve") || Mentions(error, "timed out resolving"))
+  if (CauseOf(error) == ErrorCause::kUnresolvedName)
     return {"dns", error,
             "Check the host name and your DNS settings. The names of containers and Services resolve only "
             "inside their own network."};
@@ -31,20 +27,20 @@ Diagnosis DiagnoseConnection(const Status& error) {
 
 Diagnosis DiagnoseHandshake(const Status& error) {
   const Status rejected(StatusCode::kUnauthenticated, error.message());
-  if (Mentions(error, "alert"))
+  if (CauseOf(error) == ErrorCause::kTlsAlert)
     return {"tls", rejected,
             "The broker refused the handshake. Check the client certificate in ssl.keystore.location, and "
             "the versions of TLS."};
-  if (!Mentions(error, "certificate of the server"))
-    return {"tls", error,
-            "The listener probably does not use TLS. Choose another port, or set security.protocol to "
-            "PLAINTEXT or SASL_PLAINTEXT."};
-  if (Mentions(error, "mismatch"))
+  if (CauseOf(error) == ErrorCause::kCertificateHost)
     return {"tls", rejected,
             "Use a host name that the broker's certificate lists, or add this host to the certificate's "
             "alternative names."};
-  if (Mentions(error, "expired") || Mentions(error, "not yet valid"))
+  if (CauseOf(error) == ErrorCause::kCertificateTime)
     return {"tls", rejected, "Renew the broker's certificate, or correct the clock of this machine."};
+  if (CauseOf(error) != ErrorCause::kCertificateUntrusted)
+    return {"tls", error,
+            "The listener probably does not use TLS. Choose another port, or set security.protocol to "
+            "PLAINTEXT or SASL_PLAINTEXT."};
   return {
       "tls", rejected,
       "Set ssl.truststore.location to a file with the authority that has signed the broker's certificate."};
@@ -53,9 +49,9 @@ Diagnosis DiagnoseHandshake(const Status& error) {
 // `negotiated` is true if the broker has responded to ApiVersions, which a listener with SASL allows before the login.
 Diagnosis DiagnoseRequest(const Status& error, const Access& access, bool negotiated) {
   const Status refused(StatusCode::kUnauthenticated, error.message());
-  if (Mentions(error, "only these mechanisms"))
+  if (CauseOf(error) == ErrorCause::kMechanismDisabled)
     return {"login", error, "Set sasl.mechanism to one of those mechanisms."};
-  if (Mentions(error, "its listener uses SASL"))
+  if (CauseOf(error) == ErrorCause::kListenerWithoutSasl)
     return {"login", error, "Choose a port with SASL, or set security.protocol to PLAINTEXT or SSL."};
   if (absl::IsUnauthenticated(error))
     return {"login", error,

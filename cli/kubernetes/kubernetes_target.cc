@@ -5,6 +5,7 @@
 #include "cli/kubernetes/api_access.h"
 #include "cli/kubernetes/broker_access.h"
 #include "cli/kubernetes/port_forward.h"
+#include "lib/base/error_cause.h"
 #include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/run_and_wait.h"
 #include "operator/k8s/requests.h"
@@ -71,10 +72,15 @@ class PodTransport final : public env::Transport {
     for (const BrokerPod& pod : pods_) {
       if (pod.advertised == endpoint) forward.pod = pod.name;
     }
-    if (!forward.pod.empty()) co_return co_await ConnectToPod(launcher_, tcp_, executor, forward, timeout);
-    DOHLE_CO_RETURN_IF_ERROR(refreshed);
-    co_return UnavailableError("no running Pod of the Cluster {} advertises {}", cluster_.name,
-                               ToString(endpoint));
+    Status failure = refreshed;
+    if (!forward.pod.empty()) {
+      auto connection = co_await ConnectToPod(launcher_, tcp_, executor, forward, timeout);
+      if (connection.ok()) co_return connection;
+      failure = connection.status();
+    }
+    failure.Update(UnavailableError("no running Pod of the Cluster {} advertises {}", cluster_.name,
+                                    ToString(endpoint)));
+    co_return WithCause(failure, ErrorCause::kPodUnreachable);
   }
 
   StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint&, std::span<env::Executor* const>,

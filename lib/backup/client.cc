@@ -56,7 +56,7 @@ env::Task<StatusOr<Response>> Call(kafka::client::ClusterClient& cluster, Reques
     if (!response.ok() || !response->pending) co_return response;
     co_await env::Sleep(kPendingInterval);
   }
-  co_return UnavailableError("{}", kStillReading);
+  co_return MakeStatus(StatusCode::kUnavailable, ErrorCause::kStillReading, "{}", kStillReading);
 }
 
 }  // namespace dohle::backup

@@ -7,7 +7,7 @@
 
 namespace dohle::backup {
 
-// The message of the kUnavailable with which Call() reports that it has stopped waiting.
+// Call() returns kUnavailable with this message and with ErrorCause::kStillReading if it has stopped waiting.
 inline constexpr std::string_view kStillReading = "The controller is still reading the backup.";
 
 // Runs on the executor of `cluster`, and waits about 15 seconds for work in the store, which continues afterwards.

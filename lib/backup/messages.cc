@@ -4,16 +4,12 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/strings/cord.h"
 #include "absl/time/time.h"
-#include "lib/base/parse_number.h"
 
 namespace dohle::backup {
 namespace {
 
 using Json = nlohmann::json;
-
-constexpr char kCausePayload[] = "dohle/backup-error-cause";
 
 // Defines VisitMembers(), which calls `visit` with the name and the value of each member. The JSON library's
 // own conversions cannot be used, because they throw on malformed input.
@@ -192,17 +188,6 @@ std::vector<std::string> DescribeDamage(std::string_view topic, const TopicResto
         topic));
   }
   return sentences;
-}
-
-Status WithCause(Status error, ErrorCause cause) {
-  if (cause != ErrorCause::kOther)
-    error.SetPayload(kCausePayload, absl::Cord(absl::string_view(std::to_string(static_cast<int>(cause)))));
-  return error;
-}
-
-ErrorCause CauseOf(const Status& error) {
-  const auto payload = error.GetPayload(kCausePayload);
-  return static_cast<ErrorCause>(payload ? ParseNumber<int>(std::string(*payload)).value_or(0) : 0);
 }
 
 Response ErrorResponse(const Status& error) {

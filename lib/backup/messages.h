@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/error_cause.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 
@@ -218,12 +219,6 @@ struct Verification {
   std::string error;  // The point is intact if the verification is done and this is empty.
 };
 
-// Identifies the errors that a program treats specially.
-enum class ErrorCause {
-  kOther,
-  kTakeoverNeedsConsent,  // A restore would take over an archive, and the user has not named its owner.
-};
-
 // `dohle-broker backup plan` prints this message too, with a plan or an error.
 struct Response {
   int32_t error_code = 0;  // A StatusCode.
@@ -275,10 +270,7 @@ std::string DescribeOlderMetadata(int64_t time_ms);
 std::string DescribeOmission(std::string_view topic, const Omission& omission);
 std::vector<std::string> DescribeDamage(std::string_view topic, const TopicRestore& origin);
 
-// Attaches a cause to an error, and reads it back. ErrorResponse() and ParseResponse() preserve it.
-Status WithCause(Status error, ErrorCause cause);
-ErrorCause CauseOf(const Status& error);
-
+// These two functions preserve the cause of an error.
 Response ErrorResponse(const Status& error);
 // Returns the error of the response as a status, or kInternal if `text` is malformed.
 StatusOr<Response> ParseResponse(std::string_view text);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/error_cause.h"
 #include "lib/kafka/client/connection.h"
 #include "lib/kafka/endian.h"
 #include "lib/kafka/error_code.h"
@@ -65,14 +66,14 @@ env::Task<Status> Login::ReceiveHandshake() {
   const auto error = static_cast<kafka::ErrorCode>(response.message.error_code);
   if (error == kafka::ErrorCode::kNone) co_return OkStatus();
   if (error != kafka::ErrorCode::kUnsupportedSaslMechanism) {
-    co_return MakeStatus(StatusCode::kUnauthenticated,
+    co_return MakeStatus(StatusCode::kUnauthenticated, ErrorCause::kListenerWithoutSasl,
                          "the server responded to the handshake with {}; check that its listener uses SASL",
                          kafka::Name(error));
   }
   const std::vector<std::string_view> enabled(response.message.mechanisms.begin(),
                                               response.message.mechanisms.end());
-  co_return MakeStatus(StatusCode::kUnauthenticated, "the server has enabled only these mechanisms: {}",
-                       fmt::join(enabled, ", "));
+  co_return MakeStatus(StatusCode::kUnauthenticated, ErrorCause::kMechanismDisabled,
+                       "the server has enabled only these mechanisms: {}", fmt::join(enabled, ", "));
 }
 
 env::Task<StatusOr<absl::Duration>> Login::Finish() {

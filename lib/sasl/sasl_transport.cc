@@ -1,5 +1,6 @@
 #include "lib/sasl/sasl_transport.h"
 
+#include "lib/base/error_cause.h"
 #include "lib/env/deadline.h"
 #include "lib/env/limited_log.h"
 #include "lib/sasl/login.h"
@@ -35,8 +36,8 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> SaslTransport::Connect(env
       co_await LogIn(**connection, options, end - executor.clock().Now());
   if (!lifetime.ok()) {
     const Status failed =
-        MakeStatus(lifetime.status().code(), "Failed to log in to {} with {}: {}", ToString(endpoint),
-                   options.mechanism->name(), Message(lifetime.status()));
+        WithMessage(lifetime.status(), fmt::format("Failed to log in to {} with {}: {}", ToString(endpoint),
+                                                   options.mechanism->name(), Message(lifetime.status())));
     // Callers retry quietly, because they expect nodes to be down. A wrong password needs attention.
     if (absl::IsUnauthenticated(failed)) log::LimitedWarning("sasl", "{}", Message(failed));
     co_return failed;

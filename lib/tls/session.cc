@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "lib/base/check.h"
+#include "lib/base/error_cause.h"
 #include "lib/tls/distinguished_name.h"
 #include "lib/tls/openssl.h"
 
@@ -35,6 +36,20 @@ constexpr size_t kRecordCostBytes = 1024;
 // the message is complete. A client could otherwise hold that memory for as long as it stays connected.
 bool WaitsForRenegotiation(const SSL* ssl) {
   return SSL_is_server(ssl) == 1 && SSL_version(ssl) == TLS1_2_VERSION && SSL_in_init(ssl) == 1;
+}
+
+// OpenSSL reports an alert by adding its number to a constant.
+bool IsAlertOfPeer(unsigned long error) {
+  const int alert = ERR_GET_REASON(error) - SSL_AD_REASON_OFFSET;
+  return ERR_GET_LIB(error) == ERR_LIB_SSL && alert >= 0 && alert <= UINT8_MAX;
+}
+
+ErrorCause CauseOfRejection(long verified) {
+  if (verified == X509_V_ERR_HOSTNAME_MISMATCH || verified == X509_V_ERR_IP_ADDRESS_MISMATCH)
+    return ErrorCause::kCertificateHost;
+  if (verified == X509_V_ERR_CERT_HAS_EXPIRED || verified == X509_V_ERR_CERT_NOT_YET_VALID)
+    return ErrorCause::kCertificateTime;
+  return ErrorCause::kCertificateUntrusted;
 }
 
 void ExpectHost(SSL* ssl, std::string host, bool verify) {
@@ -190,13 +205,16 @@ StatusOr<bool> Session::Handshake(std::string_view received, std::string& output
   if (incomplete && !waits_for_second_hello) return false;
   end_ = IoKind::kFailed;
   if (incomplete) return absl::UnauthenticatedError("the second ClientHello is larger than one record");
+  const bool alert = IsAlertOfPeer(ERR_peek_error());
   const std::string reason = TakeOpenSslError();
   if (const long verified = SSL_get_verify_result(ssl_); verified != X509_V_OK) {
-    return MakeStatus(StatusCode::kUnauthenticated, "the certificate of the {} was rejected: {}",
+    return MakeStatus(StatusCode::kUnauthenticated, CauseOfRejection(verified),
+                      "the certificate of the {} was rejected: {}",
                       SSL_is_server(ssl_) == 1 ? "client" : "server",
                       X509_verify_cert_error_string(verified));
   }
-  return Status(StatusCode::kUnauthenticated, reason);
+  return WithCause(Status(StatusCode::kUnauthenticated, reason),
+                   alert ? ErrorCause::kTlsAlert : ErrorCause::kOther);
 }
 
 StatusOr<std::optional<std::string>> Session::PeerName() const {

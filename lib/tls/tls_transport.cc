@@ -1,5 +1,6 @@
 #include "lib/tls/tls_transport.h"
 
+#include "lib/base/error_cause.h"
 #include "lib/env/deadline.h"
 #include "lib/env/limited_log.h"
 #include "lib/tls/tls_connection.h"
@@ -26,8 +27,8 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> TlsTransport::Connect(env:
   // Most callers retry silently, but only an administrator can repair a certificate.
   log::LimitedWarning("tls", "The TLS handshake with {} failed: {}.", env::ToString(endpoint),
                       Message(status));
-  co_return UnavailableError("the TLS handshake with {} failed: {}", env::ToString(endpoint),
-                             Message(status));
+  co_return MakeStatus(StatusCode::kUnavailable, CauseOf(status), "the TLS handshake with {} failed: {}",
+                       env::ToString(endpoint), Message(status));
 }
 
 }  // namespace dohle::tls

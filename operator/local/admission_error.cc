@@ -46,11 +46,4 @@ std::vector<AdmissionError> AdmissionErrorsOf(const Status& status) {
   return errors;
 }
 
-Status WithMessage(const Status& status, const std::string& message) {
-  Status result(status.code(), message);
-  if (const auto payload = status.GetPayload(kPayload); payload.has_value())
-    result.SetPayload(kPayload, *payload);
-  return result;
-}
-
 }  // namespace dohle::local

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/error_cause.h"
 #include "lib/base/status.h"
 
 namespace dohle::local {
@@ -21,7 +22,5 @@ struct AdmissionError {
 Status StatusOf(const std::vector<AdmissionError>& errors);
 // Returns the errors that StatusOf() attached to `status`. The result is empty for any other Status.
 std::vector<AdmissionError> AdmissionErrorsOf(const Status& status);
-// Returns `status` with another message, but with the same code and the same attached errors.
-Status WithMessage(const Status& status, const std::string& message);
 
 }  // namespace dohle::local

@@ -9,6 +9,7 @@
 #include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/resource.h"
+#include "operator/local/admission_error.h"
 
 namespace dohle::local {
 namespace {
@@ -65,32 +66,36 @@ bool IsKey(std::string_view text) {
   return IsSubdomain(text.substr(0, slash)) && IsQualified(text.substr(slash + 1));
 }
 
+Status FieldError(std::string path, std::string message) {
+  return StatusOf({AdmissionError{std::move(path), std::move(message)}});
+}
+
 Status CheckPairs(const Json& object, std::string_view field, bool values_are_labels) {
   const std::string path = "metadata." + std::string(field);
   const Json* pairs = k8s::Find(object, path);
   if (pairs == nullptr || pairs->is_null()) return OkStatus();
-  if (!pairs->is_object()) return InvalidArgumentError("{}: Invalid value: must be a map", path);
+  if (!pairs->is_object()) return FieldError(path, "Invalid value: must be a map");
   size_t bytes = 0;
   for (const auto& [key, value] : pairs->items()) {
     if (!IsKey(key)) {
-      return InvalidArgumentError(
-          "{}: Invalid value: \"{}\": a key must consist of at most 63 letters, digits, '-', "
-          "'_' and '.', optionally preceded by a DNS name and '/'",
-          path, key);
+      return FieldError(
+          path, fmt::format("Invalid value: \"{}\": a key must consist of at most 63 letters, digits, '-', "
+                            "'_' and '.', optionally preceded by a DNS name and '/'",
+                            key));
     }
-    if (!value.is_string()) return InvalidArgumentError("{}.{}: Invalid value: must be a string", path, key);
+    if (!value.is_string()) return FieldError(path + "." + key, "Invalid value: must be a string");
     const auto& text = value.get_ref<const std::string&>();
     bytes += key.size() + text.size();
     if (values_are_labels && !text.empty() && !IsQualified(text)) {
-      return InvalidArgumentError(
-          "{}.{}: Invalid value: \"{}\": a label's value must consist of at most 63 letters, "
-          "digits, '-', '_' and '.', and must begin and end with a letter or digit",
-          path, key, text);
+      return FieldError(
+          path + "." + key,
+          fmt::format("Invalid value: \"{}\": a label's value must consist of at most 63 letters, "
+                      "digits, '-', '_' and '.', and must begin and end with a letter or digit",
+                      text));
     }
   }
-  if (bytes > kMaxAnnotationBytes) {
-    return InvalidArgumentError("{}: Too long: must have at most {} bytes", path, kMaxAnnotationBytes);
-  }
+  if (bytes > kMaxAnnotationBytes)
+    return FieldError(path, fmt::format("Too long: must have at most {} bytes", kMaxAnnotationBytes));
   return OkStatus();
 }
 
@@ -122,18 +127,20 @@ const Kind* FindKind(std::string_view api_version, std::string_view name) {
 Status CheckMetadata(const Kind& kind, const Json& object) {
   const std::string name = k8s::FindString(object, "metadata.name");
   const std::string ns = k8s::FindString(object, "metadata.namespace");
-  if (name.empty()) return InvalidArgumentError("metadata.name: Required value");
+  if (name.empty()) return FieldError("metadata.name", "Required value");
   const bool label = kind.resource == k8s::kServices || kind.resource == k8s::kNamespaces;
   if (label ? !IsLabel(name) : !IsSubdomain(name)) {
-    return InvalidArgumentError(
-        "metadata.name: Invalid value: \"{}\": a name must consist of lower case letters, digits{} and '-', "
-        "begin and end with a letter or digit, and have at most {} characters",
-        name, label ? "" : ", '.'", label ? kMaxLabel : kMaxSubdomain);
+    return FieldError(
+        "metadata.name",
+        fmt::format("Invalid value: \"{}\": a name must consist of lower case letters, digits{} and '-', "
+                    "begin and end with a letter or digit, and have at most {} characters",
+                    name, label ? "" : ", '.'", label ? kMaxLabel : kMaxSubdomain));
   }
   if (kind.resource.namespaced ? !IsLabel(ns) : !ns.empty()) {
-    return InvalidArgumentError(
-        "metadata.namespace: Invalid value: \"{}\": {}", ns,
-        kind.resource.namespaced ? "must be a DNS label" : "this kind has no namespace");
+    return FieldError(
+        "metadata.namespace",
+        fmt::format("Invalid value: \"{}\": {}", ns,
+                    kind.resource.namespaced ? "must be a DNS label" : "this kind has no namespace"));
   }
   DOHLE_RETURN_IF_ERROR(CheckPairs(object, "labels", true));
   return CheckPairs(object, "annotations", false);

@@ -20,15 +20,6 @@ using k8s::Json;
 constexpr int kAppliesPerYield = 50;
 constexpr size_t kMaxListedKeptResources = 20;
 
-// Returns the field path at the start of an error message such as "metadata.name: Invalid value: ...".
-std::string LeadingFieldPath(std::string_view message) {
-  const size_t colon = message.find(": ");
-  if (colon == std::string_view::npos) return "";
-  const std::string_view field = message.substr(0, colon);
-  const bool is_path = field.starts_with("metadata.") || field.starts_with("spec.") || field == "spec";
-  return is_path && field.find(' ') == std::string_view::npos ? std::string(field) : "";
-}
-
 // Returns true if the error is transient, so that a retry may succeed.
 bool IsTransient(const Status& status) {
   return status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kDeadlineExceeded ||
@@ -185,8 +176,7 @@ void ManifestDirectory::FindDuplicates() {
   for (auto& [name, file] : files_) {
     for (Item& item : file.items) {
       const auto [place, first] = places.try_emplace(item.key, &name, item.source.line);
-      const bool was_duplicate =
-          !item.errors.empty() && item.errors.front().message.starts_with("Duplicate of ");
+      const bool was_duplicate = std::exchange(item.duplicate, !first);
       if (first) {
         if (!was_duplicate) continue;
         item.errors.clear();
@@ -225,10 +215,7 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   for (const AdmissionError& error : AdmissionErrorsOf(applied.status()))
     item.errors.push_back({name, item.source.LineOf(error.path), error.path, error.message});
   if (!item.errors.empty()) co_return;
-  std::string message(Message(applied.status()));
-  const std::string field = LeadingFieldPath(message);
-  if (!field.empty()) message = message.substr(field.size() + 2);
-  item.errors.push_back({name, item.source.LineOf(field), field, std::move(message)});
+  item.errors.push_back({name, item.source.LineOf(""), "", std::string(Message(applied.status()))});
 }
 
 std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {

@@ -65,7 +65,8 @@ class ManifestDirectory {
     int name_line = 1;
     YamlDocument
         source;  // It has no value, and it has the lines of the fields only until the item is applied.
-    bool settled = false;  // True if the item was applied or permanently rejected.
+    bool settled = false;    // True if the item was applied or permanently rejected.
+    bool duplicate = false;  // True if an earlier item describes the same resource.
     std::vector<ManifestError> errors;
   };
   struct File {

@@ -456,8 +456,7 @@ TEST_F(HistoryTest, AResetFencesTheOwnerAndKeepsAllPoints) {
   Restore(source.sequence, "", source.time_ms);
   Wait(200);  // The silence of the owner changes nothing.
   EXPECT_THAT(broker().Health().message, testing::HasSubstr("take.over.from=a."));
-  EXPECT_EQ(backup::CauseOf(CheckReset(Open().state(), *demands_.reset)),
-            backup::ErrorCause::kTakeoverNeedsConsent);
+  EXPECT_EQ(CauseOf(CheckReset(Open().state(), *demands_.reset)), ErrorCause::kTakeoverNeedsConsent);
   demands_.reset->take_over_from = "a";
   DeposeAtNextCommit();  // The controller fails between its reset and the confirmation of the anchor.
   Wait(20);

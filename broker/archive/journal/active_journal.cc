@@ -110,7 +110,7 @@ env::Task<Status> ActiveJournal::TakeOver() {
     if (!staged.ok()) co_return staged;
   }
   StatusOr<JournalObject> commit = co_await writer_.Flush();
-  if (commit.status().code() == kForeignOwnerCode) {
+  if (ProblemOf(commit.status()) == ArchiveProblem::kForeignOwner) {
     writer_.Reset(JournalState());
     co_return UnavailableError("Another controller is still writing the journal.");
   }
@@ -217,7 +217,7 @@ env::Task<void> ActiveJournal::MaintenanceLoop() {
     wake_checker_.Notify();
     if (status.ok() && pass_is_due)
       status = co_await window_->FindNextStart(options_.restore_demands(*image()));
-    if (status.code() == kWrongArchiveCode) next_probe_ = env_.clock.Now();
+    if (ProblemOf(status) == ArchiveProblem::kWrongArchive) next_probe_ = env_.clock.Now();
     wake_.Notify();
     co_await RecordAttempt(status, began, maintenance_failures_);
   }
@@ -237,7 +237,7 @@ env::Task<void> ActiveJournal::CheckLoop() {
 }
 
 env::Task<void> ActiveJournal::RecordAttempt(Status status, env::MonotonicTime began, Failures& failures) {
-  const bool fenced = has_taken_over() && status.code() == kForeignOwnerCode;
+  const bool fenced = has_taken_over() && ProblemOf(status) == ArchiveProblem::kForeignOwner;
   failures.count = status.ok() ? 0 : failures.count + 1;
   Status confirmed;
   const bool timed_out = !status.ok() && env_.clock.Now() - began > kMaxRequestWait;
@@ -295,7 +295,8 @@ bool ActiveJournal::MayDelete(const PartitionId* partition) const {
 
 Status ActiveJournal::CheckServing() const {
   if (stop_.stopped()) return UnavailableError("The active controller is changing.");
-  if (ready_ && halted_.ok() && commit_failures_.lasting.code() != kWrongArchiveCode) return OkStatus();
+  if (ready_ && halted_.ok() && ProblemOf(commit_failures_.lasting) != ArchiveProblem::kWrongArchive)
+    return OkStatus();
   return UnavailableError("{}", Health().message);
 }
 

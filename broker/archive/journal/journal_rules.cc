@@ -10,27 +10,6 @@
 namespace dohle::archive {
 namespace {
 
-ArchiveProblem ProblemOf(StatusCode code) {
-  switch (code) {
-    case StatusCode::kPermissionDenied:
-    case StatusCode::kUnauthenticated:
-      return ArchiveProblem::kAccessDenied;
-    case StatusCode::kFailedPrecondition:
-      return ArchiveProblem::kBucketMissing;
-    case StatusCode::kDataLoss:
-    case StatusCode::kUnimplemented:
-      return ArchiveProblem::kDamaged;
-    case kForeignOwnerCode:
-      return ArchiveProblem::kForeignOwner;
-    case kWrongArchiveCode:
-      return ArchiveProblem::kWrongArchive;
-    case kUnsafeStoreCode:
-      return ArchiveProblem::kUnsafeStore;
-    default:
-      return ArchiveProblem::kUnreachable;
-  }
-}
-
 // Restored metadata can predate the tiering of a topic. Its leaders would take that for a request to delete the
 // topic's objects, which hold the only copy of the newer records.
 Status CheckArchivedTopicsAreTiered(const Catalog& catalog, const metadata::MetadataImage& image) {
@@ -39,7 +18,7 @@ Status CheckArchivedTopicsAreTiered(const Catalog& catalog, const metadata::Meta
     if (topic == nullptr || controller::IsTiered(image, topic->name)) continue;
     for (const auto& [index, log] : partitions) {
       if (log->chunks.empty()) continue;
-      return MakeStatus(kWrongArchiveCode,
+      return MakeStatus(StatusCode::kNotFound, ErrorCause::kWrongArchive,
                         "It holds records of the topic {}, which is not tiered in the restored metadata. Set "
                         "remote.storage.enable=true for that topic, or restore newer volumes.",
                         topic->name);
@@ -50,14 +29,36 @@ Status CheckArchivedTopicsAreTiered(const Catalog& catalog, const metadata::Meta
 
 }  // namespace
 
+ArchiveProblem ProblemOf(const Status& status) {
+  const ErrorCause cause = CauseOf(status);
+  if (cause == ErrorCause::kForeignOwner || cause == ErrorCause::kTakeoverNeedsConsent)
+    return ArchiveProblem::kForeignOwner;
+  if (cause == ErrorCause::kWrongArchive) return ArchiveProblem::kWrongArchive;
+  if (cause == ErrorCause::kUnsafeStore) return ArchiveProblem::kUnsafeStore;
+  switch (status.code()) {
+    case StatusCode::kOk:
+      return ArchiveProblem::kNone;
+    case StatusCode::kPermissionDenied:
+    case StatusCode::kUnauthenticated:
+      return ArchiveProblem::kAccessDenied;
+    case StatusCode::kFailedPrecondition:
+      return ArchiveProblem::kBucketMissing;
+    case StatusCode::kDataLoss:
+    case StatusCode::kUnimplemented:
+      return ArchiveProblem::kDamaged;
+    default:
+      return ArchiveProblem::kUnreachable;
+  }
+}
+
 ArchiveHealth HealthOf(const Status& status, std::string_view url) {
   if (status.ok()) return {ArchiveProblem::kNone};
-  return {ProblemOf(status.code()), fmt::format("The archive at {} has a problem. {}", url, Message(status))};
+  return {ProblemOf(status), fmt::format("The archive at {} has a problem. {}", url, Message(status))};
 }
 
 Status WrongArchiveError(std::string_view archive_id) {
   return MakeStatus(
-      kWrongArchiveCode,
+      StatusCode::kNotFound, ErrorCause::kWrongArchive,
       "The bucket does not hold this cluster's archive {}. Correct the URL, or restore the objects. To give "
       "up all remote records instead, delete the cluster-wide setting {} and restart the controllers.",
       archive_id, kArchiveIdProperty);
@@ -69,7 +70,7 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   const bool exists = last.sequence >= 0;
   if (exists && last.cluster_id != options.cluster_id) {
     return MakeStatus(
-        kForeignOwnerCode,
+        StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,
         "It belongs to another cluster, which has the id {} and the owner {}. Use another prefix. "
         "If you meant to restore its backup, start again on empty volumes, and request the restore.",
         last.cluster_id, last.owner);
@@ -81,7 +82,7 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   if (!exists) return takeover;
   if (!named) {
     return MakeStatus(
-        kForeignOwnerCode,
+        StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,
         "This cluster's metadata does not name the archive {}, so it belongs to another cluster with the "
         "same id, which has the owner {}. Use another prefix. If you meant to restore its backup, start "
         "again on empty volumes with a new cluster id, and request the restore.",
@@ -94,14 +95,14 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   if (is_own && !recovered) return takeover;
   if (!is_own && last.owner != options.previous_owner) {
     return MakeStatus(
-        kForeignOwnerCode,
+        StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,
         "It belongs to another copy of this cluster, which has the owner {0}. If that copy will never run "
         "again, set dohle.object.storage.previous.owner={0} to take the archive over.",
         last.owner);
   }
   if (!is_own && !anchor.confirmed && !state.catalog.topics.empty()) {
     return MakeStatus(
-        kWrongArchiveCode,
+        StatusCode::kNotFound, ErrorCause::kWrongArchive,
         "This cluster's metadata is older than the archive. Restore newer volumes, or use another prefix.");
   }
   DOHLE_RETURN_IF_ERROR(CheckArchivedTopicsAreTiered(state.catalog, image));
@@ -125,23 +126,21 @@ Status CheckReset(const JournalState& state, const ResetRequest& request) {
   for (const CatalogReset& earlier : state.window.resets) {
     if (!request.requested_time_ms || earlier.requested_time_ms != request.requested_time_ms) continue;
     return MakeStatus(
-        kForeignOwnerCode,
+        StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,
         "The archive has already been restored to {}, and doing so again would discard everything since. "
         "Remove the time to restore the latest point, or add a millisecond to repeat that restore.",
         backup::FormatTime(*request.requested_time_ms));
   }
   if (const Status kept = CheckInWindow(state.window, request.point); !kept.ok())
-    return MakeStatus(kForeignOwnerCode, "{}", Message(kept));
+    return MakeStatus(StatusCode::kAlreadyExists, ErrorCause::kForeignOwner, "{}", Message(kept));
   // Silence is no substitute for consent, because the owner may only be cut off from the store, or hibernating.
   if (!request.take_over_from.empty() && request.take_over_from == state.last.owner) return OkStatus();
-  return backup::WithCause(
-      MakeStatus(
-          kForeignOwnerCode,
-          "The restore would take the archive from its owner {0}, which last wrote to it at {1}. If that "
-          "cluster will never run again, set dohle.restore.take.over.from={0}. To make a copy instead, "
-          "name the archive in dohle.restore.url, and choose another dohle.object.storage.url.",
-          state.last.owner, backup::FormatTime(state.last.time_ms)),
-      backup::ErrorCause::kTakeoverNeedsConsent);
+  return MakeStatus(
+      StatusCode::kAlreadyExists, ErrorCause::kTakeoverNeedsConsent,
+      "The restore would take the archive from its owner {0}, which last wrote to it at {1}. If that "
+      "cluster will never run again, set dohle.restore.take.over.from={0}. To make a copy instead, "
+      "name the archive in dohle.restore.url, and choose another dohle.object.storage.url.",
+      state.last.owner, backup::FormatTime(state.last.time_ms));
 }
 
 StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules) {

@@ -14,13 +14,9 @@
 #include "broker/archive/journal/backup_journal.h"
 #include "broker/archive/journal/journal_format.h"
 #include "broker/metadata/image.h"
+#include "lib/base/error_cause.h"
 
 namespace dohle::archive {
-
-// The journal's errors have these codes, kDataLoss, or a code of the store.
-inline constexpr StatusCode kForeignOwnerCode = StatusCode::kAlreadyExists;
-inline constexpr StatusCode kWrongArchiveCode = StatusCode::kNotFound;
-inline constexpr StatusCode kUnsafeStoreCode = StatusCode::kOutOfRange;
 
 // The URL, the owners and the delay are the settings dohle.object.storage.*.
 struct JournalOptions {
@@ -36,6 +32,9 @@ struct JournalOptions {
       [](const metadata::MetadataImage&) { return RestoreDemands(); };
 };
 
+// Classifies the result of an operation of the journal. Only the cause of an error can make it kForeignOwner,
+// kWrongArchive or kUnsafeStore, because the store uses the same status codes for single objects.
+ArchiveProblem ProblemOf(const Status& status);
 // Describes the result of the journal's last operation.
 ArchiveHealth HealthOf(const Status& status, std::string_view url);
 
@@ -50,8 +49,8 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
 // Returns kOutOfRange, and names the oldest complete point, unless `window` has `point`.
 Status CheckInWindow(const Window& window, int64_t point);
 
-// Returns kForeignOwnerCode if the requested time has been used before, if the point has expired, or if the request
-// does not name the owner of `state`. The last error has the cause backup::ErrorCause::kTakeoverNeedsConsent.
+// Fails with the cause kForeignOwner if the requested time has been used before or the point has expired, and with
+// kTakeoverNeedsConsent if the request does not name the owner of `state`.
 Status CheckReset(const JournalState& state, const ResetRequest& request);
 
 // Returns the records of the takeover that resets the catalog to `source`, which is the state at the point.

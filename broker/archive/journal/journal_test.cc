@@ -606,5 +606,11 @@ TEST(JournalFormatTest, ACommitOfAnotherHistoryIsRefused) {
   EXPECT_FALSE(Replay({.last = {.sequence = 3, .id = 1}}, object).ok());
 }
 
+TEST(JournalProblemTest, OnlyTheCauseOfAnErrorBlamesTheArchive) {
+  EXPECT_EQ(ProblemOf(WrongArchiveError("a")), ArchiveProblem::kWrongArchive);
+  for (const StatusCode code : {StatusCode::kNotFound, StatusCode::kAlreadyExists, StatusCode::kOutOfRange})
+    EXPECT_EQ(ProblemOf(Status(code, "one object")), ArchiveProblem::kUnreachable);
+}
+
 }  // namespace
 }  // namespace dohle::archive

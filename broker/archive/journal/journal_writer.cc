@@ -15,7 +15,7 @@ constexpr int64_t kMaxCommitsPerCheckpoint = 1000;  // It bounds the work of the
 constexpr int kCopies = 2;
 
 Status FencedError() {
-  return MakeStatus(kForeignOwnerCode,
+  return MakeStatus(StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,
                     "Another cluster or a copy of this one has taken it over. Stop one of the two, and "
                     "restart the controllers of the other.");
 }
@@ -74,7 +74,7 @@ env::Task<Status> JournalWriter::CheckStore() {
         co_await CreateObject(store_, kWriteCheckKey, "Dohle tests conditional writes with this object.\n");
     if (!created.ok()) co_return absl::IsAlreadyExists(created) ? OkStatus() : created;
   }
-  co_return MakeStatus(kUnsafeStoreCode,
+  co_return MakeStatus(StatusCode::kOutOfRange, ErrorCause::kUnsafeStore,
                        "The store ignores conditional writes, so a stale controller could overwrite the "
                        "journal. Upgrade the store, or use another one.");
 }

@@ -5,7 +5,7 @@
 // commit, and repeats the same bytes until it knows which writer has won the sequence.
 //
 // The object belongs to one executor. One task may write commits while another writes checkpoints. The
-// methods return the codes in journal_rules.h, and after kForeignOwnerCode the object must not be used for
+// methods return errors that ProblemOf() classifies, and after kForeignOwner the object must not be used for
 // writing.
 #pragma once
 

@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include "lib/base/error_cause.h"
+
 namespace dohle::env {
 
 Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration timeout) {
@@ -26,7 +28,8 @@ Task<NameLookups::Addresses> NameLookups::Find(Endpoint endpoint, absl::Duration
   }
   std::optional<Addresses> addresses = co_await waiter->WaitFor(timeout);
   if (!addresses)
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "timed out resolving {}", endpoint.host);
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, ErrorCause::kUnresolvedName, "timed out resolving {}",
+                         endpoint.host);
   co_return *std::move(addresses);
 }
 

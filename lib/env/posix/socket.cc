@@ -11,6 +11,7 @@
 #include <cstring>
 #include <memory>
 
+#include "lib/base/error_cause.h"
 #include "lib/env/posix/errno_status.h"
 
 namespace dohle::env {
@@ -48,8 +49,8 @@ StatusOr<std::vector<SocketAddress>> LookUp(const Endpoint& endpoint, int flags)
   const std::string port = std::to_string(endpoint.port);
   const int error = ::getaddrinfo(endpoint.host.c_str(), port.c_str(), &hints, &list);
   if (error != 0) {
-    return UnavailableError("cannot resolve {}: {}", endpoint.host,
-                            error == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(error));
+    return MakeStatus(StatusCode::kUnavailable, ErrorCause::kUnresolvedName, "cannot resolve {}: {}",
+                      endpoint.host, error == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(list, &::freeaddrinfo);
   std::vector<SocketAddress> addresses;

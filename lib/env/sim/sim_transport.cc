@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/error_cause.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/sim/sim_link.h"
 
@@ -210,7 +211,8 @@ Task<StatusOr<std::unique_ptr<Connection>>> SimTransport::Connect(Executor& exec
   SimNetwork& network = incarnation->network;
   const Endpoint server{incarnation->HostOf(endpoint.host), endpoint.port};
   if (!network.IsHost(server.host))
-    co_return MakeStatus(StatusCode::kUnavailable, "cannot resolve {}", endpoint.host);
+    co_return MakeStatus(StatusCode::kUnavailable, ErrorCause::kUnresolvedName, "cannot resolve {}",
+                         endpoint.host);
   const Endpoint client{incarnation->host, network.EphemeralPort(incarnation->host)};
   auto link = std::make_shared<SimLink>(network, client, server);
   link->set_number(network.AddLink(link));

@@ -216,7 +216,7 @@ env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const 
 
 env::Task<Status> RestoreDriver::AcceptPlan(const ClusterResource* cluster, std::string response) {
   const StatusOr<backup::Response> parsed = backup::ParseResponse(response);
-  if (backup::CauseOf(parsed.status()) == backup::ErrorCause::kTakeoverNeedsConsent) {
+  if (CauseOf(parsed.status()) == ErrorCause::kTakeoverNeedsConsent) {
     SetRestoreCondition(kReasonTakeoverNeedsConsent, std::string(Message(parsed.status())), &report_);
     co_return OkStatus();
   }

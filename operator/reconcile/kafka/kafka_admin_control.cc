@@ -194,9 +194,8 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   DOHLE_CO_ASSIGN_OR_RETURN(const auto description, co_await kafka->cluster_admin.DescribeCluster());
   const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
   if (absl::IsPermissionDenied(quorum.status())) co_return quorum.status();
-  if (!quorum.ok())
-    co_return MakeStatus(quorum.status().code(), "{}: {}", kNoQuorumLeader, Message(quorum.status()));
-  if (quorum->leader == kNoNode) co_return UnavailableError("{}", kNoQuorumLeader);
+  if (!quorum.ok()) co_return NoQuorumLeaderError(quorum.status());
+  if (quorum->leader == kNoNode) co_return NoQuorumLeaderError();
   DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
   // Log directory sizes are optional. The rest of the topology is valid without them.

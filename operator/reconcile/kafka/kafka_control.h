@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lib/backup/messages.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "lib/kafka/loss.h"
@@ -21,10 +22,14 @@
 
 namespace dohle::reconcile {
 
-// Begins the message of the error that Observe() returns if a broker responds but cannot confirm that the
-// quorum has a leader. The metadata of such a broker is stale.
-inline constexpr std::string_view kNoQuorumLeader = "the metadata quorum has no leader that responds";
-inline bool IsNoQuorumLeader(const Status& status) { return Message(status).starts_with(kNoQuorumLeader); }
+// Observe() returns this error if a broker responds but cannot confirm that the quorum has a leader. The metadata of
+// such a broker is stale. `failure` is the error of DescribeQuorum, if it has failed.
+inline Status NoQuorumLeaderError(const Status& failure = OkStatus()) {
+  return MakeStatus(failure.ok() ? StatusCode::kUnavailable : failure.code(), ErrorCause::kNoQuorumLeader,
+                    "the metadata quorum has no leader that responds{}{}", failure.ok() ? "" : ": ",
+                    Message(failure));
+}
+inline bool IsNoQuorumLeader(const Status& status) { return CauseOf(status) == ErrorCause::kNoQuorumLeader; }
 
 class KafkaControl {
  public:

@@ -160,7 +160,7 @@ TEST_F(StatusReporterTest, ALostQuorumIsNamedAndMakesAllFiguresUnknown) {
 
 TEST_F(StatusReporterTest, AQuorumCanBeLostWhileAllPodsAreReady) {
   ReportAfter(1);
-  observed_.observe_status = UnavailableError("{}", kNoQuorumLeader);
+  observed_.observe_status = NoQuorumLeaderError();
   ReportAfter(1);
   ReportAfter(10);
   EXPECT_EQ(Condition("Ready").reason, "NoQuorum");

@@ -1,0 +1,48 @@
+// Attaches a typed cause to a Status, so that a caller never has to recognise an error by its text. The status code
+// says how to react in general, and the cause identifies the few errors that some caller treats specially. The
+// functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "lib/base/status.h"
+
+namespace dohle {
+
+// The values are sent between programs, so new ones must be appended. A receiver may not know a value.
+enum class ErrorCause : int16_t {
+  kOther,
+  kTakeoverNeedsConsent,  // A restore would take over an archive, and the user has not named its owner.
+  kForeignOwner,          // Another cluster, or a copy of this one, owns the archive.
+  kWrongArchive,          // The bucket does not hold the archive that the cluster's metadata describes.
+  kUnsafeStore,           // The object store ignores conditional writes.
+  kStillReading,     // The controller has not finished a request about the backup, and continues with it.
+  kNoQuorumLeader,   // A broker responds, but cannot confirm that the metadata quorum has a leader.
+  kUnresolvedName,   // The lookup of a host name has failed or timed out.
+  kPodUnreachable,   // The tool cannot reach a Pod through Kubernetes.
+  kTlsAlert,         // The peer has ended a TLS handshake with an alert.
+  kCertificateHost,  // The peer's certificate does not list its host.
+  kCertificateTime,  // The peer's certificate has expired, or is not valid yet.
+  kCertificateUntrusted,  // The peer's certificate was rejected for another reason.
+  kListenerWithoutSasl,   // The server has refused the SASL handshake itself.
+  kMechanismDisabled,     // The server has not enabled the client's SASL mechanism.
+  kNamesAction,           // The message of the tool already names the action that has failed.
+};
+
+// Returns `status` with `cause` in place of any earlier cause. An OK status stays unchanged.
+Status WithCause(Status status, ErrorCause cause);
+// Returns kOther if `status` is OK or has no cause.
+ErrorCause CauseOf(const Status& status);
+
+// Returns `status` with another message, but with the same code, cause and other payloads.
+Status WithMessage(const Status& status, std::string_view message);
+
+// Returns a status with a cause and a formatted message.
+template <typename... Args>
+Status MakeStatus(StatusCode code, ErrorCause cause, fmt::format_string<Args...> format, Args&&... args) {
+  return WithCause(Status(code, fmt::format(format, std::forward<Args>(args)...)), cause);
+}
+
+}  // namespace dohle
