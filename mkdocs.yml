@@ -136,6 +136,7 @@ nav:
       - runbooks/DohleVolumeFullSoon.md
   - Reference:
       - reference/compatibility.md
+      - reference/protocol-extensions.md
       - reference/container-images.md
       - crd-reference.md
       - reference/conditions.md

@@ -163,7 +163,7 @@ struct Broker::Parts {
   std::shared_ptr<object_store::ObjectStore> store;
   const std::shared_ptr<coordinator::CommitGate> commit_gate =
       std::make_shared<coordinator::CommitGate>(env.clock);
-  ArchiveServices archive_services{env};
+  server::PrivateServices private_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
   std::unique_ptr<LossPlane> loss_plane;
   std::unique_ptr<SharePlane> shares;
@@ -294,7 +294,7 @@ void Broker::Parts::MakeComponents() {
     archive_plane = std::make_unique<ArchivePlane>(
         security.controller_env(),
         ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
-                                 data->replicas().directories(), *store, registry, archive_services,
+                                 data->replicas().directories(), *store, registry, private_services,
                                  control->isr_updates, data->losses()},
         cluster_id, rules.archive);
   }
@@ -302,7 +302,7 @@ void Broker::Parts::MakeComponents() {
   loss_plane = std::make_unique<LossPlane>(
       security.controller_env(),
       LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
-                            archive_services, has_backup ? &archive_plane->store() : nullptr});
+                            private_services, has_backup ? &archive_plane->store() : nullptr});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =
@@ -322,7 +322,7 @@ void Broker::Parts::MakeComponents() {
       security.controller_env(),
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
                                data->partitions(), data->replicas().directories(), group_plane->groups,
-                               archive_services, archive_plane.get(), restore_store.get(), live_config,
+                               private_services, archive_plane.get(), restore_store.get(), live_config,
                                platform},
       cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
@@ -336,7 +336,7 @@ void Broker::Parts::MakeComponents() {
   if (archive_plane != nullptr && config().dohle_backup_enable) {
     backup_plane = std::make_unique<BackupPlane>(
         security.controller_env(),
-        BackupPlane::Components{config(), *metadata_log, data->partitions(), *archive_plane, archive_services,
+        BackupPlane::Components{config(), *metadata_log, data->partitions(), *archive_plane, private_services,
                                 *commit_gate, transactions->coordinator(), live_config},
         rules.archive);
   }
@@ -391,9 +391,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddDelegationTokenApis(
       table, forwarder, {control->controller, cache, record_workers, config().delegation_token_secret_key});
   server::AddAclApis(table, control->controller, record_workers);
-  server::AddControllerApis(table, control->controller, control->failures, cache,
-                            std::bind_front(&ArchiveServices::Serve, &archive_services),
-                            std::bind_front(&RestorePlane::ServeClient, restore_plane.get()));
+  server::AddControllerApis(table, control->controller, control->failures, cache, private_services);
   server::AddQuorumApis(table, *metadata_log);
   return table;
 }

@@ -48,11 +48,12 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
       metadata_log_(components.metadata_log),
       store_(archive::CountRequests(components.store, components.registry)),
       journal_(ToJournalOptions(config_, cluster_id, rules), *store_, metadata_log_, env),
-      link_(ArchiveService::kCatalog, components.services, config_, env),
-      catalog_(config_.node_id, std::bind_front(&ArchiveLink::Send, &link_), env,
+      link_(kafka::PrivateApi::kCatalog, components.services, config_, env),
+      catalog_(config_.node_id, std::bind_front(&PrivateLink::Send, &link_), env,
                std::bind_front(&ArchivePlane::RecordUploads<archive::LogChange>, this)) {
-  components.services.Register(ArchiveService::kCatalog,
-                               std::bind_front(&archive::Journal::Serve, &journal_));
+  components.services.Register(kafka::PrivateApi::kCatalog, [this](server::PrivateCall call) {
+    return server::AsPrivateResult(journal_.Serve(std::move(call.body)));
+  });
   if (!config_.broker_role) return;
   const server::LiveConfig& live = components.live_config;
   archive::ReaderOptions reading;

@@ -18,7 +18,7 @@
 #include "broker/replica/log_directories.h"
 #include "broker/replica/loss/loss_watcher.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/startup/archive_link.h"
+#include "broker/startup/private_link.h"
 #include "lib/object_store/open.h"
 
 namespace dohle {
@@ -38,7 +38,7 @@ class ArchivePlane {
     replica::LogDirectories& directories;
     object_store::ObjectStore& store;
     metrics::Registry& registry;
-    ArchiveServices& services;
+    server::PrivateServices& services;
     replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
     replica::LossWatcher& losses;
   };
@@ -75,7 +75,7 @@ class ArchivePlane {
   metadata::MetadataLog& metadata_log_;
   const std::unique_ptr<object_store::ObjectStore> store_;
   archive::Journal journal_;
-  ArchiveLink link_;
+  PrivateLink link_;
   archive::CatalogReplica catalog_;
   std::optional<archive::ArchiveReader> reader_;
   std::optional<archive::Tiering> tiering_;

@@ -12,9 +12,10 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
       leader_({.interval = absl::Milliseconds(components.config.dohle_backup_interval_ms),
                .with_secrets = !components.config.dohle_object_storage_encryption_keys_dir.empty()},
               components.archive_plane.journal(), components.archive_plane.store(), metadata_log_, env),
-      link_(ArchiveService::kRounds, components.services, components.config, env) {
-  components.services.Register(ArchiveService::kRounds,
-                               std::bind_front(&archive::RoundLeader::Serve, &leader_));
+      link_(kafka::PrivateApi::kRounds, components.services, components.config, env) {
+  components.services.Register(kafka::PrivateApi::kRounds, [this](server::PrivateCall call) {
+    return server::AsPrivateResult(leader_.Serve(std::move(call.body)));
+  });
   if (!components.config.broker_role) return;
   archive::BackupOptions options;
   options.consume_quota =
@@ -30,7 +31,7 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
   uploader_.emplace(std::move(options), env, components.partitions, catalog_,
                     components.archive_plane.store());
   archive::RoundMember::Parts parts{
-      .send = std::bind_front(&ArchiveLink::Send, &link_),
+      .send = std::bind_front(&PrivateLink::Send, &link_),
       .producers = std::bind_front(&coordinator::TransactionCoordinator::Producers, &components.transactions),
       .gate = components.gate,
       .source = *uploader_,

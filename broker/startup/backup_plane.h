@@ -21,7 +21,7 @@ class BackupPlane {
     metadata::MetadataLog& metadata_log;
     const replica::PartitionRegistry& partitions;
     ArchivePlane& archive_plane;
-    ArchiveServices& services;
+    server::PrivateServices& services;
     coordinator::CommitGate& gate;
     const coordinator::TransactionCoordinator& transactions;
     const server::LiveConfig& live_config;
@@ -44,7 +44,7 @@ class BackupPlane {
   metadata::MetadataLog& metadata_log_;
   archive::CatalogClient& catalog_;
   archive::RoundLeader leader_;
-  ArchiveLink link_;
+  PrivateLink link_;
   archive::BackupMetrics metrics_;
   std::optional<archive::BackupUploader> uploader_;
   std::optional<archive::RoundMember> member_;

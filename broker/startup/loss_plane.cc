@@ -30,8 +30,8 @@ int64_t RoomForLosses(const metadata::MetadataImage& image) {
 LossPlane::LossPlane(env::Env& env, Components components)
     : env_(env),
       components_(components),
-      link_(ArchiveService::kLosses, components.services, components.config, env) {
-  components.services.Register(ArchiveService::kLosses, std::bind_front(&LossPlane::Serve, this));
+      link_(kafka::PrivateApi::kLosses, components.services, components.config, env) {
+  components.services.Register(kafka::PrivateApi::kLosses, std::bind_front(&LossPlane::Serve, this));
 }
 
 void LossPlane::Start() {
@@ -68,16 +68,16 @@ env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
     // The response does not matter, because the watcher repeats a loss until the metadata has it.
     const StatusOr<std::string> response = co_await link_.Send(std::move(request));
     if (absl::IsUnimplemented(response.status())) {
-      log::LimitedWarning("replica",
-                          "Lost records cannot be reported until the active controller runs Dohle.");
+      log::LimitedWarning("replica", "Lost records cannot be reported to the active controller yet. {}",
+                          Message(response.status()));
     }
   }
 }
 
-env::Task<std::string> LossPlane::Serve(std::string request) {
+env::Task<StatusOr<std::string>> LossPlane::Serve(server::PrivateCall call) {
   const env::RunningTasks::Hold running = running_.Take();
   std::vector<kafka::Loss> losses;
-  for (const std::string_view line : NonEmptyParts(request, '\n')) {
+  for (const std::string_view line : NonEmptyParts(call.body, '\n')) {
     if (std::ssize(losses) < kMaxLossesPerRequest) losses.push_back(kafka::ParseLoss(line));
   }
   controller::DecisionRunner::Decide decide = [&losses](const controller::DecisionContext& context) {
@@ -85,8 +85,8 @@ env::Task<std::string> LossPlane::Serve(std::string request) {
     controller::AppendLosses(context, losses, &changes.records);
     return changes;
   };
-  const Status written = co_await components_.runner.Write(std::move(decide));
-  co_return written.ok() ? "stored" : "failed";
+  DOHLE_CO_RETURN_IF_ERROR(co_await components_.runner.Write(std::move(decide)));
+  co_return std::string("stored");
 }
 
 env::Task<void> LossPlane::RestorePointLoop(env::RunningTasks::Hold) {

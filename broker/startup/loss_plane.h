@@ -6,7 +6,7 @@
 
 #include "broker/controller/decision_runner.h"
 #include "broker/replica/loss/loss_watcher.h"
-#include "broker/startup/archive_link.h"
+#include "broker/startup/private_link.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 #include "lib/object_store/object_store.h"
@@ -21,7 +21,7 @@ class LossPlane {
     metadata::MetadataLog& metadata_log;
     controller::DecisionRunner& runner;
     replica::LossWatcher& watcher;
-    ArchiveServices& services;
+    server::PrivateServices& services;
     // It is null without a backup. Otherwise, the active controller adds a restore point to each loss.
     object_store::ObjectStore* backup_store = nullptr;
   };
@@ -38,13 +38,13 @@ class LossPlane {
 
  private:
   env::Task<void> ReportLoop(env::RunningTasks::Hold);
-  env::Task<std::string> Serve(std::string request);
+  env::Task<StatusOr<std::string>> Serve(server::PrivateCall call);
   env::Task<void> RestorePointLoop(env::RunningTasks::Hold);
   env::Task<Status> AddRestorePoints();
 
   env::Env& env_;
   const Components components_;
-  ArchiveLink link_;
+  PrivateLink link_;
   env::StopSignal stop_;
   env::RunningTasks checking_;  // It counts a call of LossWatcher::Check().
   env::RunningTasks running_;

@@ -73,12 +73,16 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
       context_(
           ToRestoreContext(env, components, cluster_id, std::bind_front(&RestorePlane::OpenBucket, this))),
       service_(context_) {
-  components.services.Register(ArchiveService::kRestore,
-                               std::bind_front(&archive::BackupService::ServeReport, &service_));
+  components.services.Register(kafka::PrivateApi::kRestoreReport, [this](server::PrivateCall call) {
+    return service_.ServeReport(std::move(call.body));
+  });
+  components.services.Register(kafka::PrivateApi::kBackup, [this](server::PrivateCall call) {
+    return server::AsPrivateResult(service_.Serve(std::move(call.body), call.may_alter));
+  });
   const server::BrokerConfig& config = components.config.config;
   if (!config.broker_role) return;
-  link_.emplace(ArchiveService::kRestore, components.services, config, env);
-  barrier_link_.emplace(ArchiveService::kRestore, components.services, config, env);
+  link_.emplace(kafka::PrivateApi::kRestoreReport, components.services, config, env);
+  barrier_link_.emplace(kafka::PrivateApi::kRestoreReport, components.services, config, env);
   barrier_.emplace(env, context_.metadata, std::bind_front(&RestorePlane::ReadControllerOffset, this));
   archive::RestorerOptions options;
   options.node_id = config.node_id;
@@ -156,10 +160,6 @@ env::Task<void> RestorePlane::Join() {
   co_await service_.Join();
 }
 
-env::Task<std::string> RestorePlane::ServeClient(std::string request, bool may_alter) {
-  return env::RunOn(*context_.env.executors.front(), service_.Serve(std::move(request), may_alter));
-}
-
 env::Task<bool> RestorePlane::PassBarrier(bool knows_topics) {
   // A replacement is announced first, so new groups in a cluster without a backup need not ask the controller.
   if (!barrier_ || (knows_topics && context_.stores.own == nullptr)) co_return true;
@@ -170,7 +170,7 @@ env::Task<StatusOr<Offset>> RestorePlane::ReadControllerOffset() {
   const std::string empty_report = backup::Encode(backup::BrokerReport());
   DOHLE_CO_ASSIGN_OR_RETURN(const std::string response, co_await barrier_link_->Send(empty_report));
   if (const std::optional<int64_t> offset = ParseNumber<int64_t>(response)) co_return Offset(*offset);
-  co_return UnavailableError("The node is not the active controller.");
+  co_return UnavailableError("The active controller has not reported its offset. Upgrade it.");
 }
 
 StatusOr<std::shared_ptr<object_store::ObjectStore>> RestorePlane::OpenBucket(const backup::Bucket& bucket) {

@@ -32,7 +32,7 @@ class RestorePlane {
     const replica::PartitionRegistry& partitions;
     replica::LogDirectories& directories;
     const coordinator::GroupCoordinator& groups;
-    ArchiveServices& services;
+    server::PrivateServices& services;
     ArchivePlane* archive;                      // It is null without object storage.
     object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().
     const server::LiveConfig& live_config;
@@ -53,8 +53,6 @@ class RestorePlane {
   // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has been stopped too.
   env::Task<void> Join();
 
-  // See BackupService::Serve(). It may be called on any executor.
-  env::Task<std::string> ServeClient(std::string request, bool may_alter);
   // Implements coordinator::RestoreBarrier. It may be called on any executor.
   env::Task<bool> PassBarrier(bool knows_topics);
 
@@ -71,9 +69,9 @@ class RestorePlane {
       buckets_;  // The stores that OpenBucket() has returned.
   const archive::RestoreContext context_;
   archive::BackupService service_;
-  std::optional<ArchiveLink> link_;
+  std::optional<PrivateLink> link_;
   std::optional<archive::Restorer> restorer_;
-  std::optional<ArchiveLink> barrier_link_;  // A large report must not delay the barrier.
+  std::optional<PrivateLink> barrier_link_;  // A large report must not delay the barrier.
   std::optional<archive::MetadataBarrier> barrier_;
   env::StopSignal stop_;
   env::RunningTasks running_;

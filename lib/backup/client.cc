@@ -6,6 +6,7 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/list_partition_reassignments_request.h"
 #include "lib/kafka/messages/list_partition_reassignments_response.h"
+#include "lib/kafka/private_request.h"
 
 namespace dohle::backup {
 namespace {
@@ -32,17 +33,14 @@ bool HasResult(const Response& response, Operation operation) {
 env::Task<StatusOr<Response>> CallOnce(kafka::client::ClusterClient& cluster, const Request& request) {
   kafka::ListPartitionReassignmentsRequest carrier;
   carrier.topics.emplace();
-  carrier.backup_request = kafka::Text(Encode(request));
+  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kBackup, Encode(request));
   const auto carried = co_await cluster.Call<kafka::ListPartitionReassignmentsResponse>(
       kafka::client::Route::Controller(), std::move(carrier));
   if (!carried.ok()) co_return carried.status();
   DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(carried->message.error_code));
-  if (!carried->message.backup_response) {
-    co_return MakeStatus(
-        StatusCode::kUnimplemented,
-        "The active controller has no backups. Run a current version of Dohle on all nodes.");
-  }
-  StatusOr<Response> response = ParseResponse(carried->message.backup_response->view());
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::string body,
+                            kafka::PrivateResultOf(kafka::PrivateApi::kBackup, carried->message));
+  StatusOr<Response> response = ParseResponse(body);
   if (response.ok() && !response->pending && !HasResult(*response, request.operation))
     co_return MakeStatus(StatusCode::kInternal, "The controller's response about the backup is incomplete.");
   co_return response;

@@ -1,5 +1,4 @@
-// Sends requests about the backup through any broker to the active controller. They travel in a tagged field
-// of a ListPartitionReassignments request without topics, which has no effect on Apache Kafka.
+// Sends requests about the backup through any broker to the active controller (see lib/kafka/private_request.h).
 #pragma once
 
 #include "lib/backup/messages.h"

@@ -1,6 +1,5 @@
-// The messages with which a broker reads and changes the catalog. They travel in a tagged field of an
-// AlterPartition request without topics, which needs CLUSTER_ACTION and has no effect on Apache Kafka. The
-// functions are pure.
+// The bodies of the private request with which a broker reads and changes the catalog (see
+// lib/kafka/private_request.h). The functions are pure.
 #pragma once
 
 #include <cstdint>

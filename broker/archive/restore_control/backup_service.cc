@@ -299,13 +299,12 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   co_return refusal;
 }
 
-env::Task<std::string> BackupService::ServeReport(std::string text) {
+env::Task<StatusOr<std::string>> BackupService::ServeReport(std::string text) {
   const metadata::ImagePtr image = context_.metadata.Current();
   const backup::BrokerReport report =
       backup::Parse<backup::BrokerReport>(text).value_or(backup::BrokerReport());
-  const std::string response = context_.runner.is_active()
-                                   ? std::to_string(image->provenance.last_contained_offset.value())
-                                   : "inactive";
+  StatusOr<std::string> response = std::to_string(image->provenance.last_contained_offset.value());
+  if (!context_.runner.is_active()) response = UnavailableError("The node is not the active controller.");
   if (image->cluster.Broker(NodeId(report.broker)) != nullptr)
     retention_[NodeId(report.broker)] = {context_.env.clock.Now(), report.retention};
   if (report.partitions.empty()) co_return response;

@@ -23,8 +23,8 @@ class BackupService {
   // Returns the encoded response to a backup::Request of a client that may describe the cluster.
   env::Task<std::string> Serve(std::string text, bool may_alter);
   // Accepts a backup::BrokerReport. Brokers repeat their reports, so the response does not confirm it. The response
-  // is the last offset of the metadata as a decimal number, or a word unless this node is the active controller.
-  env::Task<std::string> ServeReport(std::string text);
+  // is the last offset of the metadata as a decimal number, or kUnavailable unless this node is the active controller.
+  env::Task<StatusOr<std::string>> ServeReport(std::string text);
   // Waits for all tasks. Call it after the store, the metadata log and the listeners have been stopped.
   env::Task<void> Join() { return running_.WaitUntilIdle(); }
 

@@ -126,35 +126,38 @@ env::Task<kafka::BrokerHeartbeatResponse> HandleBrokerHeartbeat(RequestContext& 
   co_return ResponseOrError(co_await controller.BrokerHeartbeat(request));
 }
 
-// Serves AlterPartition (key 56), with which a leader changes its ISR (KIP-497). Dohle's brokers also use it to carry
-// their requests for the catalog of the archive.
+// Serves AlterPartition (key 56), with which a leader changes its ISR (KIP-497). It also carries the private requests
+// of nodes.
 env::Task<kafka::AlterPartitionResponse> HandleAlterPartition(RequestContext& context,
                                                               const kafka::AlterPartitionRequest& request,
                                                               Controller& controller,
-                                                              CatalogService catalog) {
-  context.AllowNext();
-  if (!request.catalog_request)
+                                                              const PrivateServices& services) {
+  if (!request.private_request) {
+    context.AllowNext();
     co_return ResponseOrError(co_await controller.AlterPartition(request, context.api_version));
-  kafka::AlterPartitionResponse response;
-  if (catalog != nullptr) {
-    std::string bytes = co_await catalog(std::string(request.catalog_request->view()));
-    response.catalog_response = kafka::Text(std::move(bytes));
   }
+  StatusOr<PrivateCall> call =
+      AdmitPrivateCall(context, kafka::PrivateRoute::kFromNode, request.private_request->view());
+  context.AllowNext();
+  StatusOr<std::string> result = co_await services.Serve(std::move(call));
+  kafka::AlterPartitionResponse response;
+  kafka::SetPrivateResult(std::move(result), &response);
   co_return response;
 }
 
-// Serves ListPartitionReassignments (key 46, KIP-455). Dohle's tools also use it to carry their requests about
-// the backup.
+// Serves ListPartitionReassignments (key 46, KIP-455). It also carries the private requests of clients.
 env::Task<kafka::ListPartitionReassignmentsResponse> HandleListReassignments(
     RequestContext& context, const kafka::ListPartitionReassignmentsRequest& request, Controller& controller,
-    BackupHandler backup) {
-  const bool may_alter = request.backup_request && IsAllowedOnCluster(context, AclOperation::kAlter);
+    const PrivateServices& services) {
+  StatusOr<PrivateCall> call;
+  if (request.private_request)
+    call = AdmitPrivateCall(context, kafka::PrivateRoute::kFromClient, request.private_request->view());
   context.AllowNext();
   auto response = ResponseOrError(
       co_await controller.runner().ServeClient(&controller::ListPartitionReassignments, request));
-  if (request.backup_request && response.error_code == 0) {
-    std::string bytes = co_await backup(std::string(request.backup_request->view()), may_alter);
-    response.backup_response = kafka::Text(std::move(bytes));
+  if (request.private_request && response.error_code == 0) {
+    StatusOr<std::string> result = co_await services.Serve(std::move(call));
+    kafka::SetPrivateResult(std::move(result), &response);
   }
   co_return response;
 }
@@ -276,15 +279,14 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
 }  // namespace
 
 void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
-                       const metadata::MetadataCache& metadata, CatalogService catalog,
-                       BackupHandler backup) {
+                       const metadata::MetadataCache& metadata, const PrivateServices& services) {
   // Brokers and standby controllers send these requests.
   const OnCluster node(AclOperation::kClusterAction);
   table.Add(Route::kLocal, {0, 0}, {node, &RefuseSender}, &HandleEnvelope, controller);
   table.Add(Route::kLocal, {0, 4}, node, &HandleBrokerRegistration, controller, failures);
   table.Add(Route::kLocal, {0, 2}, node, &HandleBrokerHeartbeat, controller, failures, metadata);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::RegisterController, controller);
-  table.Add(Route::kLocal, {2, 3}, node, &HandleAlterPartition, controller, catalog);
+  table.Add(Route::kLocal, {2, 3}, node, &HandleAlterPartition, controller, services);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AllocateProducerIds, controller);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AssignReplicasToDirs, controller);
 
@@ -297,7 +299,7 @@ void AddControllerApis(ApiTable& table, controller::Controller& controller, Fail
   AddControllerCall(table, Route::kActiveController, {0, 1}, {alter, &RefuseReassignments},
                     &controller::AlterPartitionReassignments, controller);
   table.Add(Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList}, &HandleListReassignments,
-            controller, backup);
+            controller, services);
   AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterBroker,
                     controller);
   AddControllerCall(table, Route::kActiveController, {0, 2}, alter, &Controller::UpdateFeatures, controller);

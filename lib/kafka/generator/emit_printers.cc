@@ -36,8 +36,10 @@ std::string PrintFields(const std::string& type, const Struct& fields) {
   for (const Field& field : fields.fields) {
     const std::string method = field.base == Base::kBytes ? "BytesField" : "Field";
     // A message that does not use an extension is printed with the same fields as in Apache Kafka.
-    if (field.tag >= kFirstExtensionTag)
-      text += "  if (m." + field.name + (field.base == Base::kInt32 ? " != -1)" : ".has_value())");
+    if (field.tag >= kFirstExtensionTag) {
+      const std::string unused = field.default_value.value_or(field.base == Base::kBool ? "false" : "0");
+      text += "  if (m." + field.name + (field.can_be_null() ? ".has_value())" : " != " + unused + ")");
+    }
     text += "  out." + method + "(\"" + field.name + "\", m." + field.name + ");\n";
   }
   return text + "}\n";

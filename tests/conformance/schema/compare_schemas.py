@@ -17,14 +17,17 @@ import zipfile
 LAST = 32767
 # Dohle adds these tagged fields, which Apache Kafka skips.
 EXTENSIONS = {
-    ("AlterPartitionRequest", "catalog_request"),
-    ("AlterPartitionResponse", "catalog_response"),
+    ("AlterPartitionRequest", "private_request"),
+    ("ListPartitionReassignmentsRequest", "private_request"),
+    *(
+        (message, f"private_{field}")
+        for message in ("AlterPartitionResponse", "ListPartitionReassignmentsResponse")
+        for field in ("response", "error_code", "error_cause", "error_message")
+    ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
-    ("ListPartitionReassignmentsRequest", "backup_request"),
-    ("ListPartitionReassignmentsResponse", "backup_response"),
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),
     ("OffsetFetchRequest", "lag_positions"),

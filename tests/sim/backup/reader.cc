@@ -132,12 +132,12 @@ env::Task<StatusOr<TopicList>> ListTopics(Client* client) {
 env::Task<StatusOr<backup::Response>> CallBackup(Client* client, backup::Request request) {
   kafka::ListPartitionReassignmentsRequest carrier;
   carrier.topics.emplace();
-  carrier.backup_request = kafka::Text(backup::Encode(request));
+  carrier.private_request = kafka::Text(backup::Encode(request));
   const auto response = co_await client->Call<kafka::ListPartitionReassignmentsResponse>(
       RequestTarget::Any(), std::move(carrier), 0);
   if (!response.ok()) co_return UnavailableError("{}", Message(response.status()));
-  if (!response->message.backup_response) co_return UnavailableError("the controller has not responded");
-  co_return backup::ParseResponse(response->message.backup_response->view());
+  if (!response->message.private_response) co_return UnavailableError("the controller has not responded");
+  co_return backup::ParseResponse(response->message.private_response->view());
 }
 
 env::Task<StatusOr<Content>> ReadContent(Client* client, TopicList topics, bool with_groups) {

@@ -1,0 +1,31 @@
+// Declares every private request of Dohle. lib/kafka/private_request.h explains how they travel. The columns are:
+//
+//   name, key   The key is the first byte of the field `private_request`. It must never change.
+//   route       kFromNode or kFromClient.
+//   permission  The operation on the cluster that the sender needs.
+//   advice      The error that the sender gets if the active controller does not serve the request.
+//
+// The bodies consist of the types that the journal and the metadata store, so they share the codecs of those types.
+// A later version may add fields, but it must accept a body without them. If ignoring a new field would change the
+// meaning of a request, an earlier version must refuse that request.
+
+// Sends a CatalogRequest, and returns a CatalogResponse (broker/archive/journal/catalog_messages.h).
+DOHLE_PRIVATE_REQUEST(kCatalog, 0, kFromNode, kClusterAction,
+                      "It has no object storage. Run Dohle with dohle.object.storage.url on all controllers.")
+
+// Sends a RoundReport, and returns the next RoundCommand (broker/archive/rounds/round_messages.h).
+DOHLE_PRIVATE_REQUEST(kRounds, 1, kFromNode, kClusterAction,
+                      "It makes no backup. Run Dohle with dohle.backup.enable on all controllers.")
+
+// Sends a backup::BrokerReport (lib/backup/messages.h), and returns the last offset of the metadata in decimal.
+DOHLE_PRIVATE_REQUEST(kRestoreReport, 2, kFromNode, kClusterAction,
+                      "It cannot restore topics. Run a current version of Dohle on all controllers.")
+
+// Sends one line for each kafka::Loss (lib/kafka/loss.h), and returns an arbitrary text once they are stored.
+DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
+                      "It does not record losses. Run a current version of Dohle on all controllers.")
+
+// Sends a backup::Request, and returns a backup::Response (lib/backup/messages.h). The request is a JSON object,
+// whose opening brace is also the key. The operations that verify or restore additionally need ALTER.
+DOHLE_PRIVATE_REQUEST(kBackup, '{', kFromClient, kDescribe,
+                      "The active controller has no backups. Run a current version of Dohle on all nodes.")
