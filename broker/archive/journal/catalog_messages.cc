@@ -19,7 +19,11 @@ static void Fields(auto& codec, MaybeConst<CheckpointPage> auto& page) {
 }
 static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
   codec(request.broker, request.known, request.fresh, request.records_missing, request.changes,
-        request.checkpoint_id, request.checkpoint_position, request.suspects);
+        request.checkpoint_id, request.checkpoint_position);
+  if (!codec.has_more()) return;
+  // A controller that ignores these fields refuses a replacement, because that has no leader epoch. It sends no result
+  // for a probe, which the broker notices.
+  codec(request.suspects);
   for (auto& change : request.changes) codec(change.replaces);
   codec(request.probe);
 }

@@ -26,6 +26,7 @@ inline int64_t WrappingDifference(uint64_t a, uint64_t b) { return static_cast<i
 class FieldEncoder {
  public:
   void operator()(const auto&... values) { (Write(values), ...); }
+  bool has_more() const { return true; }
   // Returns the bytes, or an empty string if they exceed 2 GiB.
   std::string Finish() { return writer_.Finish().bytes; }
 
@@ -96,6 +97,8 @@ class FieldDecoder {
 
   void operator()(auto&... values) { (Read(values), ...); }
   bool ok() const { return reader_.ok(); }
+  // Returns false at the end of a message whose sender does not know the following fields.
+  bool has_more() const { return !reader_.empty(); }
   // Returns whether all bytes have been decoded without an error.
   bool done() const { return reader_.ok() && reader_.empty(); }
 
@@ -168,7 +171,8 @@ std::string EncodeMessage(const auto& message) {
   return encode.Finish();
 }
 
-// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade.
+// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade. Such
+// fields must follow a check of has_more().
 template <typename T>
 StatusOr<T> DecodeMessage(std::string_view bytes) {
   FieldDecoder decode(bytes);

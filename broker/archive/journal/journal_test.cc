@@ -612,5 +612,16 @@ TEST(JournalProblemTest, OnlyTheCauseOfAnErrorBlamesTheArchive) {
     EXPECT_EQ(ProblemOf(Status(code, "one object")), ArchiveProblem::kUnreachable);
 }
 
+TEST(CatalogMessagesTest, AcceptsTheRequestOfAnEarlierVersion) {
+  CatalogRequest request{.broker = NodeId(7), .changes = {LogChange{.expected_sequence = 5}}};
+  std::string bytes = Encode(request);
+  bytes.resize(bytes.size() - 3);  // That version has no suspects, no replacement and no probe.
+  const StatusOr<CatalogRequest> decoded = DecodeCatalogRequest(bytes);
+  ASSERT_EQ(decoded.status(), OkStatus());
+  EXPECT_EQ(Encode(*decoded), Encode(request));
+  bytes.pop_back();
+  EXPECT_FALSE(DecodeCatalogRequest(bytes).ok());
+}
+
 }  // namespace
 }  // namespace dohle::archive
