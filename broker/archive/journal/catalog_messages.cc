@@ -1,6 +1,7 @@
 #include "broker/archive/journal/catalog_messages.h"
 
 #include "broker/archive/journal/field_codec.h"
+#include "lib/base/error_cause.h"
 
 namespace dohle::archive {
 
@@ -13,6 +14,12 @@ static void Fields(FieldDecoder& decode, Status& status) {
   std::string message;
   decode(code, message);
   status = Status(static_cast<StatusCode>(code), message);
+}
+static void CodeCause(FieldEncoder& encode, const Status& status) { encode(CauseOf(status)); }
+static void CodeCause(FieldDecoder& decode, Status& status) {
+  ErrorCause cause = ErrorCause::kOther;
+  decode(cause);
+  status = WithCause(status, cause);
 }
 static void Fields(auto& codec, MaybeConst<CheckpointPage> auto& page) {
   codec(page.checkpoint_id, page.position, page.bytes, page.is_last);
@@ -30,6 +37,9 @@ static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
 static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
   codec(response.health.problem, response.health.message, response.health.only_maintenance, response.status,
         response.results, response.commits, response.page);
+  if (!codec.has_more()) return;
+  CodeCause(codec, response.status);
+  for (auto& result : response.results) CodeCause(codec, result);
 }
 
 std::string Encode(const CatalogRequest& request) { return EncodeMessage(request); }

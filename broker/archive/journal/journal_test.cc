@@ -623,5 +623,16 @@ TEST(CatalogMessagesTest, AcceptsTheRequestOfAnEarlierVersion) {
   EXPECT_FALSE(DecodeCatalogRequest(bytes).ok());
 }
 
+TEST(CatalogMessagesTest, AnErrorKeepsItsCauseUnlessTheControllerIsOlder) {
+  const Status error = WrongArchiveError("a");
+  std::string bytes = Encode(CatalogResponse{.status = error, .results = {OkStatus(), error}});
+  const CatalogResponse decoded = DecodeCatalogResponse(bytes).value_or(CatalogResponse());
+  EXPECT_EQ(decoded.status, error);
+  EXPECT_EQ(decoded.results, std::vector<Status>({OkStatus(), error}));
+  bytes.resize(bytes.size() - 3);
+  EXPECT_EQ(DecodeCatalogResponse(bytes).value_or(CatalogResponse()).status,
+            WithCause(error, ErrorCause::kOther));
+}
+
 }  // namespace
 }  // namespace dohle::archive
