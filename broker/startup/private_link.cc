@@ -35,8 +35,12 @@ env::Task<StatusOr<std::string>> PrivateLink::Send(std::string request) {
   const auto response = co_await channel_.Call<kafka::AlterPartitionResponse>(carrier, absl::ZeroDuration(),
                                                                               kPrivateRequestTimeout);
   if (!response.ok()) co_return response.status();
-  if (kafka::ErrorFromCode(response->message.error_code) == kafka::ErrorCode::kClusterAuthorizationFailed)
+  const kafka::ErrorCode error = kafka::ErrorFromCode(response->message.error_code);
+  if (error == kafka::ErrorCode::kClusterAuthorizationFailed)
     co_return UnavailableError("This broker lacks the permission CLUSTER_ACTION.");
+  // Apache Kafka may object to the carrier's broker epoch. Other errors do not show that the request is unknown.
+  if (error != kafka::ErrorCode::kNone && error != kafka::ErrorCode::kStaleBrokerEpoch)
+    co_return UnavailableError("It has refused the request with {}.", kafka::Name(error));
   co_return kafka::PrivateResultOf(api_, response->message);
 }
 
