@@ -33,7 +33,7 @@ bool HasResult(const Response& response, Operation operation) {
 env::Task<StatusOr<Response>> CallOnce(kafka::client::ClusterClient& cluster, const Request& request) {
   kafka::ListPartitionReassignmentsRequest carrier;
   carrier.topics.emplace();
-  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kBackup, Encode(request));
+  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kBackup, EncodeRequest(request));
   const auto carried = co_await cluster.Call<kafka::ListPartitionReassignmentsResponse>(
       kafka::client::Route::Controller(), std::move(carrier));
   if (!carried.ok()) co_return carried.status();

@@ -11,6 +11,9 @@ namespace {
 
 using Json = nlohmann::json;
 
+// This is added to the operation of a request that the first version would misunderstand.
+constexpr int kExtendedOperations = 100;
+
 // Defines VisitMembers(), which calls `visit` with the name and the value of each member. The JSON library's
 // own conversions cannot be used, because they throw on malformed input.
 #define DOHLE_JSON_MEMBER(member) visit(#member, message.member);
@@ -154,6 +157,19 @@ template std::optional<ClusterRestore> Parse(std::string_view);
 template std::optional<Request> Parse(std::string_view);
 template std::optional<Response> Parse(std::string_view);
 template std::optional<BrokerReport> Parse(std::string_view);
+
+std::string EncodeRequest(Request request) {
+  if (request.bucket || request.replacement_id != 0)
+    request.operation = static_cast<Operation>(static_cast<int>(request.operation) + kExtendedOperations);
+  return Encode(request);
+}
+
+std::optional<Request> ParseRequest(std::string_view text) {
+  std::optional<Request> request = Parse<Request>(text);
+  if (request && static_cast<int>(request->operation) >= kExtendedOperations)
+    request->operation = static_cast<Operation>(static_cast<int>(request->operation) - kExtendedOperations);
+  return request;
+}
 
 std::string DescribeOlderMetadata(int64_t time_ms) {
   return fmt::format(
