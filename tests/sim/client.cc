@@ -13,8 +13,10 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Open(env::Endpoint endpoint) 
   if (found != connections_.end() && !found->second->closed()) co_return found->second;
   kafka::client::ConnectionOptions options;
   options.client_id = id_;
-  options.connect_timeout = absl::Seconds(2);
-  options.request_timeout = absl::Seconds(5);
+  if (kind_ == ClientKind::kImpatient) {
+    options.connect_timeout = absl::Seconds(2);
+    options.request_timeout = absl::Seconds(5);
+  }
   auto opened = co_await kafka::client::BrokerConnection::Open(env_.transport, executor(),
                                                                std::move(endpoint), std::move(options));
   if (!opened.ok()) co_return opened.status();
@@ -25,6 +27,8 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Open(env::Endpoint endpoint) 
 
 env::Task<StatusOr<Client::ConnectionPtr>> Client::ConnectToAny() {
   const env::Endpoint endpoint = brokers_[next_ % brokers_.size()];
+  // Real clients spread these requests over the brokers, so one outdated broker cannot mislead them for long.
+  if (kind_ == ClientKind::kDefault) connections_.erase(ToString(endpoint));
   auto connection = co_await Open(endpoint);
   if (!connection.ok()) ++next_;
   co_return connection;
@@ -32,7 +36,8 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::ConnectToAny() {
 
 env::Task<StatusOr<Client::ConnectionPtr>> Client::Connect(RequestTarget request_target) {
   // A single broker is every leader and every coordinator.
-  const bool any = brokers_.size() == 1 || request_target == RequestTarget::Any();
+  const bool any =
+      (kind_ == ClientKind::kImpatient && brokers_.size() == 1) || request_target == RequestTarget::Any();
   if (any) co_return co_await ConnectToAny();
   if (!known_.contains(request_target)) {
     StatusOr<env::Endpoint> endpoint;

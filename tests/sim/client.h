@@ -37,14 +37,22 @@ struct RequestTarget {
   friend auto operator<=>(const RequestTarget&, const RequestTarget&) = default;
 };
 
+enum class ClientKind {
+  // The timeouts are short, and the bootstrap servers are all brokers.
+  kImpatient,
+  // The timeouts are the defaults of Apache Kafka's clients, and a bootstrap address may lead to any broker.
+  kDefault,
+};
+
 // A client must outlive the coroutines that use it. It must be used on its node's first executor.
 class Client {
  public:
   using ConnectionPtr = std::shared_ptr<kafka::client::BrokerConnection>;
 
   // `brokers` are the bootstrap servers, and must not be empty. `id` is the client id.
-  Client(env::Env& env, std::vector<env::Endpoint> brokers, std::string id)
-      : env_(env), brokers_(std::move(brokers)), id_(std::move(id)) {}
+  Client(env::Env& env, std::vector<env::Endpoint> brokers, std::string id,
+         ClientKind kind = ClientKind::kImpatient)
+      : env_(env), brokers_(std::move(brokers)), id_(std::move(id)), kind_(kind) {}
 
   MonotonicTime now() const { return env_.clock.Now(); }
   int64_t wall_ms() const { return env_.clock.WallTimeMs(); }
@@ -82,6 +90,7 @@ class Client {
   env::Env& env_;
   const std::vector<env::Endpoint> brokers_;
   const std::string id_;
+  const ClientKind kind_;
   size_t next_ = 0;  // The broker that serves RequestTarget::Any(), modulo the size of `brokers_`.
   std::map<std::string, ConnectionPtr> connections_;  // The key is the endpoint as text.
   std::map<RequestTarget, env::Endpoint> known_;

@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/kafka/messages/offset_commit_request.h"
-#include "lib/kafka/messages/offset_commit_response.h"
 #include "tests/sim/consumer.h"
 
 namespace dohle::sim::groups {
@@ -42,7 +40,7 @@ env::Task<void> Application::Run() {
   const bool killed = workload_.random.Chance(0.3);
   log::Debug("sim", "{} {}", member_.name(), killed ? "is killed" : "leaves");
   ++workload_.history.events[killed ? "kills" : "leaves"];
-  if (!killed) co_await CommitPositions();
+  if (!killed) (void)co_await member_.CommitPositions();
   ending_ = true;
   member_.LoseAll();
   while (heartbeating_) co_await env::Sleep(absl::Milliseconds(10));
@@ -72,14 +70,14 @@ env::Task<void> Application::Poll() {
   if (refused_revocation_ && member_.owned().empty()) stubborn_ = false;
   if (member_.revoking() && stubborn_) refused_revocation_ = true;
   if (member_.revoking() && !stubborn_) {
-    co_await CommitPositions();
+    (void)co_await member_.CommitPositions();
     member_.Revoke();
   }
   if (member_.owned().empty()) co_return;
   const auto chosen =
       std::next(member_.owned().begin(), workload_.random.Between(0, std::ssize(member_.owned()) - 1));
   if (chosen->first.topic != kDoomedTopic) co_await Read(chosen->first, chosen->second);
-  if (workload_.random.Chance(0.4)) co_await CommitPositions();
+  if (workload_.random.Chance(0.4)) (void)co_await member_.CommitPositions();
 }
 
 env::Task<void> Application::Read(TopicPartition partition, Member::Position position) {
@@ -98,53 +96,6 @@ env::Task<void> Application::Read(TopicPartition partition, Member::Position pos
   const int64_t end = fetched->records.back().offset + 1;
   if (member_.Seek(partition, position.acquisition, end))
     history.processed.push_back({member_.name(), fetched->records.front().offset, end});
-}
-
-env::Task<void> Application::CommitPositions() {
-  using kafka::ErrorCode;
-  kafka::OffsetCommitRequest request;
-  request.group_id = kafka::Text::Copy(kGroupId);
-  request.member_id = kafka::Text::Copy(member_.identity().member_id);
-  request.generation_id_or_member_epoch = member_.identity().epoch;
-  if (member_.identity().instance_id)
-    request.group_instance_id = kafka::Text::Copy(*member_.identity().instance_id);
-  std::map<TopicPartition, int64_t> offsets;
-  for (const auto& [partition, position] : member_.owned()) {
-    if (!position.offset) continue;
-    offsets[partition] = *position.offset;
-    if (request.topics.empty() || request.topics.back().name.view() != partition.topic)
-      request.topics.emplace_back().name = kafka::Text::Copy(partition.topic);
-    auto& one = request.topics.back().partitions.emplace_back();
-    one.partition_index = partition.partition.value();
-    one.committed_offset = *position.offset;
-  }
-  if (offsets.empty()) co_return;
-  const std::optional<Member::Attempt> heartbeat = member_.clean_heartbeat();
-  const Member::Attempt attempt = member_.BeginAttempt();
-  auto response = co_await member_.Call<kafka::OffsetCommitResponse>(std::move(request), 9);
-  const auto record = [&](const TopicPartition& partition, OffsetOperation::Kind kind) {
-    workload_.history.partitions[partition].offsets.push_back(
-        {kind, member_.name(), offsets.at(partition), attempt.sent_at, member_.now()});
-  };
-  if (!response.ok()) {
-    for (const auto& [partition, offset] : offsets)
-      record(partition, OffsetOperation::Kind::kUncertainCommit);
-    co_return;
-  }
-  for (const auto& topic : response->message.topics) {
-    for (const auto& one : topic.partitions) {
-      const ErrorCode error = kafka::ErrorFromCode(one.error_code);
-      // KIP-1251 lets a member commit the partitions that it owns while its epoch changes.
-      if (error == ErrorCode::kStaleMemberEpoch && member_.has_lease())
-        member_.Violation("OffsetCommit", error);
-      // A commit that has failed in the coordinator's log cannot take effect after a later one.
-      if (member_.HandleCoordinatorError(error) || error != ErrorCode::kNone) continue;
-      record({std::string(topic.name.view()), PartitionIndex(one.partition_index)},
-             OffsetOperation::Kind::kAcknowledgedCommit);
-      ++workload_.history.events["commits"];
-      if (heartbeat) member_.ExtendLease(*heartbeat, attempt);
-    }
-  }
 }
 
 }  // namespace dohle::sim::groups

@@ -28,7 +28,6 @@ class Application {
   env::Task<void> KeepMembership();
   env::Task<void> Poll();
   env::Task<void> Read(TopicPartition partition, Member::Position position);
-  env::Task<void> CommitPositions();
   env::Task<void> PauseNowAndThen();
 
   GroupWorkload& workload_;

@@ -101,7 +101,7 @@ class ClassicMembership final : public Membership {
   env::Task<void> Leave() override {
     if (member_.identity().instance_id) co_return;
     kafka::LeaveGroupRequest request;
-    request.group_id = kafka::Text::Copy(kGroupId);
+    request.group_id = kafka::Text::Copy(workload_.group);
     request.members.emplace_back().member_id = kafka::Text::Copy(member_.identity().member_id);
     (void)co_await member_.Call<kafka::LeaveGroupResponse>(std::move(request), 5);
   }
@@ -111,7 +111,7 @@ class ClassicMembership final : public Membership {
   Request Identify() {
     const Member::Identity& identity = member_.identity();
     Request request;
-    request.group_id = kafka::Text::Copy(kGroupId);
+    request.group_id = kafka::Text::Copy(workload_.group);
     request.member_id = kafka::Text::Copy(identity.member_id);
     if (identity.instance_id) request.group_instance_id = kafka::Text::Copy(*identity.instance_id);
     return request;
@@ -125,8 +125,8 @@ class ClassicMembership final : public Membership {
       AppendPartition(partition, &subscription.owned_partitions);
     if (subscription_version_ >= 2) subscription.generation_id = member_.identity().epoch;
     auto request = Identify<kafka::JoinGroupRequest>();
-    request.session_timeout_ms = kSessionTimeoutMs;
-    request.rebalance_timeout_ms = kRebalanceTimeoutMs;
+    request.session_timeout_ms = workload_.session_timeout_ms;
+    request.rebalance_timeout_ms = workload_.rebalance_timeout_ms;
     request.protocol_type = "consumer";
     request.protocols.push_back(
         {kProtocolName, kafka::Text(kafka::EncodeVersionPrefixed(subscription, subscription_version_))});
@@ -170,11 +170,11 @@ class ClassicMembership final : public Membership {
     member_.Assign(ReadPartitions(assignment.assigned_partitions));
     must_join_ = member_.revoking();
     if (!must_join_) member_.OnCleanHeartbeat(attempt);
-    heartbeat_due_at_ = member_.now() + absl::Milliseconds(kHeartbeatIntervalMs);
+    heartbeat_due_at_ = member_.now() + absl::Milliseconds(workload_.heartbeat_interval_ms);
   }
 
   env::Task<void> Heartbeat() {
-    heartbeat_due_at_ = member_.now() + absl::Milliseconds(kHeartbeatIntervalMs);
+    heartbeat_due_at_ = member_.now() + absl::Milliseconds(workload_.heartbeat_interval_ms);
     auto request = Identify<kafka::HeartbeatRequest>();
     request.generation_id = member_.identity().epoch;
     const Member::Attempt attempt = member_.BeginAttempt();

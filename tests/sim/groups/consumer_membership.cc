@@ -65,7 +65,7 @@ class ConsumerMembership final : public Membership {
   kafka::ConsumerGroupHeartbeatRequest Identify() {
     const Member::Identity& identity = member_.identity();
     kafka::ConsumerGroupHeartbeatRequest request;
-    request.group_id = kafka::Text::Copy(kGroupId);
+    request.group_id = kafka::Text::Copy(workload_.group);
     request.member_id = kafka::Text::Copy(identity.member_id);
     request.member_epoch = identity.epoch;
     if (identity.instance_id) request.instance_id = kafka::Text::Copy(*identity.instance_id);
@@ -84,7 +84,7 @@ class ConsumerMembership final : public Membership {
     }
     if (!send_all_fields_) return request;
     const Subscription& subscription = member_.identity().subscription;
-    request.rebalance_timeout_ms = kRebalanceTimeoutMs;
+    request.rebalance_timeout_ms = workload_.rebalance_timeout_ms;
     request.subscribed_topic_regex = kafka::Text::Copy(subscription.regex);
     request.subscribed_topic_names.emplace();
     for (const std::string& topic : subscription.topics) {

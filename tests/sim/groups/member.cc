@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
+#include "lib/kafka/messages/offset_commit_request.h"
+#include "lib/kafka/messages/offset_commit_response.h"
 #include "tests/sim/consumer.h"
 
 namespace dohle::sim::groups {
@@ -21,7 +23,9 @@ Subscription DrawSubscription(GroupWorkload& workload) {
 }
 
 Member::Member(env::Env& env, GroupWorkload& workload, std::string name, Identity identity)
-    : workload_(workload), client_(env, workload.brokers, std::move(name)), identity_(std::move(identity)) {}
+    : workload_(workload),
+      client_(env, workload.brokers, std::move(name), workload.kind),
+      identity_(std::move(identity)) {}
 
 void Member::Assign(std::set<TopicPartition> assigned) {
   if (assigned == assigned_) return;
@@ -59,8 +63,8 @@ void Member::ExtendLease(const Attempt& heartbeat, const Attempt& commit) {
   if (heartbeat.lookups != commit.lookups || commit.lookups != lookups_ || heartbeat.sent_at < lost_at_)
     return;
   // The margin covers the rounding of the coordinator's timers.
-  constexpr int32_t kLeaseMs = std::min(kSessionTimeoutMs, kRebalanceTimeoutMs) - 10;
-  lease_end_ = std::max(lease_end_, heartbeat.sent_at + absl::Milliseconds(kLeaseMs));
+  const int32_t lease_ms = std::min(workload_.session_timeout_ms, workload_.rebalance_timeout_ms) - 10;
+  lease_end_ = std::max(lease_end_, heartbeat.sent_at + absl::Milliseconds(lease_ms));
   RecordTenures();
 }
 
@@ -83,9 +87,57 @@ void Member::RecordTenures() {
 }
 
 env::Task<StatusOr<int64_t>> Member::FetchOffset(TopicPartition partition) {
-  StatusOr<int64_t> offset = co_await FetchCommitted(&client_, kGroupId, partition);
+  StatusOr<int64_t> offset = co_await FetchCommitted(&client_, workload_.group, partition);
   if (!offset.ok()) ++lookups_;
   co_return offset;
+}
+
+env::Task<bool> Member::CommitPositions() {
+  using kafka::ErrorCode;
+  kafka::OffsetCommitRequest request;
+  request.group_id = kafka::Text::Copy(workload_.group);
+  request.member_id = kafka::Text::Copy(identity_.member_id);
+  request.generation_id_or_member_epoch = identity_.epoch;
+  if (identity_.instance_id) request.group_instance_id = kafka::Text::Copy(*identity_.instance_id);
+  std::map<TopicPartition, int64_t> offsets;
+  for (const auto& [partition, position] : owned_) {
+    if (!position.offset) continue;
+    offsets[partition] = *position.offset;
+    if (request.topics.empty() || request.topics.back().name.view() != partition.topic)
+      request.topics.emplace_back().name = kafka::Text::Copy(partition.topic);
+    auto& one = request.topics.back().partitions.emplace_back();
+    one.partition_index = partition.partition.value();
+    one.committed_offset = *position.offset;
+  }
+  if (offsets.empty()) co_return true;
+  const std::optional<Member::Attempt> heartbeat = clean_heartbeat_;
+  const Member::Attempt attempt = BeginAttempt();
+  auto response = co_await Call<kafka::OffsetCommitResponse>(std::move(request), 9);
+  const auto record = [&](const TopicPartition& partition, OffsetOperation::Kind kind) {
+    workload_.history.partitions[partition].offsets.push_back(
+        {kind, name(), offsets.at(partition), attempt.sent_at, now()});
+  };
+  if (!response.ok()) {
+    for (const auto& [partition, offset] : offsets)
+      record(partition, OffsetOperation::Kind::kUncertainCommit);
+    co_return false;
+  }
+  size_t accepted = 0;
+  for (const auto& topic : response->message.topics) {
+    for (const auto& one : topic.partitions) {
+      const ErrorCode error = kafka::ErrorFromCode(one.error_code);
+      // KIP-1251 lets a member commit the partitions that it owns while its epoch changes.
+      if (error == ErrorCode::kStaleMemberEpoch && has_lease()) Violation("OffsetCommit", error);
+      // A commit that has failed in the coordinator's log cannot take effect after a later one.
+      if (HandleCoordinatorError(error) || error != ErrorCode::kNone) continue;
+      record({std::string(topic.name.view()), PartitionIndex(one.partition_index)},
+             OffsetOperation::Kind::kAcknowledgedCommit);
+      ++workload_.history.events["commits"];
+      ++accepted;
+      if (heartbeat) ExtendLease(*heartbeat, attempt);
+    }
+  }
+  co_return accepted == offsets.size();
 }
 
 bool Member::HandleCoordinatorError(kafka::ErrorCode error) {

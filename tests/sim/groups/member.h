@@ -73,10 +73,6 @@ class Member {
   Attempt BeginAttempt() const { return {now(), lookups_}; }
   // Records a heartbeat whose response left nothing to do, so that no rebalance timer was running.
   void OnCleanHeartbeat(const Attempt& heartbeat) { clean_heartbeat_ = heartbeat; }
-  const std::optional<Attempt>& clean_heartbeat() const { return clean_heartbeat_; }
-  // Extends the lease after a successful commit. `heartbeat` is the value that clean_heartbeat() had when the
-  // commit was sent.
-  void ExtendLease(const Attempt& heartbeat, const Attempt& commit);
 
   // Sends a request to the coordinator. Some responses are dropped on purpose.
   template <typename Response, typename Request>
@@ -88,6 +84,8 @@ class Member {
   }
   // Returns the committed offset, or -1 if there is none.
   env::Task<StatusOr<int64_t>> FetchOffset(TopicPartition partition);
+  // Commits the known positions once. Returns whether the coordinator has accepted all of them.
+  env::Task<bool> CommitPositions();
   // Handles the errors after which clients look up the coordinator and retry. Returns false for all others.
   bool HandleCoordinatorError(kafka::ErrorCode error);
   // Records the kind of group that a successful join has found, to count the conversions.
@@ -96,12 +94,14 @@ class Member {
   void Violation(std::string_view request, kafka::ErrorCode error);
 
  private:
+  // Extends the lease after a successful commit. `heartbeat` is the last clean one before the commit was sent.
+  void ExtendLease(const Attempt& heartbeat, const Attempt& commit);
   // Makes the open tenures agree with `owned_` and `lease_end_`.
   void RecordTenures();
 
   GroupWorkload& workload_;
   Client client_;
-  const RequestTarget coordinator_ = RequestTarget::CoordinatorOf(kGroupId);
+  const RequestTarget coordinator_ = RequestTarget::CoordinatorOf(workload_.group);
   Identity identity_;
   std::set<TopicPartition> assigned_;  // This is always a subset of `owned_`.
   std::map<TopicPartition, Position> owned_;

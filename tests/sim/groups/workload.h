@@ -38,6 +38,12 @@ struct GroupWorkload {
   double consumer_protocol_chance = 0;
   // Set when the faults have ended. From then on, no member starts, ends, pauses or loses a response.
   bool settling = false;
+
+  std::string group = kGroupId;
+  ClientKind kind = ClientKind::kImpatient;
+  int32_t heartbeat_interval_ms = kHeartbeatIntervalMs;
+  int32_t rebalance_timeout_ms = kRebalanceTimeoutMs;
+  int32_t session_timeout_ms = kSessionTimeoutMs;
 };
 
 }  // namespace dohle::sim::groups

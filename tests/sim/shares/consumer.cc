@@ -1,5 +1,6 @@
 #include "tests/sim/shares/consumer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/log.h"
@@ -16,17 +17,17 @@ using Phase = MemberState::Phase;
 
 constexpr absl::Duration kMetadataMaxAge = absl::Seconds(10);
 
-std::set<std::string> AllTopics() { return {kGrowingTopic, kFixedTopic, kKeyedTopic}; }
-
 }  // namespace
 
 ShareConsumer::ShareConsumer(env::Env& env, ShareWorkload& workload, std::string name)
-    : workload_(workload),
+    : env_(env),
+      workload_(workload),
       member_{.id = name, .version = static_cast<int16_t>(workload.random.Chance(0.2) ? 1 : 2)},
-      client_(env, workload.brokers, std::move(name)),
-      subscription_(AllTopics()) {
+      client_(env, workload.brokers, std::move(name), workload.kind),
+      subscription_(workload.all_topics) {
+  if (workload.kind == ClientKind::kDefault) return;  // It finds the brokers in the metadata.
   for (int32_t broker = 1; broker <= std::ssize(workload.brokers); ++broker)
-    sessions_.emplace_back(env, workload, member_, broker);
+    sessions_.emplace_back(env, workload, member_, broker, workload.brokers[static_cast<size_t>(broker - 1)]);
 }
 
 void ShareConsumer::Start(env::Task<void> task) {
@@ -44,7 +45,7 @@ env::Task<void> ShareConsumer::Run() {
   Start(KeepLeaders());
   for (Session& session : sessions_) Start(session.Run());
   const MonotonicTime end = client_.now() + workload_.BetweenMs(2000, 45'000);
-  while (client_.now() < end || !workload_.misbehaving || workload_.control.quiet) {
+  while (!closed_ && (client_.now() < end || !workload_.misbehaving || workload_.control.quiet)) {
     co_await Pause(workload_.control, workload_.BetweenMs(100, 900));
     Misbehave();
   }
@@ -74,7 +75,7 @@ void ShareConsumer::Misbehave() {
     ++workload_.history.events["closed connections"];
   }
   if (workload_.misbehaving && !workload_.random.Chance(0.02)) return;
-  std::set<std::string> topics = AllTopics();
+  std::set<std::string> topics = workload_.all_topics;
   if (workload_.Misbehave(0.6)) topics.erase(std::next(topics.begin(), workload_.random.Between(0, 2)));
   if (std::exchange(subscription_, topics) != topics) subscription_sent_ = false;
 }
@@ -88,9 +89,9 @@ env::Task<void> ShareConsumer::KeepMembership() {
 }
 
 env::Task<absl::Duration> ShareConsumer::Heartbeat(bool leave) {
-  const RequestTarget coordinator = RequestTarget::CoordinatorOf(kGroupId);
+  const RequestTarget coordinator = RequestTarget::CoordinatorOf(workload_.group);
   kafka::ShareGroupHeartbeatRequest request;
-  request.group_id = kafka::Text::Copy(kGroupId);
+  request.group_id = kafka::Text::Copy(workload_.group);
   request.member_id = kafka::Text::Copy(member_.id);
   request.member_epoch = leave ? -1 : member_epoch_;
   if (!std::exchange(subscription_sent_, true)) {
@@ -150,12 +151,18 @@ env::Task<void> ShareConsumer::LookUpLeaders() {
   kafka::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace();
-  for (const std::string& topic : AllTopics()) request.topics->emplace_back().name = kafka::Text::Copy(topic);
+  for (const std::string& topic : workload_.all_topics)
+    request.topics->emplace_back().name = kafka::Text::Copy(topic);
   const auto response =
       co_await client_.Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
   if (!response.ok()) {
     member_.leaders_outdated = true;
     co_return;
+  }
+  for (const auto& broker : response->message.brokers) {
+    if (std::ranges::count(sessions_, broker.node_id, &Session::broker) > 0) continue;
+    env::Endpoint endpoint{std::string(broker.host.view()), static_cast<uint16_t>(broker.port)};
+    Start(sessions_.emplace_back(env_, workload_, member_, broker.node_id, std::move(endpoint)).Run());
   }
   for (const auto& topic : response->message.topics) {
     for (const auto& one : topic.partitions) {

@@ -20,6 +20,8 @@ class ShareConsumer {
   // Consumes for a random time, and then leaves the group or is killed. It does not return while the workload
   // behaves.
   env::Task<void> Run();
+  // Makes Run() end soon.
+  void Close() { closed_ = true; }
 
  private:
   // Starts a task that Run() waits for before it returns.
@@ -32,11 +34,13 @@ class ShareConsumer {
   env::Task<void> KeepLeaders();
   env::Task<void> LookUpLeaders();
 
+  env::Env& env_;
   ShareWorkload& workload_;
   MemberState member_;
   Client client_;
   std::deque<Session> sessions_;
   int running_tasks_ = 0;
+  bool closed_ = false;
   int32_t member_epoch_ = 0;
   std::set<std::string> subscription_;
   bool subscription_sent_ = false;

@@ -64,11 +64,12 @@ StatusOr<std::map<int64_t, std::string>> DecodeValues(std::string_view bytes) {
 
 }  // namespace
 
-Session::Session(env::Env& env, ShareWorkload& workload, MemberState& member, int32_t broker)
+Session::Session(env::Env& env, ShareWorkload& workload, MemberState& member, int32_t broker,
+                 env::Endpoint endpoint)
     : workload_(workload),
       member_(member),
       broker_(broker),
-      client_(env, {workload.brokers.at(static_cast<size_t>(broker - 1))}, member.id) {}
+      client_(env, {std::move(endpoint)}, member.id, workload.kind) {}
 
 void Session::Disconnect() {
   if (connection_) connection_->Close();
@@ -126,7 +127,7 @@ Session::Exchange Session::PlanExchange(bool last) {
 template <typename Request>
 Request Session::RequestOf(const Exchange& exchange) {
   Request request;
-  request.group_id = kafka::Text::Copy(kGroupId);
+  request.group_id = kafka::Text::Copy(workload_.group);
   request.member_id = kafka::Text::Copy(member_.id);
   request.share_session_epoch = exchange.last ? -1 : epoch_;
   request.is_renew_ack = exchange.renews;

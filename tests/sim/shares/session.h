@@ -35,7 +35,10 @@ struct MemberState {
 class Session {
  public:
   // The references must outlive this object. `broker` is a node id.
-  Session(env::Env& env, ShareWorkload& workload, MemberState& member, int32_t broker);
+  Session(env::Env& env, ShareWorkload& workload, MemberState& member, int32_t broker,
+          env::Endpoint endpoint);
+
+  int32_t broker() const { return broker_; }
 
   // Consumes while the member is running. It then ends the session, unless the member was killed.
   env::Task<void> Run();

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,7 +43,8 @@ struct ShareWorkload {
   }
 
   Xoshiro& random;
-  std::vector<env::Endpoint> brokers;  // The node id of a broker is its index plus one.
+  // For impatient clients, the node id of a broker is its index plus one.
+  std::vector<env::Endpoint> brokers;
 
   ShareHistory history = {};
   groups::KnownTopics topics = {};
@@ -51,6 +53,10 @@ struct ShareWorkload {
   bool misbehaving = false;
   // While this is true, no consumer fetches, so that a backlog builds up.
   bool suspended = false;
+
+  std::string group = kGroupId;
+  std::set<std::string> all_topics = {kGrowingTopic, kFixedTopic, kKeyedTopic};
+  ClientKind kind = ClientKind::kImpatient;
 };
 
 }  // namespace dohle::sim::shares

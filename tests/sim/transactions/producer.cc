@@ -36,7 +36,8 @@ RequestVersions VersionsOf(const TransactionalOptions& options) {
   return options.version2 ? RequestVersions{12, 5, 5} : RequestVersions{11, 4, 4};
 }
 
-constexpr int kMaxAttempts = 12;
+// A default producer retries for about two minutes.
+int MaxAttempts(ClientKind kind) { return kind == ClientKind::kDefault ? 240 : 12; }
 
 // The errors after which a request is sent again.
 constexpr std::array kRetriedErrors{
@@ -122,7 +123,7 @@ TransactionalProducer::TransactionalProducer(ClientContext context, Transactiona
     : context_(std::move(context)),
       options_(std::move(options)),
       coordinator_(RequestTarget::TransactionCoordinatorOf(options_.transactional_id)),
-      client_(context_.env, context_.brokers, options_.transactional_id),
+      client_(context_.env, context_.brokers, options_.transactional_id, context_.kind),
       delayed_client_(context_.env, context_.brokers, options_.transactional_id + "-delayed") {}
 
 template <typename Response, typename Request>
@@ -146,8 +147,8 @@ env::Task<TransactionalProducer::Reply> TransactionalProducer::Exchange(RequestT
     ++reply.requests;
     env::Spawn(client_.executor(), SendDelayed<Response>(target, request, version));
   }
-  for (int attempt = 0; attempt < kMaxAttempts && reply.retriable(); ++attempt) {
-    if (attempt > 0) co_await env::Sleep(absl::Milliseconds(std::min(5 << attempt, 500)));
+  for (int attempt = 0; attempt < MaxAttempts(context_.kind) && reply.retriable(); ++attempt) {
+    if (attempt > 0) co_await env::Sleep(absl::Milliseconds(std::min(5 << std::min(attempt, 7), 500)));
     ++reply.requests;
     auto response = co_await client_.Call<Response>(target, request, version);
     reply.error =
@@ -188,7 +189,7 @@ void TransactionalProducer::AdoptEpoch(const Reply& reply) {
 env::Task<bool> TransactionalProducer::InitProducerId() {
   auto request =
       RequestOfProducer<kafka::InitProducerIdRequest>(options_.transactional_id, producer_id_, epoch_);
-  request.transaction_timeout_ms = kTransactionTimeoutMs;
+  request.transaction_timeout_ms = context_.kind == ClientKind::kDefault ? 60'000 : kTransactionTimeoutMs;
   const Reply reply = co_await Exchange<kafka::InitProducerIdResponse>(coordinator_, std::move(request), 5);
   if (!reply.ok()) {
     Abandon();

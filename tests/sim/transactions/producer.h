@@ -27,7 +27,7 @@ struct TransactionalOptions {
   bool duplicates = true;  // Whether the producer sends delayed duplicates.
 };
 
-// The transaction timeout of all producers.
+// The transaction timeout of the impatient producers.
 inline constexpr int32_t kTransactionTimeoutMs = 6000;
 
 // Adds `records`, which belong to one partition, to the transaction `number` of the history, and returns a

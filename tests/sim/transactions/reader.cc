@@ -80,7 +80,9 @@ env::Task<StatusOr<FetchedEntries>> FetchEntries(Client* client, FetchOptions op
   if (error == 0) error = response->message.responses.at(0).partitions.at(0).error_code;
   if (error != 0) {
     client->Forget(leader);
-    co_return MakeStatus(StatusCode::kUnavailable, "fetching {} failed with {}", ToString(options.partition),
+    const bool outside = error == kafka::ToCode(kafka::ErrorCode::kOffsetOutOfRange);
+    co_return MakeStatus(outside ? StatusCode::kOutOfRange : StatusCode::kUnavailable,
+                         "fetching {} failed with {}", ToString(options.partition),
                          kafka::Name(kafka::ErrorFromCode(error)));
   }
   const auto& data = response->message.responses.at(0).partitions.at(0);

@@ -30,8 +30,8 @@ struct FetchedEntries {
   std::string batches;  // The undecoded batches. The first one may begin below the fetch offset.
 };
 
-// Fetches one partition from its leader. Returns kUnavailable for an error code, and kDataLoss for records
-// that cannot be decoded.
+// Fetches one partition from its leader. Returns kOutOfRange for OFFSET_OUT_OF_RANGE, kUnavailable for another
+// error code, and kDataLoss for records that cannot be decoded.
 env::Task<StatusOr<FetchedEntries>> FetchEntries(Client* client, FetchOptions options);
 
 // Returns the records that Apache Kafka's consumer delivers from a response with read_committed.

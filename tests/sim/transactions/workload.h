@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "lib/env/env.h"
+#include "tests/sim/client.h"
 #include "tests/sim/control.h"
 #include "tests/sim/transactions/history.h"
 
@@ -40,6 +41,7 @@ struct ClientContext {
   std::vector<env::Endpoint> brokers;
   TransactionHistory& history;
   Control& control;
+  ClientKind kind = ClientKind::kImpatient;
 
   // Returns true in one of `n` calls on average.
   bool OneIn(uint64_t n) const { return env.random.Below(n) == 0; }
