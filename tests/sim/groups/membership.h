@@ -1,4 +1,4 @@
-// The client side of the two protocols with which a member takes part in its group.
+// The client side of the protocols with which a member takes part in its group.
 #pragma once
 
 #include <memory>
@@ -21,5 +21,7 @@ class Membership {
 std::unique_ptr<Membership> MakeConsumerMembership(Member& member);
 // Returns the classic protocol, with cooperative (KIP-429) or eager rebalancing. `member` must outlive it.
 std::unique_ptr<Membership> MakeClassicMembership(Member& member, bool cooperative);
+// Returns the protocol of KIP-1071, for a topology with one input and one state store. `member` must outlive it.
+std::unique_ptr<Membership> MakeStreamsMembership(Member& member);
 
 }  // namespace dohle::sim::groups
