@@ -1,0 +1,360 @@
+#include "tests/product/promises/checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::product::promises {
+namespace {
+
+using sim::CommitState;
+using sim::RecordId;
+
+// One record that a producer has sent.
+struct Write {
+  RecordId id;
+  const sim::Transaction* transaction = nullptr;
+  const sim::WrittenRecord* record = nullptr;
+  // The later writes of the same key that may be committed, in order. It is empty unless the topic is compacted.
+  std::vector<const Write*> successors;
+
+  bool may_be_committed() const {
+    return transaction->commit == CommitState::kAcknowledged || transaction->commit == CommitState::kUnknown;
+  }
+  // Returns when the producer learned that the record is committed, or kNever.
+  int64_t committed_ms() const { return transaction->commit_times.acknowledged_ms; }
+  int64_t sent_ms() const { return record->times.sent_ms; }
+};
+
+class Checker {
+ public:
+  explicit Checker(const History& history);
+
+  Judgement Run();
+  // Checks that the group has received its records in time. Returns false if one is missing without an excuse.
+  bool CheckDeliveries(const std::string& name, const Group& group);
+
+ private:
+  void CheckServed(const Scan& scan);
+  void CheckMissing(const Scan& scan);
+  void CheckWait(const Wait& wait);
+  void CheckLag(const LagReading& reading);
+  // Accepts that `scan` lacks the record, or reports a violation.
+  void JudgeLoss(const Write& write, const Scan& scan);
+  // Returns the limit under which the record may be missing at `at_ms`, and sets `cause`. The status is not considered.
+  std::optional<Limit> ExcuseOf(const Write& write, int64_t at_ms, const Destruction** cause) const;
+  // Returns the fault that may have made a group skip the record, or null.
+  const Destruction* CauseOfSkip(const Write& write) const;
+  // Returns whether the status has shown the loss that `cause` has brought to `partition` by `deadline_ms`.
+  bool IsReported(const Destruction& cause, const TopicPartition& partition, int64_t deadline_ms) const;
+  // Returns whether the status has shown that one fault could lose records, or a failure of several brokers.
+  bool ShowedRisk(const Destruction& cause) const;
+  // Returns whether retention or compaction may have removed the record by `at_ms`.
+  bool MayBeCleanedUp(const Write& write, int64_t at_ms) const;
+  bool IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator = false) const;
+
+  // Records a violation, unless `rule` already has one.
+  void Violate(std::string_view rule, const std::string& details) {
+    if (violated_.insert(rule).second) result_.violations.push_back(fmt::format("{}: {}.", rule, details));
+  }
+  std::string Time(int64_t ms) const {
+    return fmt::format("{:.1f}s", static_cast<double>(ms - h_.began_ms) / 1000);
+  }
+  std::string Describe(const Write& write) const {
+    return fmt::format("the record {} of {} at offset {}, which was sent at {}", sim::ToValue(write.id),
+                       ToString(write.record->partition), write.record->offset, Time(write.sent_ms()));
+  }
+
+  const History& h_;
+  std::map<RecordId, Write> writes_;
+  std::map<TopicPartition, std::vector<const Write*>> partitions_;
+  std::set<std::string_view> violated_;
+  Judgement result_;
+};
+
+Checker::Checker(const History& history) : h_(history) {
+  std::map<std::pair<TopicPartition, std::string>, std::vector<Write*>> keys;
+  int number = 0;
+  for (const sim::Transaction& transaction : h_.writes.transactions) {
+    int index = 0;
+    for (const sim::WrittenRecord& record : transaction.records) {
+      const RecordId id{number, index++};
+      Write& write = writes_[id] = {id, &transaction, &record};
+      partitions_[record.partition].push_back(&write);
+      if (!h_.topics.at(record.partition.topic).compacted || !write.may_be_committed()) continue;
+      std::vector<Write*>& earlier = keys[{record.partition, record.key}];
+      for (Write* predecessor : earlier) predecessor->successors.push_back(&write);
+      earlier.push_back(&write);
+    }
+    ++number;
+  }
+}
+
+bool Checker::IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator) const {
+  return std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
+    return disturbance.from_ms <= until_ms && from_ms <= disturbance.until_ms &&
+           (disturbance.silences_operator || !only_operator);
+  });
+}
+
+bool Checker::MayBeCleanedUp(const Write& write, int64_t at_ms) const {
+  const TopicSettings& topic = h_.topics.at(write.record->partition.topic);
+  if (!topic.compacted) return at_ms - write.sent_ms() >= topic.retention_ms;
+  return write.record->tombstone ||
+         (!write.successors.empty() && write.successors.front()->sent_ms() <= at_ms);
+}
+
+// Returns whether `destruction` has hit any partition of `topic`.
+bool Hits(const Destruction& destruction, std::string_view topic) {
+  return std::ranges::any_of(destruction.first_offsets,
+                             [&](const auto& entry) { return entry.first.topic == topic; });
+}
+
+std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const Destruction** cause) const {
+  std::optional<Limit> excuse;
+  const auto accept = [&](const Limit& limit, const Destruction& destruction) {
+    excuse = limit;
+    *cause = &destruction;
+  };
+  for (const Destruction& destruction : h_.destructions) {
+    if (destruction.at_ms > at_ms || destruction.at_ms < write.sent_ms()) continue;
+    if (write.committed_ms() <= destruction.point_ms - kRestorePointSlackMs)
+      continue;  // The bucket has a copy.
+    if (destruction.records.contains(write.id)) {
+      accept(kLastCopyDestroyed, destruction);
+      return excuse;
+    }
+    const auto first = destruction.first_offsets.find(write.record->partition);
+    if (destruction.in_place && first != destruction.first_offsets.end() &&
+        first->second <= write.record->offset)
+      accept(kBehindDamage, destruction);
+    // The markers follow the acknowledgement of a commit, but not by longer than a pause.
+    if (!write.transaction->transactional_id.empty() && Hits(destruction, kafka::kTransactionStateTopic) &&
+        write.committed_ms() > destruction.at_ms - kMaxPauseMs) {
+      accept(kOutcomeDestroyed, destruction);
+    }
+    for (const int64_t fresh_start_ms : h_.fresh_starts_ms) {
+      if (destruction.at_ms <= fresh_start_ms && fresh_start_ms <= at_ms && destruction.point_ms == 0)
+        accept(kTieredWithoutBackup, destruction);
+    }
+  }
+  return excuse;
+}
+
+bool Checker::IsReported(const Destruction& cause, const TopicPartition& partition,
+                         int64_t deadline_ms) const {
+  // An internal topic can affect any partition.
+  const bool listed = std::ranges::any_of(h_.reported_losses, [&](const TopicPartition& lost) {
+    return lost == partition || (kafka::IsInternalTopic(lost.topic) && cause.first_offsets.contains(lost));
+  });
+  return std::ranges::any_of(h_.statuses, [&](const StatusSample& status) {
+    return cause.at_ms <= status.at_ms && status.at_ms <= deadline_ms &&
+           (status.all_volumes_lost || (status.records_lost && listed));
+  });
+}
+
+bool Checker::ShowedRisk(const Destruction& cause) const {
+  bool shown = false;
+  for (const StatusSample& status : h_.statuses) {
+    if (status.at_ms <= cause.at_ms) shown = false;
+    if (status.at_ms <= cause.at_ms + kMaxUnreportedLossMs + kStaleStatusMs) shown |= !status.fault_tolerant;
+  }
+  return shown;
+}
+
+void Checker::JudgeLoss(const Write& write, const Scan& scan) {
+  const Destruction* cause = nullptr;
+  const std::optional<Limit> excuse = ExcuseOf(write, scan.ended_ms, &cause);
+  const std::string details = fmt::format("{}, is missing at {} from the offsets {} to {}", Describe(write),
+                                          Time(scan.began_ms), scan.start, scan.end);
+  if (!excuse) {
+    return Violate(
+        scan.point_ms ? "A complete restore point lacks a record" : "A record with an intact copy is lost",
+        details);
+  }
+  // A Cluster that is not healthy yet may still be busy with the loss.
+  const int64_t deadline_ms = scan.settled ? scan.ended_ms + kMaxUnreportedLossMs : kNever;
+  if (IsReported(*cause, scan.partition, deadline_ms)) {
+    result_.limits.insert(excuse->name);
+  } else if (cause->power_cut && ShowedRisk(*cause)) {
+    result_.limits.insert(kUnflushedTail.name);
+  } else if (scan.settled) {
+    Violate("A loss is not reported", fmt::format("{}, after the fault at {}", details, Time(cause->at_ms)));
+  }
+}
+
+void Checker::CheckServed(const Scan& scan) {
+  std::set<RecordId> seen;
+  for (const ServedRecord& served : scan.records) {
+    const auto found = writes_.find(served.id);
+    if (found == writes_.end() || found->second.record->partition != scan.partition) {
+      Violate("A record was never sent",
+              fmt::format("{} has it at offset {}", ToString(scan.partition), served.offset));
+      continue;
+    }
+    const Write& write = found->second;
+    const auto details = [&] {
+      return fmt::format("{}, is served at offset {} at {}", Describe(write), served.offset,
+                         Time(scan.began_ms));
+    };
+    if (!write.may_be_committed()) Violate("An aborted record is served", details());
+    const bool repeated = !seen.insert(served.id).second;
+    if (!repeated && (write.record->offset < 0 || write.record->offset == served.offset)) continue;
+    // A leader that has lost records forgets the sequence numbers, so a retry can be written again.
+    const bool retried = std::ranges::any_of(h_.destructions, [&](const Destruction& destruction) {
+      return destruction.first_offsets.contains(scan.partition) && write.sent_ms() <= destruction.at_ms &&
+             destruction.at_ms <= write.record->times.acknowledged_ms;
+    });
+    if (!retried) Violate("A record is duplicated or has moved", details());
+  }
+}
+
+void Checker::CheckMissing(const Scan& scan) {
+  std::set<RecordId> served;
+  for (const ServedRecord& record : scan.records) served.insert(record.id);
+  const int64_t due_ms = scan.point_ms ? *scan.point_ms - kRestorePointSlackMs : scan.began_ms;
+  const auto is_due = [&](const Write& write) {
+    return write.committed_ms() < due_ms && (scan.settled || write.record->offset < scan.end);
+  };
+  for (const Write* write : partitions_[scan.partition]) {
+    if (!served.contains(write->id)) {
+      const int64_t cleaned_ms = scan.point_ms ? *scan.point_ms + kRestorePointSlackMs : scan.ended_ms;
+      if (is_due(*write) && !MayBeCleanedUp(*write, cleaned_ms)) JudgeLoss(*write, scan);
+      continue;
+    }
+    // The newest served record of a key must not have been deleted or replaced.
+    if (std::ranges::any_of(write->successors,
+                            [&](const Write* later) { return served.contains(later->id); }))
+      continue;
+    for (const Write* later : write->successors) {
+      if (!is_due(*later)) continue;
+      const Destruction* cause = nullptr;
+      if (ExcuseOf(*later, scan.ended_ms, &cause)) {
+        JudgeLoss(*later, scan);
+      } else if (!write->record->tombstone) {
+        Violate("A deleted or replaced record has returned",
+                fmt::format("{}, is served at {} without {}", Describe(*write), Time(scan.began_ms),
+                            Describe(*later)));
+      }
+    }
+  }
+}
+
+const Destruction* Checker::CauseOfSkip(const Write& write) const {
+  for (const Destruction& destruction : h_.destructions) {
+    // A group is back on track when the Cluster is healthy and the group has caught up.
+    const bool recent = std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
+      return disturbance.from_ms <= destruction.at_ms && destruction.at_ms <= disturbance.until_ms &&
+             write.sent_ms() <= disturbance.until_ms;
+    });
+    if (recent &&
+        (destruction.first_offsets.contains(write.record->partition) ||
+         Hits(destruction, kafka::kConsumerOffsetsTopic) || Hits(destruction, kafka::kShareGroupStateTopic)))
+      return &destruction;
+  }
+  return nullptr;
+}
+
+bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
+  bool complete = true;
+  for (const auto& [id, write] : writes_) {
+    const TopicPartition& partition = write.record->partition;
+    if (partition.topic != group.topic) continue;
+    const auto received = group.received_ms.find(id);
+    if (received != group.received_ms.end() && !write.may_be_committed())
+      Violate("An aborted record is served",
+              fmt::format("the group {} has received {}", name, Describe(write)));
+    if (write.sent_ms() < group.from_ms || write.committed_ms() >= group.until_ms) continue;
+    const Destruction* cause = nullptr;
+    if (received != group.received_ms.end()) {
+      CheckWait({fmt::format("the group {} in {}", name, ToString(partition)), write.committed_ms(),
+                 received->second});
+    } else if (ExcuseOf(write, h_.ended_ms, &cause) ||
+               MayBeCleanedUp(write, write.committed_ms() + kMaxPauseMs)) {
+      continue;  // The scans judge the losses.
+    } else if (cause = CauseOfSkip(write); cause != nullptr) {
+      if (IsReported(*cause, partition, kNever) || ShowedRisk(*cause)) {
+        result_.limits.insert(kSkippedAfterLoss.name);
+      } else {
+        Violate("A loss is not reported", fmt::format("the group {} has skipped {}", name, Describe(write)));
+      }
+    } else {
+      // An outage can keep a group from a record until retention or compaction removes it.
+      const bool expired = std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
+        const int64_t until_ms = std::min(disturbance.until_ms, h_.ended_ms);
+        return disturbance.from_ms <= write.committed_ms() + kMaxPauseMs && MayBeCleanedUp(write, until_ms) &&
+               write.sent_ms() <= until_ms;
+      });
+      if (expired) continue;
+      complete = false;
+      Violate("A group has skipped a record", fmt::format("{} has not received {}", name, Describe(write)));
+    }
+  }
+  return complete;
+}
+
+void Checker::CheckWait(const Wait& wait) {
+  const int64_t until_ms = std::min(wait.until_ms, h_.ended_ms);
+  const auto details = [&] {
+    return fmt::format("{} waited from {} to {}", wait.what, Time(wait.from_ms), Time(until_ms));
+  };
+  if (!IsDisturbed(wait.from_ms, until_ms)) {
+    result_.longest_pause_ms = std::max(result_.longest_pause_ms, until_ms - wait.from_ms);
+    if (until_ms - wait.from_ms > kMaxPauseMs) Violate("A client has paused without a fault", details());
+  }
+  const int64_t limit_ms =
+      kMaxUnreportedOutageMs + (IsDisturbed(wait.from_ms, until_ms, true) ? kStaleStatusMs : 0);
+  if (until_ms - wait.from_ms <= limit_ms) return;
+  int64_t claimed_from_ms = wait.from_ms;
+  for (size_t i = 0; i < h_.statuses.size(); ++i) {
+    const int64_t next_ms =
+        std::min(i + 1 < h_.statuses.size() ? h_.statuses[i + 1].at_ms : kNever, until_ms);
+    if (!h_.statuses[i].claims_health) {
+      claimed_from_ms = std::max(claimed_from_ms, next_ms);
+    } else if (next_ms - claimed_from_ms > limit_ms) {
+      Violate("The status hides an outage",
+              fmt::format("{}, but the Cluster claimed health from {} on", details(), Time(claimed_from_ms)));
+    }
+  }
+}
+
+void Checker::CheckLag(const LagReading& reading) {
+  if (reading.published.size() == 1 && reading.published[0] >= static_cast<double>(reading.unread_records) &&
+      reading.published[0] <= static_cast<double>(reading.unread_offsets))
+    return;
+  Violate("The published lag is wrong",
+          fmt::format("the group {} has {} unread records at {} offsets in {}, but the brokers publish [{}]",
+                      reading.group, reading.unread_records, reading.unread_offsets,
+                      ToString(reading.partition), fmt::join(reading.published, ", ")));
+}
+
+Judgement Checker::Run() {
+  for (const Scan& scan : h_.scans) {
+    CheckServed(scan);
+    CheckMissing(scan);
+  }
+  for (const auto& [name, group] : h_.groups) CheckDeliveries(name, group);
+  for (const Wait& wait : h_.waits) CheckWait(wait);
+  for (const Failure& failure : h_.failures) {
+    if (!IsDisturbed(failure.at_ms, failure.at_ms))
+      Violate("A client has failed without a fault",
+              fmt::format("{} at {}", failure.what, Time(failure.at_ms)));
+  }
+  for (const LagReading& reading : h_.lags) CheckLag(reading);
+  return std::move(result_);
+}
+
+}  // namespace
+
+Judgement Judge(const History& history) { return Checker(history).Run(); }
+
+bool HasCaughtUp(const History& history, const Group& group) {
+  return Checker(history).CheckDeliveries("", group);
+}
+
+}  // namespace dohle::product::promises

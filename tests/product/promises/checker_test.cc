@@ -1,0 +1,212 @@
+#include "tests/product/promises/checker.h"
+
+#include <gtest/gtest.h>
+
+#include <cmath>
+#include <string>
+
+#include "lib/kafka/record_batch_builder.h"
+#include "tests/product/promises/copies.h"
+
+namespace dohle::product::promises {
+namespace {
+
+using sim::CommitState;
+
+// The history has a healthy Cluster with the records 0/0 and 1/0 in orders-0, which a group has received.
+class PromiseCheckerTest : public testing::Test {
+ protected:
+  PromiseCheckerTest() {
+    h_.ended_ms = 1'000'000;
+    h_.topics["orders"] = {};
+    h_.groups["readers"] = {.topic = "orders", .from_ms = 0};
+    h_.statuses = {{.claims_health = true, .fault_tolerant = true}};
+    h_.scans = {{.partition = orders_, .began_ms = 200'000, .ended_ms = 200'100, .settled = true}};
+    Write(10'000);
+    Write(20'000);
+  }
+
+  sim::Transaction& Write(int64_t at_ms) {
+    const sim::RecordId id{static_cast<int>(h_.writes.transactions.size()), 0};
+    sim::Transaction& written = h_.writes.transactions.emplace_back();
+    written.records.push_back(
+        {.partition = orders_, .key = "key", .times = {at_ms, at_ms}, .offset = id.transaction});
+    written.commit = CommitState::kAcknowledged;
+    written.commit_times = {at_ms, at_ms};
+    scan().records.push_back({scan().end++, id});
+    h_.groups["readers"].received_ms[id] = at_ms + 100;
+    return written;
+  }
+  Scan& scan() { return h_.scans.front(); }
+  // Removes the record 1/0 from the scan, and lets a fault at 50 s destroy its last copy.
+  Destruction& Destroy() {
+    scan().records.pop_back();
+    h_.disturbances.push_back({50'000, 100'000});
+    return h_.destructions.emplace_back(
+        Destruction{.at_ms = 50'000, .records = {sim::RecordId{1, 0}}, .first_offsets = {{orders_, 1}}});
+  }
+  void ReportLoss(int64_t at_ms) {
+    h_.statuses.push_back({.at_ms = at_ms, .records_lost = true});
+    h_.reported_losses.insert(orders_);
+  }
+  // Returns the violated rules and the limits.
+  std::string Verdict() const {
+    const Judgement judgement = Judge(h_);
+    std::string text;
+    for (const std::string& violation : judgement.violations)
+      text += violation.substr(0, violation.find(':'));
+    for (const std::string_view limit : judgement.limits) text += limit;
+    return text;
+  }
+
+  const TopicPartition orders_{"orders", PartitionIndex(0)};
+  History h_;
+};
+
+constexpr char kLost[] = "A record with an intact copy is lost";
+constexpr char kUnreported[] = "A loss is not reported";
+
+TEST_F(PromiseCheckerTest, OnlyRetentionMayRemoveARecord) {
+  EXPECT_EQ(Verdict(), "");
+  scan().records.erase(scan().records.begin());
+  EXPECT_EQ(Verdict(), kLost);
+  h_.topics["orders"].retention_ms = 195'000;
+  EXPECT_EQ(Verdict(), kLost);
+  h_.topics["orders"].retention_ms = 185'000;
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(PromiseCheckerTest, OnlyAnUnsettledScanMayEndEarly) {
+  scan().records.pop_back();
+  scan().end = 1;
+  EXPECT_EQ(Verdict(), kLost);
+  scan().settled = false;
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(PromiseCheckerTest, RecordsAreServedOnceAtTheirOffsets) {
+  scan().records.back().offset = 7;
+  EXPECT_EQ(Verdict(), "A record is duplicated or has moved");
+  scan().records.back().offset = 1;
+  scan().records.push_back({2, {9, 9}});
+  EXPECT_EQ(Verdict(), "A record was never sent");
+}
+
+TEST_F(PromiseCheckerTest, AbortedRecordsAreNeverServed) {
+  sim::Transaction& aborted = Write(30'000);
+  aborted.commit = CommitState::kNotRequested;
+  aborted.commit_times = {};
+  EXPECT_EQ(Verdict(), "An aborted record is served");
+  scan().records.pop_back();
+  EXPECT_EQ(Verdict(), "An aborted record is served");
+  h_.groups["readers"].received_ms.erase({2, 0});
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(PromiseCheckerTest, DeletedKeysNeverReturn) {
+  h_.topics["orders"].compacted = true;
+  Write(30'000).records[0].tombstone = true;
+  EXPECT_EQ(Verdict(), "");
+  scan().records.pop_back();
+  EXPECT_EQ(Verdict(), "A deleted or replaced record has returned");
+  scan().records.clear();
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(PromiseCheckerTest, ADestroyedRecordMustBeReportedInTime) {
+  Destroy();
+  EXPECT_EQ(Verdict(), kUnreported);
+  ReportLoss(scan().ended_ms + kMaxUnreportedLossMs + 1);
+  EXPECT_EQ(Verdict(), kUnreported);
+  --h_.statuses.back().at_ms;
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+}
+
+TEST_F(PromiseCheckerTest, AReportDoesNotExcuseTheLossOfARecordThatHadACopy) {
+  Destruction& destruction = Destroy();
+  ReportLoss(60'000);
+  destruction.point_ms = 30'000;
+  EXPECT_EQ(Verdict(), kLost);
+  destruction = {.at_ms = 50'000, .first_offsets = {{orders_, 0}}};
+  EXPECT_EQ(Verdict(), kLost);
+  destruction.in_place = true;
+  EXPECT_EQ(Verdict(), kBehindDamage.name);
+}
+
+TEST_F(PromiseCheckerTest, APowerCutMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {
+  Destroy().power_cut = true;
+  EXPECT_EQ(Verdict(), kUnreported);
+  h_.statuses.front().fault_tolerant = false;
+  EXPECT_EQ(Verdict(), kUnflushedTail.name);
+}
+
+TEST_F(PromiseCheckerTest, ARestorePointHasTheEarlierRecords) {
+  scan().records.pop_back();
+  scan().point_ms = 15'000;
+  EXPECT_EQ(Verdict(), "");
+  scan().point_ms = 25'000;
+  EXPECT_EQ(Verdict(), "A complete restore point lacks a record");
+}
+
+TEST_F(PromiseCheckerTest, NoFaultExcusesASkipUnlessItDestroysSomething) {
+  h_.groups["readers"].received_ms.erase({0, 0});
+  h_.disturbances.push_back({5000, 100'000});
+  EXPECT_EQ(Verdict(), "A group has skipped a record");
+  EXPECT_FALSE(HasCaughtUp(h_, h_.groups["readers"]));
+  h_.destructions.push_back({.at_ms = 5000, .first_offsets = {{orders_, 0}}});
+  EXPECT_EQ(Verdict(), kUnreported);
+  ReportLoss(6000);
+  EXPECT_EQ(Verdict(), kSkippedAfterLoss.name);
+}
+
+TEST_F(PromiseCheckerTest, OnlyAFaultMayPauseOrFailAClient) {
+  h_.groups["readers"].received_ms[{0, 0}] = 10'001 + kMaxPauseMs;
+  EXPECT_EQ(Verdict(), "A client has paused without a fault");
+  h_.disturbances.push_back({15'000, 16'000});
+  h_.failures.push_back({"an error", 15'500});
+  EXPECT_EQ(Verdict(), "");
+  h_.failures.push_back({"an error", 17'000});
+  EXPECT_EQ(Verdict(), "A client has failed without a fault");
+}
+
+TEST_F(PromiseCheckerTest, TheStatusMustShowAnOutage) {
+  h_.disturbances.push_back({100'000, 300'000});
+  h_.waits.push_back({"a producer", 100'000, 300'000});
+  EXPECT_EQ(Verdict(), "The status hides an outage");
+  h_.statuses.push_back({.at_ms = 100'000 + kMaxUnreportedOutageMs});
+  EXPECT_EQ(Verdict(), "");
+  h_.statuses.push_back({.at_ms = 200'000, .claims_health = true});
+  EXPECT_EQ(Verdict(), "The status hides an outage");
+  h_.disturbances.back().silences_operator = true;
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(PromiseCheckerTest, ExactlyOneBrokerPublishesTheTrueLag) {
+  h_.lags.push_back({"readers", orders_, 2, 2, {2}});
+  EXPECT_EQ(Verdict(), "");
+  for (const std::vector<double>& published : std::vector<std::vector<double>>{{}, {1}, {3}, {NAN}, {2, 2}}) {
+    h_.lags.back().published = published;
+    EXPECT_EQ(Verdict(), "The published lag is wrong");
+  }
+}
+
+TEST(CopiesTest, AFaultDestroysOnlyWhatNoOtherReplicaHas) {
+  std::string segment;
+  size_t first_batch = 0;
+  for (int i = 0; i < 2; ++i) {
+    first_batch = segment.size();
+    kafka::RecordBatchBuilder builder(kafka::BatchOptions{.base_offset = Offset(i)});
+    builder.Append(0, std::nullopt, sim::ToValue({i, 0}));
+    segment += *builder.Build();
+  }
+  Copies before, after;
+  before.AddVolume({{"/log/orders-0/0.log", segment}});
+  after.AddVolume({{"/log/orders-0/0.log", std::string_view(segment).substr(0, first_batch)},
+                   {"/log/orders-0.1-delete/0.log", segment}});
+  const Destruction destruction = Compare(before, after);
+  EXPECT_TRUE((destruction.records == std::set{sim::RecordId{1, 0}}));
+  EXPECT_EQ(destruction.first_offsets.at({"orders", PartitionIndex(0)}), 1);
+}
+
+}  // namespace
+}  // namespace dohle::product::promises

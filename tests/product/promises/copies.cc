@@ -1,0 +1,66 @@
+#include "tests/product/promises/copies.h"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+#include <optional>
+#include <vector>
+
+#include "lib/kafka/record.h"
+#include "tests/product/promises/reader.h"
+
+namespace dohle::product::promises {
+namespace {
+
+// Returns the partition of a path such as "/log/orders-0/00000000000000000000.log".
+std::optional<TopicPartition> PartitionOfSegment(std::string_view path) {
+  if (!path.ends_with(".log")) return std::nullopt;
+  std::string_view directory = path.substr(0, path.rfind('/'));
+  directory.remove_prefix(directory.rfind('/') + 1);
+  const size_t dash = directory.rfind('-');
+  int32_t index = 0;
+  const char* end = directory.data() + directory.size();
+  if (dash == std::string_view::npos || std::from_chars(directory.data() + dash + 1, end, index).ptr != end)
+    return std::nullopt;
+  return TopicPartition{std::string(directory.substr(0, dash)), PartitionIndex(index)};
+}
+
+}  // namespace
+
+void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
+  std::map<std::pair<TopicPartition, int64_t>, std::vector<sim::RecordId>> open_transactions;
+  for (const auto& [path, content] : files) {
+    const std::optional<TopicPartition> partition = PartitionOfSegment(path);
+    if (!partition || path.find("/__cluster_metadata-") != std::string::npos) continue;
+    kafka::BatchCursor cursor(content);
+    for (auto batch = cursor.Next(); batch && batch->CrcMatches(); batch = cursor.Next()) {
+      if (batch->record_count() > 0) batches.emplace(*partition, batch->base_offset().value());
+      std::vector<sim::RecordId>& open = open_transactions[{*partition, batch->producer_id().value()}];
+      if (batch->is_control()) {
+        ended_records.insert(open.begin(), open.end());
+        open.clear();
+        continue;
+      }
+      StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
+      for (kafka::Record record; reader.ok() && reader->Next(&record);) {
+        const sim::RecordId id = IdOf(record);
+        if (!id.tracked()) continue;
+        records.insert(id);
+        if (batch->is_transactional()) open.push_back(id);
+      }
+    }
+  }
+}
+
+Destruction Compare(const Copies& before, const Copies& after) {
+  Destruction destruction;
+  const auto destroyed = std::inserter(destruction.records, destruction.records.end());
+  std::ranges::set_difference(before.records, after.records, destroyed);
+  std::ranges::set_difference(before.ended_records, after.ended_records, destroyed);
+  for (const auto& batch : before.batches) {
+    if (!after.batches.contains(batch)) destruction.first_offsets.insert(batch);
+  }
+  return destruction;
+}
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,31 @@
+// Finds the batches of which the volumes have an intact copy. A comparison of the copies before and after a fault shows
+// which losses that fault excuses.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "tests/product/promises/history.h"
+
+namespace dohle::product::promises {
+
+struct Copies {
+  // Adds the segments of one volume, by path. A segment counts up to its first damaged batch, and only in the
+  // directory of a replica.
+  void AddVolume(const std::map<std::string, std::string_view>& files);
+
+  std::set<std::pair<TopicPartition, int64_t>>
+      batches;  // The base offsets of the batches that are not empty.
+  std::set<sim::RecordId> records;
+  std::set<sim::RecordId>
+      ended_records;  // The transactional records whose marker follows them in the same log.
+};
+
+// Returns what only `before` has. The caller sets the fields that describe the fault.
+Destruction Compare(const Copies& before, const Copies& after);
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,124 @@
+// Records what the users of a simulated Cluster have done and seen, and which accidents have happened. The clients and
+// the observers write the history, and checker.h judges it. All times are Unix times in milliseconds.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/sim/transactions/history.h"
+
+namespace dohle::product::promises {
+
+inline constexpr int64_t kNever = INT64_MAX;
+
+struct TopicSettings {
+  int64_t retention_ms = kNever;  // The shortest retention that the topic has ever had.
+  bool compacted = false;
+  int32_t partitions = 0;    // The most partitions that a client has seen.
+  int64_t seen_ms = kNever;  // The time at which a client first saw the topic.
+};
+
+struct ServedRecord {
+  int64_t offset = 0;
+  sim::RecordId id;
+};
+
+// A read of a whole partition with read_committed.
+struct Scan {
+  TopicPartition partition;  // For a restored topic, this is the original partition.
+  int64_t began_ms = 0;
+  int64_t ended_ms = 0;
+  int64_t start = 0;
+  int64_t end = 0;
+  // Whether the Cluster was healthy. Otherwise a deposed leader may have responded, which lacks the records from `end` on.
+  bool settled = false;
+  std::optional<int64_t> point_ms;  // The restore point, if a restored topic was read.
+  std::vector<ServedRecord> records;
+};
+
+// A group of consumers.
+struct Group {
+  std::string topic;
+  // The group must receive the committed records that were sent and acknowledged within this period.
+  int64_t from_ms = kNever;
+  int64_t until_ms = kNever;
+  std::map<sim::RecordId, int64_t> received_ms;  // The first delivery of each record.
+};
+
+// The time that a client needed for one operation, including its retries.
+struct Wait {
+  std::string what;  // A phrase such as "writing to orders-0".
+  int64_t from_ms = 0;
+  int64_t until_ms = kNever;
+};
+
+// An error that a client has passed on to its application.
+struct Failure {
+  std::string what;
+  int64_t at_ms = 0;
+};
+
+// The period from a fault until the administrator found the Cluster healthy again.
+struct Disturbance {
+  int64_t from_ms = 0;
+  int64_t until_ms = kNever;
+  bool silences_operator = false;  // Whether the fault can keep the operator from writing the status.
+};
+
+// The status of the Cluster from `at_ms` until the next sample.
+struct StatusSample {
+  int64_t at_ms = 0;
+  bool claims_health = false;  // The Cluster is Ready and not Degraded.
+  bool fault_tolerant = false;
+  bool records_lost = false;
+  bool all_volumes_lost = false;
+};
+
+// The batches of which a fault has destroyed the last intact copy on any volume. This is the only part of the history
+// that no user could see.
+struct Destruction {
+  int64_t at_ms = 0;
+  bool power_cut = false;
+  bool in_place = false;  // Whether the fault has left other files on the volume.
+  int64_t point_ms = 0;   // The last restore point that the status had named by then, or 0.
+  // The records that have lost their last copy, or the last copy of their transaction's marker.
+  std::set<sim::RecordId> records;
+  std::map<TopicPartition, int64_t>
+      first_offsets;  // The lowest affected offsets, also of the internal topics.
+};
+
+// The lag of a group in one partition, while nothing is produced or consumed.
+struct LagReading {
+  std::string group;
+  TopicPartition partition;
+  // The two bounds differ if markers, aborted records or gaps lie among the unread records.
+  int64_t unread_records = 0;
+  int64_t unread_offsets = 0;
+  std::vector<double> published;  // The values that all brokers together publish.
+};
+
+struct History {
+  int64_t began_ms = 0;
+  int64_t ended_ms = 0;
+  // A batch of an idempotent producer counts as a transaction without an id, which its acknowledgement commits.
+  sim::TransactionHistory writes;
+  std::map<std::string, TopicSettings> topics;
+  std::map<std::string, Group> groups;
+  std::vector<Scan> scans;
+  std::deque<Wait> waits;  // A deque keeps the clients' references valid.
+  std::vector<Failure> failures;
+  std::vector<Disturbance> disturbances;
+  std::vector<StatusSample> statuses;  // They are in chronological order.
+  std::vector<Destruction> destructions;
+  std::set<TopicPartition> reported_losses;  // The partitions that the cluster's list of losses has named.
+  // The times at which the administrator replaced a Cluster that had lost all volumes and had no restore point.
+  std::vector<int64_t> fresh_starts_ms;
+  std::vector<LagReading> lags;
+};
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,68 @@
+#include "tests/product/promises/reader.h"
+
+#include <set>
+#include <utility>
+
+#include "lib/kafka/messages/metadata_request.h"
+#include "lib/kafka/messages/metadata_response.h"
+#include "tests/sim/archive.h"
+#include "tests/sim/transactions/reader.h"
+
+namespace dohle::product::promises {
+
+sim::RecordId IdOf(const kafka::Record& record) {
+  if (record.value) return sim::ParseValue(*record.value);
+  return record.headers.count == 0 ? sim::RecordId() : sim::ParseValue(record.headers.Decode().front().key);
+}
+
+env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string topic) {
+  kafka::MetadataRequest request;
+  request.topics.emplace().emplace_back().name = kafka::Text::Copy(topic);
+  request.allow_auto_topic_creation = false;
+  const auto response =
+      co_await client->Call<kafka::MetadataResponse>(sim::RequestTarget::Any(), std::move(request), 12);
+  if (!response.ok()) co_return response.status();
+  const auto& found = response->message.topics.at(0);
+  if (found.partitions.empty()) co_return UnavailableError("the topic {} does not exist", topic);
+  co_return TopicShape{found.topic_id, static_cast<int32_t>(found.partitions.size())};
+}
+
+env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
+                                          std::vector<ServedRecord>* records) {
+  const sim::FetchOptions options{.partition = partition, .offset = *offset, .wait_ms = 500};
+  const StatusOr<sim::FetchedEntries> fetched = co_await sim::FetchEntries(client, options);
+  if (!fetched.ok()) co_return fetched.status();
+  std::set<int64_t> committed;
+  for (const sim::LogEntry& entry : sim::WithoutAborted(*fetched)) committed.insert(entry.offset);
+  kafka::BatchCursor cursor(fetched->batches);
+  while (const auto batch = cursor.Next()) {
+    // FetchEntries() has already checked the batches.
+    StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
+    for (kafka::Record record; reader->Next(&record);) {
+      const int64_t at = record.offset.value();
+      if (at >= *offset && (!batch->is_transactional() || committed.contains(at)))
+        records->push_back({at, IdOf(record)});
+    }
+  }
+  *offset = fetched->next_offset;
+  co_return fetched->last_stable_offset;
+}
+
+env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition partition) {
+  Scan scan{.partition = partition, .began_ms = client->wall_ms()};
+  // Unlike a fetch, this request fails while the high watermark of a new leader lags.
+  DOHLE_CO_ASSIGN_OR_RETURN(int64_t end, co_await sim::ListOffset(client, partition, sim::kLogEnd));
+  DOHLE_CO_ASSIGN_OR_RETURN(scan.start, co_await sim::ListOffset(client, partition, sim::kLogStart));
+  for (scan.end = scan.start; scan.end < end;) {
+    const int64_t from = scan.end;
+    DOHLE_CO_ASSIGN_OR_RETURN(const int64_t stable,
+                              co_await FetchRecords(client, partition, &scan.end, &scan.records));
+    if (client->wall_ms() - scan.began_ms > kMaxScanMs)
+      co_return UnavailableError("{} is stuck at offset {} of {}, with the last stable offset {}",
+                                 ToString(partition), from, end, stable);
+  }
+  scan.ended_ms = client->wall_ms();
+  co_return scan;
+}
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,38 @@
+// Reads topics as a consumer with read_committed does. The functions make one attempt, and run on the executor of
+// `client`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/kafka/record.h"
+#include "tests/product/promises/history.h"
+#include "tests/sim/client.h"
+
+namespace dohle::product::promises {
+
+// A scan that takes longer fails, because it might see a value and miss its tombstone. A compacted topic needs a longer
+// delete.retention.ms.
+inline constexpr int64_t kMaxScanMs = 10'000;
+
+// Returns the id that sim::RecordBatch() has given to `record`.
+sim::RecordId IdOf(const kafka::Record& record);
+
+struct TopicShape {
+  Uuid id;
+  int32_t partitions = 0;
+};
+// Returns kUnavailable if the topic does not exist.
+env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string topic);
+
+// Appends the committed records of one fetch from `*offset` to `records`, and advances `*offset`. Returns the last
+// stable offset, or the errors of sim::FetchEntries().
+env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
+                                          std::vector<ServedRecord>* records);
+
+// Reads a partition from its start to its last stable offset.
+env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition partition);
+
+}  // namespace dohle::product::promises
