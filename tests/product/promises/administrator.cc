@@ -1,0 +1,193 @@
+#include "tests/product/promises/administrator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "lib/env/sleep.h"
+#include "lib/kafka/client/loss_admin.h"
+#include "operator/api/decode.h"
+#include "operator/k8s/object.h"
+
+namespace dohle::product::promises {
+namespace {
+
+// The administrator leaves the operator this much time before the first action, and between two actions.
+constexpr absl::Duration kPatience = absl::Seconds(30);
+// A Cluster counts as recovered when it has been healthy for this many seconds.
+constexpr int kSteadySeconds = 3;
+
+struct Attempts {
+  std::function<env::Task<Status>()> attempt;
+  Status result = absl::DeadlineExceededError("the request has not ended");
+  bool over = false;
+};
+
+env::Task<void> KeepTrying(std::shared_ptr<Attempts> attempts) {
+  while (!attempts->over) {
+    attempts->result = co_await attempts->attempt();
+    attempts->over |= attempts->result.ok();
+    co_await env::Sleep(absl::Milliseconds(500));
+  }
+}
+
+bool Mentions(std::string_view text, std::string_view phrase) {
+  return text.find(phrase) != std::string_view::npos;
+}
+
+}  // namespace
+
+Status Retry(World& world, env::Env& env, absl::Duration limit,
+             const std::function<env::Task<Status>()>& attempt) {
+  const auto attempts = std::make_shared<Attempts>(Attempts{attempt});
+  env::Spawn(*env.executors.front(), KeepTrying(attempts));
+  world.RunUntil([&] { return attempts->over; }, limit);
+  attempts->over = true;
+  return attempts->result;
+}
+
+bool IsTrue(const api::ClusterStatus& status, std::string_view type) {
+  const api::Condition* condition = api::FindCondition(status.conditions, type);
+  return condition != nullptr && condition->status == "True";
+}
+
+Administrator::Administrator(Script& script, History& history, std::function<void()> stop_applications)
+    : script_(script),
+      world_(script.world()),
+      history_(history),
+      stop_applications_(std::move(stop_applications)),
+      env_(world_.ClientEnv("administrator")),
+      cluster_(env_.transport, *env_.executors.front(), world_.Bootstrap(), {}) {}
+
+Status Administrator::Recover() {
+  const absl::Duration deadline = world_.now() + kMaxRecovery;
+  absl::Duration next_action = world_.now() + kPatience;
+  for (int steady = 0; steady < kSteadySeconds; world_.RunFor(absl::Seconds(1))) {
+    DOHLE_RETURN_IF_ERROR(world_.failure());
+    const Object cluster = world_.Get("Cluster", "main");
+    if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
+    const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
+    const Status health = script_.Check(Step{.name = "healthy"});
+    steady = health.ok() && !IsTrue(status, "Degraded") ? steady + 1 : 0;
+    if (steady > 0 || world_.now() < next_action) continue;
+    if (world_.now() > deadline) {
+      std::string text(Message(health));
+      for (const api::Condition& condition : status.conditions)
+        text += fmt::format("\n  {}={} {}: {}", condition.type, condition.status, condition.reason,
+                            condition.message);
+      for (const api::PlanStep& step : status.plan)
+        text += fmt::format("\n  {} {}: {} {}", step.action, step.object, step.reason, step.blocked_by);
+      return UnavailableError("The advice does not lead to a healthy Cluster: {}", text);
+    }
+    DOHLE_RETURN_IF_ERROR(FollowAdvice(status));
+    next_action = world_.now() + kPatience;
+  }
+  return OkStatus();
+}
+
+void Administrator::Try(const std::string& command) {
+  world_.Note("The administrator follows the advice.");
+  script_.Run("try " + command + "\n").IgnoreError();
+}
+
+Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
+  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  const std::string reason = IsTrue(status, "Degraded") ? degraded->reason : "";
+  if (reason == "AllVolumesLost") return ReplaceCluster();
+  std::string advice = reason.empty() ? "" : degraded->message;
+  for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
+  RunQuotedCommands(advice);
+  if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
+    GiveUpDestroyedVolumes();
+  if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
+    Try("annotate Cluster/main dohle.dev/approve=" + status.quorum_recovery->plan);
+  const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
+  if (restored != nullptr && restored->reason == "TakeoverNeedsConsent")
+    Try(fmt::format(R"(patch Cluster/main {{spec: {{restore: {{takeOverFrom: "{}"}}}}}})", backup_.owner));
+  for (const api::BrokerStatus& broker : status.brokers) {
+    if (reason == "VolumeUnwritable" && Mentions(advice, broker.pod))
+      Try(fmt::format("run dohle restart main {}", broker.id));
+    if (reason == "DataDamaged" && Mentions(advice, broker.pod))
+      Try(fmt::format("run dohle replace-volumes main {}", broker.id));
+  }
+  if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready")) AcknowledgeLosses().IgnoreError();
+  return OkStatus();
+}
+
+void Administrator::RunQuotedCommands(std::string_view message) {
+  for (const Object& node : world_.List("Node")) {
+    // All machines that can be started again are running by now.
+    const std::string name = k8s::FindString(*node, "metadata.name");
+    if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
+  }
+  if (Mentions(message, "`kubectl delete configmap main-healing`")) Try("delete ConfigMap/main-healing");
+  constexpr std::string_view kRestart = "`kubectl dohle restart main ";
+  if (const size_t at = message.find(kRestart);
+      at != std::string_view::npos && Mentions(message, "no other broker")) {
+    const std::string_view rest = message.substr(at + kRestart.size());
+    Try(fmt::format("run dohle restart main {}", rest.substr(0, rest.find('`'))));
+  }
+}
+
+void Administrator::GiveUpDestroyedVolumes() {
+  const std::vector<std::shared_ptr<Volume>> volumes = world_.volumes();
+  for (const std::shared_ptr<Volume>& volume : volumes) {
+    const Object claim = world_.Get("PersistentVolumeClaim", volume->claim);
+    if (!volume->destroyed || claim == nullptr || k8s::FindString(*claim, "spec.volumeName") != volume->name)
+      continue;
+    Try("delete PersistentVolume/" + volume->name);
+    Try("delete PersistentVolumeClaim/" + volume->claim);
+    for (const Object& pod : world_.List("Pod")) {
+      for (const k8s::Json& mounted : k8s::FindList(*pod, "spec.volumes")) {
+        if (k8s::FindString(mounted, "persistentVolumeClaim.claimName") == volume->claim)
+          Try("delete Pod/" + k8s::FindString(*pod, "metadata.name"));
+      }
+    }
+  }
+}
+
+// Follows the section "All volumes are lost" of docs/how-to/restore.md.
+Status Administrator::ReplaceCluster() {
+  stop_applications_();
+  k8s::Json spec = *k8s::Find(*world_.Get("Cluster", "main"), "spec");
+  Try("delete Cluster/main");
+  const auto gone = [&] { return world_.Get("Cluster", "main") == nullptr && world_.List("Pod").empty(); };
+  if (!world_.RunUntil(gone, kMaxRecovery))
+    return UnavailableError("The deleted Cluster does not disappear.");
+  for (const Object& claim : world_.List("PersistentVolumeClaim"))
+    Try("delete PersistentVolumeClaim/" + k8s::FindString(*claim, "metadata.name"));
+  if (!world_.RunUntil([&] { return world_.List("PersistentVolumeClaim").empty(); }, kMaxRecovery))
+    return UnavailableError("The deleted claims do not disappear.");
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  if (backup_.last_point_ms > 0) {
+    spec["restore"] = k8s::Json::object();
+  } else {
+    history_.fresh_starts_ms.push_back(now_ms);
+    if (spec.contains("objectStorage"))
+      spec["objectStorage"]["url"] = fmt::format("s3://bucket/main-{}", now_ms);
+  }
+  return script_.Run(Step{.name = "cluster", .words = {"main"}, .block = k8s::WriteJson(spec)});
+}
+
+Status Administrator::AcknowledgeLosses() {
+  return Retry(world_, env_, absl::Minutes(1), [this] { return ListAndAcknowledge(); });
+}
+
+env::Task<Status> Administrator::ListAndAcknowledge() {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<kafka::Loss> losses,
+                            co_await kafka::client::DescribeLosses(cluster_));
+  std::vector<std::string> ids;
+  for (const kafka::Loss& loss : losses) {
+    history_.reported_losses.insert({loss.topic, PartitionIndex(loss.partition)});
+    if (loss.acknowledged()) continue;
+    world_.Note("The administrator acknowledges a loss. " + kafka::DescribeLoss(loss));
+    ids.push_back(loss.id);
+  }
+  if (ids.empty()) co_return OkStatus();
+  co_return co_await kafka::client::AcknowledgeLosses(cluster_, std::move(ids));
+}
+
+}  // namespace dohle::product::promises

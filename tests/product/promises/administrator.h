@@ -1,0 +1,58 @@
+// A simulated administrator of the Cluster "main", who does what its status and the guides advise, and nothing else.
+// Beyond the status, the administrator knows which machines and disks are permanently lost.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "lib/kafka/client/cluster_client.h"
+#include "operator/api/cluster.h"
+#include "tests/product/promises/history.h"
+#include "tests/product/script.h"
+
+namespace dohle::product::promises {
+
+// The advice must lead to a healthy Cluster within this time after the last fault has ended.
+inline constexpr absl::Duration kMaxRecovery = absl::Minutes(12);
+
+// Runs `attempt` on the first executor of `env` until it succeeds, which advances the time. Returns the last
+// error after `limit`.
+Status Retry(World& world, env::Env& env, absl::Duration limit,
+             const std::function<env::Task<Status>()>& attempt);
+
+// Returns whether `status` has the condition `type` with the status True.
+bool IsTrue(const api::ClusterStatus& status, std::string_view type);
+
+class Administrator {
+ public:
+  // `script` and `history` must outlive this object. `stop_applications` is called before the Cluster is replaced.
+  Administrator(Script& script, History& history, std::function<void()> stop_applications);
+
+  // Follows the advice until the Cluster is healthy. Returns an error after kMaxRecovery.
+  Status Recover();
+  // Adds the cluster's list of losses to the history, and acknowledges them.
+  Status AcknowledgeLosses();
+  // Remembers the details of the backup, which the status no longer shows when they are needed.
+  void OnBackup(const api::BackupStatus& backup) { backup_ = backup; }
+  const api::BackupStatus& backup() const { return backup_; }
+
+ private:
+  Status FollowAdvice(const api::ClusterStatus& status);
+  // Runs the commands that `message` quotes, unless they only display something.
+  void RunQuotedCommands(std::string_view message);
+  void GiveUpDestroyedVolumes();
+  Status ReplaceCluster();
+  // Runs a command of a scenario. A failure is only noted, because the advice may be outdated.
+  void Try(const std::string& command);
+  env::Task<Status> ListAndAcknowledge();
+
+  Script& script_;
+  World& world_;
+  History& history_;
+  const std::function<void()> stop_applications_;
+  env::Env& env_;
+  kafka::client::ClusterClient cluster_;
+  api::BackupStatus backup_;
+};
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,320 @@
+#include "tests/product/promises/application.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/kafka/messages/init_producer_id_request.h"
+#include "lib/kafka/messages/init_producer_id_response.h"
+#include "lib/kafka/messages/produce_response.h"
+#include "tests/product/promises/reader.h"
+#include "tests/sim/admin.h"
+#include "tests/sim/archive.h"
+
+namespace dohle::product::promises {
+namespace {
+
+using kafka::ErrorCode;
+using sim::RequestTarget;
+
+constexpr sim::ClientKind kDefaultClient = sim::ClientKind::kDefault;
+constexpr int64_t kDeliveryTimeoutMs = 120'000;
+constexpr int64_t kAutoCommitIntervalMs = 5000;
+constexpr absl::Duration kRetryBackoff = absl::Milliseconds(500);
+// The producers find new partitions before the consumers, which must nevertheless skip no record.
+constexpr absl::Duration kProducerMetadataAge = absl::Seconds(3);
+constexpr int kRefreshesForConsumers = 3;
+
+}  // namespace
+
+Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, History& history,
+                         ApplicationOptions options, int instance)
+    : history_(history),
+      options_(std::move(options)),
+      name_(fmt::format("{}-app{}", options_.topic, instance)),
+      random_(env.random.Below(UINT64_MAX)),
+      context_{env, bootstrap, history.writes, control_, kDefaultClient},
+      metadata_(env, bootstrap, name_, kDefaultClient),
+      group_{.random = random_,
+             .brokers = bootstrap,
+             .equal_subscriptions = true,
+             .settling = true,
+             .group = options_.topic,
+             .kind = kDefaultClient,
+             .heartbeat_interval_ms = 3000,
+             .rebalance_timeout_ms = 300'000,
+             .session_timeout_ms = 45'000},
+      queue_{.random = random_,
+             .brokers = bootstrap,
+             .group = options_.topic,
+             .all_topics = {options_.topic},
+             .kind = kDefaultClient} {}
+
+void Application::Start() { env::Spawn(metadata_.executor(), WatchTopic()); }
+
+void Application::StopConsumers() {
+  consuming_ = false;
+  if (worker_) worker_->Close();
+}
+
+void Application::Kill() {
+  StopProducers();
+  StopConsumers();
+  while (!open_waits_.empty()) EndWait(*open_waits_.begin());
+  killed_ = true;
+}
+
+bool Application::HasStarted() const {
+  const auto committed = std::ranges::count_if(
+      group_.history.partitions, [](const auto& entry) { return !entry.second.offsets.empty(); });
+  return WorksSince(0) && (consumers_.empty() || committed == partitions_);
+}
+
+bool Application::WorksSince(int64_t ms) const {
+  const auto current =
+      std::ranges::count_if(newest_received_ms_, [ms](const auto& entry) { return entry.second >= ms; });
+  return partitions_ > 0 && (options_.group == GroupKind::kNone || current == partitions_) &&
+         std::ranges::none_of(open_waits_, [ms](const Wait* wait) { return wait->from_ms < ms; });
+}
+
+Wait* Application::BeginWait(std::string what) {
+  if (killed_) return nullptr;
+  Wait* wait = &history_.waits.emplace_back(Wait{std::move(what), metadata_.wall_ms()});
+  open_waits_.insert(wait);
+  return wait;
+}
+
+void Application::EndWait(Wait* wait) {
+  if (open_waits_.erase(wait) > 0) wait->until_ms = metadata_.wall_ms();
+}
+
+void Application::Fail(std::string what) {
+  if (!killed_) history_.failures.push_back({std::move(what), metadata_.wall_ms()});
+}
+
+void Application::OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms) {
+  history_.groups[options_.topic].received_ms.emplace(id, at_ms);
+  if (!id.tracked()) return;
+  const sim::Transaction& transaction = history_.writes.transactions.at(static_cast<size_t>(id.transaction));
+  int64_t& newest_ms = newest_received_ms_[partition];
+  newest_ms = std::max(newest_ms, transaction.records.at(static_cast<size_t>(id.index)).times.sent_ms);
+}
+
+void Application::Collect() {
+  for (std::string& violation : std::exchange(group_.history.violations, {})) Fail(std::move(violation));
+  for (std::string& violation : std::exchange(queue_.history.violations, {})) Fail(std::move(violation));
+  for (const auto& [partition, consumed] : queue_.history.partitions) {
+    size_t fresh =
+        consumed.offsets.size() - std::exchange(collected_offsets_[partition], consumed.offsets.size());
+    for (auto offset = consumed.offsets.rbegin(); fresh > 0 && offset != consumed.offsets.rend(); ++offset) {
+      const sim::shares::Delivery& first = offset->second.deliveries.front();
+      if (first.received_at < collected_at_) continue;
+      if (first.received_at > collected_at_) --fresh;
+      OnReceived(sim::ParseValue(first.value), partition,
+                 metadata_.wall_ms() - absl::ToInt64Milliseconds(metadata_.now() - first.received_at));
+    }
+  }
+  collected_at_ = metadata_.now();
+}
+
+env::Task<void> Application::WatchTopic() {
+  const std::map<std::string, std::string> isolation{{"share.isolation.level", "read_committed"}};
+  for (bool configured = options_.group != GroupKind::kShare; !configured && !killed_;) {
+    configured = co_await sim::AlterGroup(&metadata_, options_.topic, isolation);
+    co_await env::Sleep(kRetryBackoff);
+  }
+  for (int refreshes = 0; consuming_ || !control_.stopping;) {
+    const StatusOr<TopicShape> shape = co_await LookUpTopic(&metadata_, options_.topic);
+    if (shape.ok() && !killed_) {
+      const bool first = partitions_ == 0;
+      for (; partitions_ < shape->partitions; ++partitions_) {
+        if (!options_.transactional) env::Spawn(metadata_.executor(), Produce(partitions_));
+      }
+      TopicSettings& topic = history_.topics[options_.topic];
+      topic.partitions = std::max(topic.partitions, partitions_);
+      topic.seen_ms = std::min(topic.seen_ms, metadata_.wall_ms());
+      if (refreshes++ % kRefreshesForConsumers == 0) {
+        group_.topics = queue_.topics = {{{options_.topic, shape->id}}, {{options_.topic, partitions_}}};
+      }
+      if (first && options_.transactional) env::Spawn(metadata_.executor(), Transact());
+      if (first) StartConsumers();
+    }
+    co_await env::Sleep(partitions_ == 0 ? kRetryBackoff : kProducerMetadataAge);
+  }
+}
+
+void Application::StartConsumers() {
+  if (options_.group == GroupKind::kNone) return;
+  if (options_.group == GroupKind::kShare)
+    return env::Spawn(metadata_.executor(), worker_.emplace(context_.env, queue_, name_ + "-worker").Run());
+  for (int i = 0; i < options_.members; ++i) {
+    const std::string name = fmt::format("{}-member{}", name_, i);
+    consumers_.push_back({{context_.env, group_, name, {.subscription = {.topics = {options_.topic}}}},
+                          {context_.env, context_.brokers, name, kDefaultClient}});
+    Consumer& consumer = consumers_.back();
+    if (options_.group == GroupKind::kClassic) {
+      consumer.membership = sim::groups::MakeClassicMembership(consumer.member, /*cooperative=*/false);
+    } else if (options_.group == GroupKind::kConsumer) {
+      consumer.membership = sim::groups::MakeConsumerMembership(consumer.member);
+    } else {
+      consumer.membership = sim::groups::MakeStreamsMembership(consumer.member);
+    }
+    env::Spawn(metadata_.executor(), KeepMembership(&consumer));
+    env::Spawn(metadata_.executor(), Consume(&consumer));
+  }
+}
+
+std::vector<sim::WrittenRecord> Application::DrawRecords(int32_t partition) {
+  std::vector<sim::WrittenRecord> records(static_cast<size_t>(options_.records_per_batch),
+                                          sim::WrittenRecord{{options_.topic, PartitionIndex(partition)}});
+  if (!options_.keyed) return records;
+  for (sim::WrittenRecord& record : records) {
+    // A key is only used for a while, so that no later record hides a lost value or a lost tombstone.
+    record.key =
+        fmt::format("{}-{}", name_, (metadata_.wall_ms() + random_.Between(0, 9999)) / 2500 % 100'000);
+    // The history of a share group cannot identify tombstones.
+    record.tombstone = options_.group != GroupKind::kShare && random_.Chance(0.3);
+  }
+  return records;
+}
+
+env::Task<void> Application::Produce(int32_t index) {
+  sim::Client client(context_.env, context_.brokers, name_, kDefaultClient);
+  const TopicPartition partition{options_.topic, PartitionIndex(index)};
+  const RequestTarget leader = RequestTarget::LeaderOf(partition);
+  kafka::BatchOptions producer;
+  while (!control_.stopping) {
+    Wait* wait = BeginWait("the producer of " + ToString(partition));
+    while (producer.producer_id == kNoProducerId && !killed_) {
+      kafka::InitProducerIdRequest init;
+      init.transactional_id.reset();
+      const auto granted =
+          co_await client.Call<kafka::InitProducerIdResponse>(RequestTarget::Any(), std::move(init), 5);
+      if (granted.ok() && granted->message.error_code == 0) {
+        producer.producer_id = ProducerId(granted->message.producer_id);
+        producer.producer_epoch = ProducerEpoch(granted->message.producer_epoch);
+        producer.base_sequence = 0;
+      } else {
+        co_await env::Sleep(kRetryBackoff);
+      }
+    }
+    const int number = static_cast<int>(history_.writes.transactions.size());
+    sim::Transaction& batch = history_.writes.transactions.emplace_back();
+    batch.commit = sim::CommitState::kUnknown;
+    const kafka::ProduceRequest request = sim::RecordBatch(context_, number, producer, DrawRecords(index));
+    producer.base_sequence += static_cast<int32_t>(batch.records.size());
+    for (const int64_t deadline_ms = client.wall_ms() + kDeliveryTimeoutMs; !killed_;) {
+      const auto response = co_await client.Call<kafka::ProduceResponse>(leader, request, 12);
+      const auto* result =
+          response.ok() ? &response->message.responses.at(0).partition_responses.at(0) : nullptr;
+      const ErrorCode error =
+          result ? kafka::ErrorFromCode(result->error_code) : ErrorCode::kNetworkException;
+      if (error == ErrorCode::kNone) {
+        batch.commit = sim::CommitState::kAcknowledged;
+        batch.commit_times.acknowledged_ms = client.wall_ms();
+        sim::RecordAcknowledgement(batch, batch.records.size(), result->base_offset, client.wall_ms());
+        break;
+      }
+      if (!kafka::IsRetriable(error) || client.wall_ms() >= deadline_ms) {
+        Fail(fmt::format("writing to {} failed with {}", ToString(partition), kafka::Name(error)));
+        producer.producer_id = kNoProducerId;
+        break;
+      }
+      client.Forget(leader);
+      co_await env::Sleep(kRetryBackoff);
+    }
+    EndWait(wait);
+    co_await env::Sleep(absl::Milliseconds(random_.Between(200, 1800)));
+  }
+}
+
+env::Task<void> Application::Transact() {
+  const sim::TransactionalOptions options{.transactional_id = name_, .duplicates = false};
+  sim::TransactionalProducer& producer = transactions_.emplace(context_, options);
+  Wait* wait = nullptr;
+  while (!control_.stopping) {
+    if (wait == nullptr) wait = BeginWait("the transactions of " + name_);
+    const bool begun = co_await producer.Begin();
+    bool succeeded = begun;
+    const auto first = static_cast<int32_t>(random_.Below(static_cast<uint64_t>(partitions_)));
+    for (int32_t i = 0; succeeded && !killed_ && i < std::min(partitions_, 2); ++i)
+      succeeded = co_await producer.SendRecords(DrawRecords((first + i) % partitions_));
+    const ErrorCode error = producer.last_error();
+    // The transaction stays open for a while, so that faults and restore points find open transactions.
+    co_await env::Sleep(absl::Milliseconds(random_.Between(0, 600)));
+    if (succeeded && !killed_ && random_.Chance(0.8)) {
+      succeeded = co_await producer.Commit();
+    } else if (begun) {
+      const bool aborted = co_await producer.Abort();
+      succeeded = succeeded && aborted;
+    }
+    if (succeeded) {
+      EndWait(std::exchange(wait, nullptr));
+    } else {
+      Fail(fmt::format("a transaction of {} failed with {}", name_,
+                       kafka::Name(error != ErrorCode::kNone ? error : producer.last_error())));
+    }
+    co_await env::Sleep(absl::Milliseconds(random_.Between(100, 1000)));
+  }
+  EndWait(wait);
+}
+
+env::Task<void> Application::KeepMembership(Consumer* consumer) {
+  while (consuming_) {
+    co_await consumer->membership->Step();
+    co_await env::Sleep(absl::Milliseconds(250));
+  }
+}
+
+env::Task<void> Application::Consume(Consumer* consumer) {
+  sim::groups::Member& member = consumer->member;
+  Wait* wait = nullptr;
+  for (int64_t commit_due_ms = 0; consuming_;) {
+    if (member.revoking() || metadata_.wall_ms() >= commit_due_ms) {
+      if (wait == nullptr) wait = BeginWait("the commits of " + member.name());
+      const bool committed = co_await member.CommitPositions();
+      if (committed) {
+        EndWait(std::exchange(wait, nullptr));
+        commit_due_ms = metadata_.wall_ms() + kAutoCommitIntervalMs;
+      }
+      if (member.revoking()) member.Revoke();
+    }
+    const auto owned = member.owned();
+    for (const auto& [partition, position] : owned) co_await Poll(consumer, partition, position);
+    co_await env::Sleep(absl::Seconds(1));
+  }
+  EndWait(wait);
+  if (!killed_) (void)co_await member.CommitPositions();
+  member.LoseAll();
+  co_await consumer->membership->Leave();
+}
+
+env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
+                                  sim::groups::Member::Position position) {
+  if (!position.offset) {
+    const StatusOr<int64_t> committed = co_await consumer->member.FetchOffset(partition);
+    if (!committed.ok()) co_return;
+    position.offset = *committed;
+  }
+  std::vector<ServedRecord> records;
+  Status status = absl::OutOfRangeError("the group has no offset");
+  if (*position.offset >= 0) {
+    const StatusOr<int64_t> fetched =
+        co_await FetchRecords(&consumer->fetcher, partition, &*position.offset, &records);
+    status = fetched.status();
+  }
+  if (absl::IsDataLoss(status)) Fail(std::string(Message(status)));
+  if (absl::IsOutOfRange(status)) {
+    const StatusOr<int64_t> end = co_await sim::ListOffset(&consumer->fetcher, partition, sim::kLogEnd);
+    if (!end.ok()) co_return;
+    if (newest_received_ms_.contains(partition))
+      Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset, *end,
+                       ToString(partition)));
+    position.offset = *end;
+  }
+  if (!consumer->member.Seek(partition, position.acquisition, *position.offset)) co_return;
+  for (const ServedRecord& record : records) OnReceived(record.id, partition, metadata_.wall_ms());
+}
+
+}  // namespace dohle::product::promises

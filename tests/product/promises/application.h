@@ -1,0 +1,99 @@
+// An application that writes to one topic and consumes it in a group, with the default settings of Apache Kafka's
+// clients. Its consumers therefore start at the end of a partition for which they find no valid offset. It deviates
+// in two ways: it reads with read_committed, and it refreshes its metadata often, as the guide to adding partitions
+// advises. The class must be used on the first executor of `env`.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/product/promises/history.h"
+#include "tests/sim/groups/membership.h"
+#include "tests/sim/shares/consumer.h"
+#include "tests/sim/transactions/producer.h"
+
+namespace dohle::product::promises {
+
+enum class GroupKind { kNone, kClassic, kConsumer, kStreams, kShare };
+
+struct ApplicationOptions {
+  std::string topic;  // This is also the name of the group.
+  bool transactional = false;
+  bool keyed = false;  // Whether the keys repeat, and some records are tombstones.
+  GroupKind group = GroupKind::kNone;
+  int members = 1;
+  int records_per_batch = 1;  // Each partition gets about one batch in a second.
+};
+
+class Application {
+ public:
+  // `instance` distinguishes the restarts of an application. `env` and `history` must outlive this object, which
+  // must outlive the coroutines of `env`.
+  Application(env::Env& env, std::vector<env::Endpoint> bootstrap, History& history,
+              ApplicationOptions options, int instance);
+
+  void Start();
+  // The clients finish their operations in progress. The consumers then commit and leave their group.
+  void StopProducers() { control_.stopping = true; }
+  void StopConsumers();
+  // Stops all clients at once, and ends their waits.
+  void Kill();
+  // Moves what the reused clients have recorded on their own into the history.
+  void Collect();
+
+  ApplicationOptions& options() { return options_; }
+  // Returns whether the group has a durable position in every partition.
+  bool HasStarted() const;
+  // Returns whether all operations from before `ms` have ended, and the group has received a later record from every
+  // partition.
+  bool WorksSince(int64_t ms) const;
+
+ private:
+  struct Consumer {
+    sim::groups::Member member;
+    sim::Client fetcher;
+    std::unique_ptr<sim::groups::Membership> membership;
+  };
+
+  env::Task<void> WatchTopic();
+  void StartConsumers();
+  std::vector<sim::WrittenRecord> DrawRecords(int32_t partition);
+  env::Task<void> Produce(int32_t index);
+  env::Task<void> Transact();
+  env::Task<void> KeepMembership(Consumer* consumer);
+  env::Task<void> Consume(Consumer* consumer);
+  env::Task<void> Poll(Consumer* consumer, TopicPartition partition, sim::groups::Member::Position position);
+  void OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms);
+  Wait* BeginWait(std::string what);
+  void EndWait(Wait* wait);
+  void Fail(std::string what);
+
+  History& history_;
+  ApplicationOptions options_;
+  const std::string name_;
+  Xoshiro random_;
+  sim::Control control_;
+  const sim::ClientContext context_;
+  sim::Client metadata_;
+  sim::groups::GroupWorkload group_;
+  sim::shares::ShareWorkload queue_;
+  std::optional<sim::TransactionalProducer> transactions_;
+  std::deque<Consumer> consumers_;
+  std::optional<sim::shares::ShareConsumer> worker_;
+  int32_t partitions_ = 0;
+  std::map<TopicPartition, int64_t> newest_received_ms_;  // The values are the times of sending.
+  std::map<TopicPartition, size_t>
+      collected_offsets_;  // Collect() has seen this many offsets of the share group.
+  env::MonotonicTime collected_at_;
+  std::set<Wait*> open_waits_;
+  bool consuming_ = true;
+  bool killed_ = false;
+};
+
+}  // namespace dohle::product::promises

@@ -1,0 +1,468 @@
+#include "tests/product/promises/commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <deque>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "lib/kafka/messages/produce_response.h"
+#include "operator/api/decode.h"
+#include "operator/k8s/object.h"
+#include "tests/product/promises/administrator.h"
+#include "tests/product/promises/application.h"
+#include "tests/product/promises/checker.h"
+#include "tests/product/promises/copies.h"
+#include "tests/product/promises/reader.h"
+#include "tests/sim/consumer.h"
+
+namespace dohle::product::promises {
+namespace {
+
+// A healthy Cluster must complete each step of a command within this time, unless the step is a restore.
+constexpr absl::Duration kStepLimit = absl::Minutes(2);
+constexpr absl::Duration kRestoreLimit = absl::Minutes(4);
+constexpr absl::Duration kScanInterval = absl::Seconds(20);
+// The time that the brokers get to publish a lag that no longer changes.
+constexpr absl::Duration kLagSettles = absl::Seconds(10);
+
+int Number(const std::string& word) { return std::atoi(word.c_str()); }
+
+bool SilencesOperator(const Fault& fault) {
+  return fault.kind == FaultKind::kApiOutage || fault.kind == FaultKind::kApiErrors ||
+         fault.kind == FaultKind::kStopOperator || fault.target == "operator" || fault.argument == "operator";
+}
+
+StatusOr<ApplicationOptions> ParseApplication(const Step& step) {
+  const std::map<std::string, GroupKind> groups{{"classic", GroupKind::kClassic},
+                                                {"consumer", GroupKind::kConsumer},
+                                                {"streams", GroupKind::kStreams},
+                                                {"share", GroupKind::kShare}};
+  ApplicationOptions options{.topic = step.words[0]};
+  for (const std::string& word : std::span(step.words).subspan(1)) {
+    if (groups.contains(word)) {
+      options.group = groups.at(word);
+    } else if (word == "transactional") {
+      options.transactional = true;
+    } else if (word == "keyed") {
+      options.keyed = true;
+    } else if (Number(word) > 0) {
+      options.members = Number(word);
+    } else {
+      return InvalidArgumentError("`clients` does not know the word {}.", word);
+    }
+  }
+  return options;
+}
+
+// Appends the values that `page` has for the lag of the reading's group and partition.
+void AddPublishedLag(std::string_view page, LagReading& reading) {
+  const std::array labels{fmt::format("consumergroup=\"{}\"", reading.group),
+                          fmt::format("topic=\"{}\"", reading.partition.topic),
+                          fmt::format("partition=\"{}\"", reading.partition.partition.value())};
+  constexpr std::string_view kSeries = "\nkafka_consumergroup_lag{";
+  for (size_t at = page.find(kSeries); at != std::string_view::npos; at = page.find(kSeries, at + 1)) {
+    const std::string line(page.substr(at, page.find('\n', at + 1) - at));
+    if (std::ranges::all_of(labels,
+                            [&](const std::string& label) { return line.find(label) != std::string::npos; }))
+      reading.published.push_back(std::strtod(line.c_str() + line.rfind(' '), nullptr));
+  }
+}
+
+class Observer {
+ public:
+  explicit Observer(Script& script)
+      : script_(script),
+        world_(script.world()),
+        env_(world_.ClientEnv("auditor")),
+        client_(env_, world_.Bootstrap(), "auditor", sim::ClientKind::kDefault),
+        administrator_(script, history_, [this] { KillApplications(); }) {
+    history_.began_ms = NowMs();
+  }
+
+  Status Produce(const Step& step);
+  Status CheckRecords(const Step& step);
+  Status StartApplication(const Step& step);
+  Status SetLoad(const Step& step);
+  Status Recover();
+  Status Audit();
+  Status Restore(const Step& step);
+  Status Finish();
+
+  void OnFault(const Fault& fault, bool done);
+  void Observe();
+
+ private:
+  int64_t NowMs() const { return env_.clock.WallTimeMs(); }
+  Status Await(const std::function<env::Task<Status>()>& attempt) {
+    return Retry(world_, env_, kStepLimit, attempt);
+  }
+  void ObserveCluster();
+  void ObserveTopic(const std::string& name);
+  Copies FindCopies() const;
+  void Launch(ApplicationOptions options);
+  void KillApplications();
+  Status AwaitApplications();
+  env::Task<Status> WriteOne(std::string topic, int32_t turn, size_t bytes);
+  // Reads all partitions of a topic, and replaces `scans` with the result.
+  env::Task<Status> ScanTopic(std::string topic, std::shared_ptr<std::vector<Scan>> scans);
+  StatusOr<std::vector<Scan>> ReadSettled(const std::string& topic);
+  env::Task<void> ScanRepeatedly(std::string topic);
+  env::Task<Status> MeasureLag(Scan scan);
+  Status CheckFinalState();
+
+  Script& script_;
+  World& world_;
+  env::Env& env_;
+  History history_;
+  sim::Client client_;
+  Administrator administrator_;
+  std::deque<Application> applications_;  // It includes the killed ones, whose coroutines may still run.
+  std::map<std::string, Application*> running_;
+  bool killed_ = false;
+  Object cluster_;
+  std::map<std::string, Object> topics_;
+  bool stopped_on_purpose_ = false;
+  std::vector<int64_t>
+      restore_points_ms_;  // The complete points that the status has named while clients ran.
+  int restores_ = 0;
+  size_t faults_before_ = 0;
+  Copies copies_before_fault_;
+};
+
+env::Task<Status> Observer::WriteOne(std::string topic, int32_t turn, size_t bytes) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(&client_, topic));
+  const TopicPartition partition{topic, PartitionIndex(turn % shape.partitions)};
+  const kafka::BatchOptions options;
+  kafka::RecordBatchBuilder builder(options);
+  const std::string text = fmt::format("record {} at {}", turn, NowMs());
+  builder.Append(NowMs(), text, bytes == 0 ? text : std::string(bytes, 'x'));
+  const sim::RequestTarget leader = sim::RequestTarget::LeaderOf(partition);
+  kafka::ProduceRequest request = sim::ProduceRequestOf(partition, builder);
+  const auto response = co_await client_.Call<kafka::ProduceResponse>(leader, std::move(request), 12);
+  if (!response.ok()) co_return response.status();
+  const int16_t error = response->message.responses.at(0).partition_responses.at(0).error_code;
+  if (error == 0) co_return OkStatus();
+  client_.Forget(leader);
+  co_return UnavailableError("writing to {} failed with {}", ToString(partition),
+                             kafka::Name(kafka::ErrorFromCode(error)));
+}
+
+Status Observer::Produce(const Step& step) {
+  const bool sized = step.words.back().starts_with("bytes=");
+  const auto bytes = static_cast<size_t>(sized ? Number(step.words.back().substr(6)) : 0);
+  for (int i = 0; i < Number(step.words[1]); ++i) {
+    const int32_t turn = std::ssize(step.words) - sized > 2 ? Number(step.words[2]) : i;
+    DOHLE_RETURN_IF_ERROR(
+        Await([this, topic = step.words[0], turn, bytes] { return WriteOne(topic, turn, bytes); }));
+  }
+  return OkStatus();
+}
+
+env::Task<Status> Observer::ScanTopic(std::string topic, std::shared_ptr<std::vector<Scan>> scans) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(&client_, topic));
+  scans->clear();
+  for (int32_t i = 0; i < shape.partitions; ++i) {
+    const TopicPartition partition{topic, PartitionIndex(i)};
+    DOHLE_CO_ASSIGN_OR_RETURN(Scan scan, co_await ScanPartition(&client_, partition));
+    scans->push_back(std::move(scan));
+  }
+  co_return OkStatus();
+}
+
+StatusOr<std::vector<Scan>> Observer::ReadSettled(const std::string& topic) {
+  const int64_t began_ms = NowMs();
+  const auto scans = std::make_shared<std::vector<Scan>>();
+  const Status read = Await([this, topic, scans] { return ScanTopic(topic, scans); });
+  if (!read.ok()) return UnavailableError("The topic {} cannot be read: {}", topic, Message(read));
+  // A partition that has disappeared counts as empty.
+  for (auto index = static_cast<int32_t>(scans->size()); index < history_.topics[topic].partitions; ++index)
+    scans->push_back(
+        {.partition = {topic, PartitionIndex(index)}, .began_ms = began_ms, .ended_ms = NowMs()});
+  for (Scan& scan : *scans) scan.settled = true;
+  return *scans;
+}
+
+Status Observer::CheckRecords(const Step& step) {
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(step.words[0]));
+  int64_t count = 0;
+  for (const Scan& scan : scans) count += std::ssize(scan.records);
+  return count == Number(step.words[1]) ? OkStatus() : UnavailableError("The topic has {} records.", count);
+}
+
+env::Task<void> Observer::ScanRepeatedly(std::string topic) {
+  sim::Client client(env_, world_.Bootstrap(), "scanner", sim::ClientKind::kDefault);
+  for (;;) {
+    co_await env::Sleep(kScanInterval);
+    for (int32_t i = 0; i < history_.topics[topic].partitions; ++i) {
+      const TopicPartition partition{topic, PartitionIndex(i)};
+      StatusOr<Scan> scan = co_await ScanPartition(&client, partition);
+      if (scan.ok()) history_.scans.push_back(*std::move(scan));
+      if (absl::IsDataLoss(scan.status()))
+        history_.failures.push_back({std::string(Message(scan.status())), NowMs()});
+    }
+  }
+}
+
+void Observer::Launch(ApplicationOptions options) {
+  Application*& running = running_[options.topic];
+  running = &applications_.emplace_back(world_.ClientEnv("application"), world_.Bootstrap(), history_,
+                                        std::move(options), static_cast<int>(applications_.size()));
+  running->Start();
+}
+
+void Observer::KillApplications() {
+  for (const auto& [topic, application] : running_) application->Kill();
+  killed_ = true;
+  restore_points_ms_.clear();
+}
+
+Status Observer::AwaitApplications() {
+  const int64_t since_ms = NowMs();
+  for (const auto& entry : running_) {
+    if (!world_.RunUntil([&] { return entry.second->WorksSince(since_ms); }, kStepLimit))
+      return UnavailableError("The clients of {} do not work, although the Cluster was healthy.",
+                              entry.first);
+  }
+  return OkStatus();
+}
+
+Status Observer::StartApplication(const Step& step) {
+  DOHLE_ASSIGN_OR_RETURN(const ApplicationOptions options, ParseApplication(step));
+  if (running_.contains(options.topic)) return InvalidArgumentError("The topic already has clients.");
+  ObserveTopic(options.topic);
+  if (options.group != GroupKind::kNone) history_.groups[options.topic].topic = options.topic;
+  Launch(options);
+  env::Spawn(client_.executor(), ScanRepeatedly(options.topic));
+  const Application& application = *running_.at(options.topic);
+  if (!world_.RunUntil([&] { return application.HasStarted(); }, kStepLimit))
+    return UnavailableError("The clients of {} do not start.", options.topic);
+  if (options.group != GroupKind::kNone) history_.groups[options.topic].from_ms = NowMs();
+  return OkStatus();
+}
+
+Status Observer::SetLoad(const Step& step) {
+  if (!running_.contains(step.words[0]) || Number(step.words[1]) < 1)
+    return InvalidArgumentError("`load` needs a topic with clients, and a positive number.");
+  running_.at(step.words[0])->options().records_per_batch = Number(step.words[1]);
+  return OkStatus();
+}
+
+Copies Observer::FindCopies() const {
+  Copies copies;
+  for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
+    if (!volume->destroyed) copies.AddVolume(FilesOf(*volume->disk, "*.log"));
+  }
+  return copies;
+}
+
+void Observer::OnFault(const Fault& fault, bool done) {
+  // The operator's own restarts must not affect any client.
+  if (running_.empty() || fault.kind == FaultKind::kRestartOperator) return;
+  if (!done) faults_before_ = world_.faults().size();
+  if (done && world_.faults().size() == faults_before_) return;  // The fault has found no target.
+  if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
+  const bool in_place = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kRemoveFiles ||
+                        fault.kind == FaultKind::kCorruptFiles;
+  if (!in_place && fault.kind != FaultKind::kEmptyDisk && fault.kind != FaultKind::kLoseNode) return;
+  if (!done) {
+    copies_before_fault_ = FindCopies();
+    return;
+  }
+  Destruction destruction = Compare(copies_before_fault_, FindCopies());
+  if (destruction.first_offsets.empty()) return;
+  destruction.at_ms = NowMs();
+  // A Node that is lost also loses its power.
+  destruction.power_cut = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kLoseNode;
+  destruction.in_place = in_place || destruction.power_cut;
+  destruction.point_ms = administrator_.backup().last_point_ms;
+  std::string text = "The fault has destroyed the last copies of batches:";
+  for (const auto& [partition, offset] : destruction.first_offsets)
+    text += fmt::format(" {} from offset {}", ToString(partition), offset);
+  world_.Note(text);
+  history_.destructions.push_back(std::move(destruction));
+}
+
+void Observer::ObserveTopic(const std::string& name) {
+  TopicSettings& settings = history_.topics[name];
+  const Object topic = world_.Get("Topic", name);
+  if (topic == nullptr || std::exchange(topics_[name], topic) == topic) return;
+  const api::TopicSpec spec = api::DecodeTopicSpec(*topic).value;
+  for (const auto& [key, value] : spec.config) {
+    if (key == "retention.ms" && Number(value) > 0)
+      settings.retention_ms = std::min<int64_t>(settings.retention_ms, Number(value));
+    settings.compacted |= key == "cleanup.policy" && value == "compact";
+  }
+}
+
+void Observer::ObserveCluster() {
+  const Object cluster = world_.Get("Cluster", "main");
+  if (std::exchange(cluster_, cluster) == cluster) return;
+  const api::ClusterStatus status = cluster ? api::DecodeClusterStatus(*cluster) : api::ClusterStatus();
+  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  history_.statuses.push_back(
+      {.at_ms = NowMs(),
+       .claims_health = IsTrue(status, "Ready") && !IsTrue(status, "Degraded"),
+       .fault_tolerant = IsTrue(status, "FaultTolerant"),
+       .records_lost = IsTrue(status, "RecordsLost"),
+       .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost"});
+  if (status.backup && status.backup->last_point_ms > administrator_.backup().last_point_ms) {
+    administrator_.OnBackup(*status.backup);
+    if (!killed_) restore_points_ms_.push_back(status.backup->last_point_ms);
+  }
+  // A user who stops the Cluster expects an outage. So does one who breaks a broker on which a topic depends.
+  const bool broken = cluster && k8s::FindString(*cluster, "spec.image").ends_with(":broken");
+  const bool stopped = !cluster || k8s::FindBool(*cluster, "spec.hibernated", false);
+  if (!std::exchange(stopped_on_purpose_, stopped || broken) &&
+      (stopped || (broken && !IsTrue(status, "FaultTolerant"))))
+    history_.disturbances.push_back({NowMs() - 1000});
+}
+
+void Observer::Observe() {
+  if (running_.empty()) return;
+  ObserveCluster();
+  for (const auto& [topic, application] : running_) {
+    ObserveTopic(topic);
+    application->Collect();
+  }
+}
+
+Status Observer::Recover() {
+  world_.EndAll();
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+  if (std::exchange(killed_, false)) {
+    for (const auto& entry : running_) Launch(entry.second->options());
+  }
+  DOHLE_RETURN_IF_ERROR(AwaitApplications());
+  for (Disturbance& disturbance : history_.disturbances)
+    disturbance.until_ms = std::min(disturbance.until_ms, NowMs());
+  return OkStatus();
+}
+
+Status Observer::Audit() {
+  for (const auto& entry : running_) {
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(entry.first));
+    history_.scans.insert(history_.scans.end(), scans.begin(), scans.end());
+  }
+  return OkStatus();
+}
+
+Status Observer::Restore(const Step& step) {
+  const std::string& source = step.words[0];
+  // The first point that the status names may be older than the topic.
+  const int64_t earliest_ms = history_.topics[source].seen_ms;
+  const auto has_point = [&] {
+    std::erase_if(restore_points_ms_, [&](int64_t ms) { return ms < earliest_ms; });
+    return !restore_points_ms_.empty();
+  };
+  if (!world_.RunUntil(has_point, kRestoreLimit))
+    return UnavailableError("The status names no restore point.");
+  const int64_t point_ms = restore_points_ms_[world_.sim().random().Below(restore_points_ms_.size())];
+  const std::string name = fmt::format("{}-restored{}", source, ++restores_);
+  DOHLE_RETURN_IF_ERROR(
+      script_.Run(fmt::format("topic {0} {{restore: {{topicName: {1}, time: \"{2}\"}}, deletionPolicy: "
+                              "Delete, deletionGracePeriodSeconds: 0}}\n"
+                              "wait {3} field Topic/{0} status.restore.complete == true\n",
+                              name, source, k8s::FormatTime(point_ms), absl::FormatDuration(kRestoreLimit))));
+  const api::RestoreStatus restore = *api::DecodeTopicStatus(*world_.Get("Topic", name)).restore;
+  if (!restore.omissions.empty())
+    return DataLossError("A complete point has omissions: {}", restore.omissions.front());
+  DOHLE_ASSIGN_OR_RETURN(std::vector<Scan> scans, ReadSettled(name));
+  for (auto index = static_cast<int32_t>(scans.size()); index < history_.topics[source].partitions; ++index)
+    scans.push_back({.partition = {source, PartitionIndex(index)}, .ended_ms = NowMs(), .settled = true});
+  for (Scan& scan : scans) {
+    scan.partition.topic = source;
+    scan.point_ms = restore.point_time_ms;
+    history_.scans.push_back(std::move(scan));
+  }
+  return world_.Delete("Topic", name);
+}
+
+env::Task<Status> Observer::MeasureLag(Scan scan) {
+  const std::string group = scan.partition.topic;
+  DOHLE_CO_ASSIGN_OR_RETURN(const int64_t committed,
+                            co_await sim::FetchCommitted(&client_, group, scan.partition));
+  // The group has not found a partition that was added at the last moment.
+  if (committed < 0) co_return OkStatus();
+  history_.lags.push_back({.group = group,
+                           .partition = scan.partition,
+                           .unread_records = std::ranges::count_if(
+                               scan.records, [&](const ServedRecord& r) { return r.offset >= committed; }),
+                           .unread_offsets = scan.end - std::max(committed, scan.start)});
+  co_return OkStatus();
+}
+
+Status Observer::CheckFinalState() {
+  DOHLE_RETURN_IF_ERROR(Recover());
+  for (auto& [name, group] : history_.groups) group.until_ms = NowMs();
+  for (const auto& [name, group] : history_.groups) {
+    for (const absl::Duration end = world_.now() + kStepLimit; world_.now() < end;
+         world_.RunFor(absl::Seconds(3))) {
+      history_.ended_ms = NowMs();
+      if (HasCaughtUp(history_, group) || !world_.failure().ok()) break;
+    }
+  }
+  // The producers continue for a moment, so that there is a lag.
+  for (const auto& [topic, application] : running_) application->StopConsumers();
+  world_.RunFor(absl::Seconds(5));
+  for (const auto& [topic, application] : running_) application->StopProducers();
+  world_.RunFor(history_.destructions.empty() ? kLagSettles : absl::Milliseconds(kMaxUnreportedLossMs));
+  // An autoscaler may have begun another change by now.
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+  DOHLE_RETURN_IF_ERROR(administrator_.AcknowledgeLosses());
+  for (const auto& [topic, application] : running_) {
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(topic));
+    history_.scans.insert(history_.scans.end(), scans.begin(), scans.end());
+    const GroupKind kind = application->options().group;
+    for (size_t i = 0; i < scans.size() && kind != GroupKind::kNone && kind != GroupKind::kShare; ++i)
+      DOHLE_RETURN_IF_ERROR(Await([this, scan = scans[i]] { return MeasureLag(scan); }));
+  }
+  for (const api::BrokerStatus& broker : api::DecodeClusterStatus(*world_.Get("Cluster", "main")).brokers) {
+    const std::string page = world_.Scrape(broker.pod).value_or("");
+    for (LagReading& reading : history_.lags) AddPublishedLag(page, reading);
+  }
+  return OkStatus();
+}
+
+Status Observer::Finish() {
+  if (running_.empty()) return OkStatus();
+  const Status finished = CheckFinalState();
+  history_.ended_ms = NowMs();
+  for (auto& [name, group] : history_.groups) {
+    if (group.until_ms == kNever) group.until_ms = group.from_ms;  // The group has had no chance to catch up.
+  }
+  Judgement judgement = Judge(history_);
+  std::set<std::string_view> occurred;
+  for (const FaultRecord& record : world_.faults()) occurred.insert(NameOf(record.fault.kind));
+  for (const Event& event : world_.events()) occurred.insert(event.reason);
+  world_.Note(fmt::format("The longest pause without a fault took {} ms.", judgement.longest_pause_ms));
+  world_.Note(fmt::format("{} {}", kOccurredNote, fmt::join(occurred, " ")));
+  world_.Note(fmt::format("{} {}", kLimitsNote, fmt::join(judgement.limits, " ")));
+  if (!finished.ok()) judgement.violations.emplace_back(Message(finished));
+  return judgement.violations.empty() ? OkStatus()
+                                      : DataLossError("{}", fmt::join(judgement.violations, "\n"));
+}
+
+}  // namespace
+
+void AddPromises(Script& script) {
+  const auto kept = std::make_shared<Observer>(script);
+  Observer* observer = kept.get();
+  script.Keep(kept);
+  script.AddCommand("produce", 2, [observer](const Step& step) { return observer->Produce(step); });
+  script.AddCheck("records", 2, [observer](const Step& step) { return observer->CheckRecords(step); });
+  script.AddCommand("clients", 1, [observer](const Step& step) { return observer->StartApplication(step); });
+  script.AddCommand("load", 2, [observer](const Step& step) { return observer->SetLoad(step); });
+  script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
+  script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });
+  script.AddCommand("restore", 1, [observer](const Step& step) { return observer->Restore(step); });
+  script.AtEnd([observer] { return observer->Finish(); });
+  script.world().OnFault([observer](const Fault& fault, bool done) { observer->OnFault(fault, done); });
+  script.world().Every(absl::Seconds(1), [observer] { observer->Observe(); });
+}
+
+}  // namespace dohle::product::promises
