@@ -159,12 +159,17 @@ class ReplicaRebuilderTest : public LeadTest {
   void ReviveKeyOnTheLeader() {
     MissTombstone();
     ASSERT_TRUE(CatchUp(3).ok());
-    Corrupt(1, LogOf(1).segments().at(0).size() - 3);
+    Obliterate(1);
     Repair(1);
     ASSERT_TRUE(replicas_[1]->local_log().needs_rebuild());
   }
   void Corrupt(int32_t id, uint64_t position) {
     node_.disk().Corrupt(fmt::format("/data-{}/t-0/00000000000000000000.log", id), position);
+  }
+  // Damages the checksum and the record of the first batch, so that nothing identifies the batch.
+  void Obliterate(int32_t id) {
+    Corrupt(id, 18);
+    Corrupt(id, 65);
   }
 
   std::map<int32_t, std::shared_ptr<Partition>> replicas_;
@@ -238,6 +243,22 @@ TEST_F(ReplicaRebuilderTest, ARebuildKeepsTheLastIntactCopyOfARecord) {
   EXPECT_EQ(Records(2), "kept=1 deleted=2 ");
   Repair(1);
   EXPECT_TRUE(Records(1).starts_with("kept=1 "));
+}
+
+TEST_F(ReplicaRebuilderTest, ARepairTakesOnlyTheDamagedBatchFromAnOutdatedReplica) {
+  Put("earlier", "0");
+  Put("kept", "1");
+  Put("later", "2");
+  ASSERT_TRUE(CatchUp(2).ok());
+  Put("earlier", "");
+  Put("later", "");
+  RemoveTombstones();
+  for (const uint64_t position : {18u, 65u}) {
+    Corrupt(1, position);
+    Repair(1);
+    EXPECT_EQ(Records(1), "kept=1 filler=x ");
+    EXPECT_FALSE(replicas_[1]->local_log().needs_rebuild());
+  }
 }
 
 TEST_F(ReplicaRebuilderTest, ARepairFromAnOutdatedReplicaDoesNotReviveAKey) {

@@ -116,9 +116,8 @@ struct ReplicaRepairer::Attempt {
 
   // Returns the state that replaces `own` when the complete repair is installed.
   storage::CompactionState StateAfter(const storage::CompactionState& own) const {
-    // Batches that are given up bring nothing from another version of the log.
-    const bool mixes = repair->changed() && (repair->fetched_bytes() > 0 || repair->given_up().empty());
-    return mixes ? storage::StateForRepair(own, peers_removed_end, repair->base_offset()) : own;
+    return repair->mixes_versions() ? storage::StateForRepair(own, peers_removed_end, repair->base_offset())
+                                    : own;
   }
   Status Install(storage::Log& log) const {
     if (const storage::CompactionState state = StateAfter(log.compaction()); state != log.compaction())

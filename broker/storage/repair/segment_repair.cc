@@ -197,6 +197,7 @@ bool SegmentRepair::AcceptGap(Offset peer_offset) {
     if (drops_bytes || (!is_tail && peer_offset != hole_->end_offset)) return false;
     view_.rules.gaps_allowed = true;
   }
+  follows_peer_ = true;
   CloseHole();
   return true;
 }
@@ -231,9 +232,46 @@ StatusOr<bool> SegmentRepair::CopyOfferedBatch() {
   }
 }
 
+// Looks for the batch of which the hole's bytes are a damaged copy, and returns true if it has copied that batch. The
+// gaps around it are then the segment's own, and the other replica's batches in those gaps must not return.
+StatusOr<bool> SegmentRepair::CopyOriginalBatch(std::string_view batches) {
+  constexpr size_t kCrcPosition = 17;
+  constexpr size_t kCrcBytes = 4;
+  const uint64_t size = hole_->end_position - position_;
+  if (view_.file == nullptr || !view_.rules.gaps_allowed || hole_->partly_filled ||
+      size < kBatchHeaderBytes || size > batches.size())
+    return false;
+  std::string damaged(size, '\0');
+  DOHLE_RETURN_IF_ERROR(view_.file->ReadAt(position_, damaged.data(), damaged.size()).status());
+  std::string_view batch = FirstBatch(batches);
+  while (!batch.empty() && FirstOffset(batch) != FirstOffset(damaged)) {
+    batches.remove_prefix(batch.size());
+    batch = FirstBatch(batches);
+  }
+  if (batch.size() != size || batch == damaged) return false;
+  // Either the checksum or the bytes that it covers identify the batch.
+  const std::string_view local = damaged;
+  if (batch.substr(kCrcPosition, kCrcBytes) != local.substr(kCrcPosition, kCrcBytes) &&
+      batch.substr(kCrcPosition + kCrcBytes) != local.substr(kCrcPosition + kCrcBytes))
+    return false;
+  const BatchHeader header = DecodeBatchHeader(batch.data());
+  if (header.next_offset() > hole_->end_offset || CheckBatch(batch, next_offset_, std::nullopt, view_.rules))
+    return false;
+  fetched_bytes_ += size;
+  Buffer(batch);
+  changed_ = true;
+  affects_producers_ = affects_producers_ || header.transactional();
+  position_ += size;
+  hole_.reset();
+  needs_offer_ = false;
+  return true;
+}
+
 StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
   const std::string_view batch = FirstBatch(batches);
   if (!needs_offer_ || batch.empty() || !BatchCrcMatches(batch)) return false;
+  DOHLE_ASSIGN_OR_RETURN(const bool original, CopyOriginalBatch(batches));
+  if (original) return true;
   const BatchHeader header = DecodeBatchHeader(batch.data());
   // The object store fills each gap with an empty batch, which can extend beyond the end of a local segment.
   const bool is_empty = replaces_ && header.record_count == 0;
@@ -277,7 +315,7 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
     hole_.reset();
     return OkStatus();
   }
-  changed_ = true;
+  changed_ = follows_peer_ = true;
   const BatchHeader header = DecodeBatchHeader(batch.data());
   affects_producers_ = affects_producers_ || header.transactional();
   epochs_wrong_ = epochs_wrong_ || view_.rules.epochs.EpochFor(header.last_offset()) != header.leader_epoch;

@@ -98,6 +98,9 @@ class SegmentRepair {
   // the segment turned out to be intact, for example because the other replicas have the same gap. The result
   // is final once done() returns true.
   bool changed() const { return changed_ || epochs_wrong_; }
+  // Returns true if the copy follows another replica at offsets where the segment's own content is unknown. That
+  // replica may have compacted them differently.
+  bool mixes_versions() const { return changed_ && follows_peer_; }
   Offset base_offset() const { return view_.base_offset; }
   Offset end_offset() const { return view_.rules.end_offset; }
   // Returns the number of bytes that were taken from other replicas.
@@ -126,6 +129,7 @@ class SegmentRepair {
   bool AcceptGap(Offset peer_offset);
   bool FitsIntoHole(const BatchHeader& header) const;
   StatusOr<bool> CopyOfferedBatch();
+  StatusOr<bool> CopyOriginalBatch(std::string_view batches);
   Status CopyFetchedBatch(std::string_view batch);
   StatusOr<bool> ContainsEndOfHole(std::string_view batch) const;
   StatusOr<bool> MatchesLocalBytes(std::string_view batch) const;
@@ -153,6 +157,8 @@ class SegmentRepair {
   bool replaces_ = false;  // True after StartReplacement().
   bool needs_offer_ = false;
   bool changed_ = false;
+  bool follows_peer_ =
+      false;  // True if a batch or a gap was accepted without evidence from the damaged bytes.
   // True if the producer state must be rebuilt, for example because a marker was replaced.
   bool affects_producers_ = false;
   bool epochs_wrong_ = false;
