@@ -33,7 +33,7 @@ Status CheckCompactable(Partition& partition) {
   if (partition.local_log().damage().HasRepairableDamage())
     return FailedPreconditionError("{} is being repaired", ToString(partition.name()));
   // A rebuild that makes no progress must not let the log grow for ever.
-  if (partition.local_log().needs_rebuild() && !partition.role().leads() && ReaderHoldsTombstones(partition))
+  if (partition.local_log().needs_rebuild() && ReaderHoldsTombstones(partition))
     return FailedPreconditionError("{} is being rebuilt", ToString(partition.name()));
   if (!partition.future_replica().active()) return OkStatus();
   return FailedPreconditionError("{} is being moved to another log directory", ToString(partition.name()));

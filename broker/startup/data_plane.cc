@@ -108,7 +108,7 @@ void DataPlane::MakeFetchers() {
 
 env::Task<replica::LogsHealth> DataPlane::CheckLogs() {
   replica::LogsHealth health = co_await replicas_->CheckHealth();
-  health.damaged_replicas = repairer_->CountDamagedReplicas();
+  health.damaged_replicas = repairer_->CountDamagedReplicas() + rebuilder_->withholding_leaders();
   health.damage_found = repairer_->damage_found();
   health.repairs = repairer_->repairs();
   health.scrubbed_bytes = scrubber_->verified_bytes();

@@ -52,7 +52,7 @@ std::optional<LogSample> SampleLeader(const replica::Partition& partition, const
   } else if (role.deposed() || sample.high_watermark < sample.local_start ||
              (role.high_watermark_lags() && rules.sample_only_settled)) {
     sample.unusable = StaleCause::kLeaderChanging;
-  } else if (!replica::StartIsCertain(log) || replica::WithholdsCompactedRecords(local, role)) {
+  } else if (!replica::StartIsCertain(log) || log.compaction().Withholds(log.local_start_offset())) {
     sample.unusable = StaleCause::kDamaged;
   }
   return sample;

@@ -19,8 +19,8 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   const bool waits_for_repair = role.leadership().replicas.size() > 1 && !from_debugging_replica;
   // All clients retry after this error, and they also find the new leader if there is one.
   const auto retry_later = [] { return Refusal(kafka::ErrorCode::kNotLeaderOrFollower); };
-  if (read.offset < log.compaction().removed_end && read.offset >= log.local_start_offset() &&
-      !from_debugging_replica && !fetch.for_rebuild && WithholdsCompactedRecords(local, role))
+  if (log.compaction().Withholds(read.offset) && read.offset >= log.local_start_offset() &&
+      !from_debugging_replica)
     return retry_later();
   if (damage.damaged() && read.offset >= log.local_start_offset()) {
     // The store serves damaged records that were uploaded, as soon as their segment has been dropped.
@@ -88,12 +88,6 @@ Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEp
   if (role.leadership().leader == kArchiveLeader) return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
   if (role.leads() || (!only_from_leader && own != kNoLeaderEpoch)) return OkStatus();
   return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
-}
-
-bool WithholdsCompactedRecords(const LocalLog& local, const ReplicaRole& role) {
-  if (!local.log().compaction().needs_rebuild) return false;
-  LeaderState* leader = role.leader_state();
-  return !role.leads() || (leader != nullptr && leader->replication().CanHandOver(leader->View()));
 }
 
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,

@@ -72,10 +72,6 @@ struct FetchedPartition {
 Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
                         bool only_from_leader);
 
-// Returns true if the records below CompactionState::removed_end must not be served, because they may include deleted
-// ones. A leader serves them only if no other replica can take over. The caller is in the lane of a usable log.
-bool WithholdsCompactedRecords(const LocalLog& local, const ReplicaRole& role);
-
 // Stores the records, the offsets of the log and any error in `fetched`. Returns false if the read would
 // block and `may_block` is false. It must be called in the partition's lane, and the log must be usable.
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,

@@ -396,8 +396,7 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   std::vector<ReadReplica> replicas = leader->replication().ReadReplicas(offset, leader->View());
   // The reader that holds the tombstones may be an in-sync follower that is being rebuilt. It sends consumers back to
   // the leader, which must then serve them.
-  if (local_.HoldsTombstones(role_.context().NowMs()) && !WithholdsCompactedRecords(local_, role_))
-    replicas.resize(1);
+  if (local_.HoldsTombstones(role_.context().NowMs()) && !local_.needs_rebuild()) replicas.resize(1);
   co_return replicas;
 }
 

@@ -42,6 +42,9 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
     const auto kind = elected ? LeadershipChange::Kind::kLeader : LeadershipChange::Kind::kFollower;
     change = {kind, VisibleLeader(leadership.leader), leadership.leader_epoch, copying_};
     notifications.to_wake = local_.consumers().Live();
+    // The start of the epoch lowers CompactionState::removed_end, which hides that the log was outdated.
+    if (log.compaction().Withholds(log.log_end_offset())) outdated_generation_ = log.compaction().generation;
+    if (!elected) outdated_generation_ = -1;
     // The archived batches have lower epochs. Partition::SetConfig() starts the epoch when the restore ends.
     if (elected && !log.config().restoring())
       DOHLE_RETURN_IF_ERROR(log.AssignEpochStart(leadership.leader_epoch, log.log_end_offset()));

@@ -40,6 +40,11 @@ class ReplicaRole {
   bool took_over() const { return leader_ != nullptr && leadership_.leader_epoch > LeaderEpoch(0); }
   // Returns true if the high watermark of a new leader has not reached the start of its leadership.
   bool high_watermark_lags() const { return leader_ != nullptr && local_.high_watermark() < epoch_start_; }
+  // Returns true if this broker was elected while its log ended below tombstones that it had missed. Such an election
+  // is unclean, and gives them up like all other records that the log lacks.
+  bool elected_outdated() const {
+    return leads() && outdated_generation_ == local_.log().compaction().generation;
+  }
 
   // Returns OK if the partition accepts an append now, and otherwise the reason (see partition.h).
   Status CheckAppend(bool acks_all) const;
@@ -74,7 +79,8 @@ class ReplicaRole {
   Leadership leadership_;
   // The epoch in which the current leadership of this broker began. It is valid while this broker leads.
   LeaderEpoch leading_since_ = kNoLeaderEpoch;
-  Offset epoch_start_{0};  // The log end offset when this broker became the leader.
+  Offset epoch_start_{0};             // The log end offset when this broker became the leader.
+  int64_t outdated_generation_ = -1;  // CompactionState::generation at such an election.
   std::unique_ptr<LeaderState> leader_;
   bool copying_ = false;  // The value of LeadershipChange::copies for the current leader epoch.
   bool resigning_ = false;

@@ -36,7 +36,7 @@ class PeerReader {
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                                 LeaderEpoch epoch) = 0;
   // Works like Read(), but `leader` responds only in `leader_epoch`, and treats the request like a consumer's.
-  // It returns kUnavailable for records that the leader is repairing.
+  // It returns kUnavailable for records that it is repairing or must rebuild. A leader may pass an in-sync follower.
   virtual env::Task<StatusOr<std::string>> ReadFromLeader(NodeId leader,
                                                           [[maybe_unused]] LeaderEpoch leader_epoch,
                                                           TopicIdPartition partition, Offset offset) {

@@ -1,5 +1,6 @@
 #include "broker/replica/repair/replica_rebuilder.h"
 
+#include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/repair/segment_repair.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
@@ -13,12 +14,10 @@ constexpr Backoff kRebuildBackoff{absl::Milliseconds(200), absl::Seconds(8)};
 // A leader verifies its batches if a reader requests them repeatedly (see DamageTracker::RecordFetch()).
 constexpr int kMaxRebuildReads = 3;
 constexpr absl::Duration kRebuildReadInterval = absl::Milliseconds(250);
-// If the next leader needs a rebuild too, the growing delay lets one of the two finish.
-constexpr Backoff kRebuildHandoverBackoff{absl::Seconds(10), absl::Hours(24)};
 constexpr absl::Duration kRebuildHandoverPollInterval = absl::Milliseconds(25);
 constexpr int kMaxRebuildHandoverPolls = 40;
-// The wait for an intact leader must end, because all in-sync replicas may need a rebuild.
-constexpr int kMaxWaitsForIntactLeader = 8;
+// The high watermark of a follower can lag, so one failure does not show that it is no source.
+constexpr size_t kRebuildAttemptsPerFollower = 3;
 
 Status RebuildStopped() { return MakeStatus(StatusCode::kCancelled, "the broker is stopping"); }
 
@@ -31,13 +30,16 @@ env::Task<void> ReplicaRebuilder::RebuildAll() {
   });
   const auto has_work = [](const Partition& partition) { return partition.local_log().needs_rebuild(); };
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Filter(has_work);
+  const auto leads = [](const std::shared_ptr<Partition>& partition) { return partition->has_followers(); };
+  withholding_leaders_ = static_cast<size_t>(std::ranges::count_if(partitions, leads));
   for (const auto& partition : partitions) {
     if (stop_.stopped()) co_return;
     Progress& progress = progress_[partition];
     if (env_.clock.Now() < progress.retry_at) continue;
     const Status rebuilt = co_await Rebuild(*partition, progress);
     if (rebuilt.ok() || absl::IsCancelled(rebuilt)) continue;
-    if (absl::IsAborted(rebuilt)) progress.pass.reset();
+    // A leader tries another follower next time.
+    if (absl::IsAborted(rebuilt) || partition->has_followers()) progress.pass.reset();
     progress.retry_at = env_.clock.Now() + kRebuildBackoff.Delay(progress.failures++);
     log::LimitedWarning("replica", "The rebuild of {} will be retried: {}", ToString(partition->name()),
                         Message(rebuilt));
@@ -45,13 +47,9 @@ env::Task<void> ReplicaRebuilder::RebuildAll() {
 }
 
 env::Task<Status> ReplicaRebuilder::Rebuild(Partition& partition, Progress& progress) {
-  LeaderEpoch leads_in = kNoLeaderEpoch;
-  auto plan = [&](const ReplicaAccess& replica) {
-    if (partition.role().leads()) leads_in = replica.leadership.leader_epoch;
-    return Plan(partition, progress);
-  };
+  if (!progress.handed_over) co_await HandOver(partition, progress);
+  auto plan = [&](const ReplicaAccess&) { return Plan(partition, progress); };
   DOHLE_CO_RETURN_IF_ERROR(co_await partition.Inspect(plan));
-  if (leads_in != kNoLeaderEpoch) co_await HandOver(partition, progress, leads_in);
   if (!progress.pass) co_return OkStatus();
   Pass& pass = *progress.pass;
   if (!pass.checkpointed) {
@@ -73,61 +71,92 @@ Status ReplicaRebuilder::Plan(Partition& partition, Progress& progress) {
   progress.pass.reset();
   storage::Log& log = partition.local_log().log();
   const Leadership& leadership = partition.role().leadership();
-  if (partition.role().leads() && progress.replayed_in != leadership.leader_epoch) {
-    // The transaction indexes of an interrupted pass still describe the old segments.
-    DOHLE_RETURN_IF_ERROR(log.RebuildProducers(env_.clock.WallTimeMs()));
-    progress.replayed_in = leadership.leader_epoch;
+  NodeId peer = leadership.leader;
+  if (partition.role().leads()) {
+    DOHLE_ASSIGN_OR_RETURN(peer, PlanAsLeader(partition, progress));
   }
-  if (!partition.role().follows(leadership.leader_epoch)) return OkStatus();
+  if (peer == kNoNode || peer == kArchiveLeader) return OkStatus();
   const storage::SegmentList& segments = log.segments();
   Offset end = std::min(log.compaction().removed_end, log.log_end_offset());
   if (end > log.local_start_offset()) {
     if (end > segments.active().base_offset()) DOHLE_RETURN_IF_ERROR(log.Roll(env_.clock.WallTimeMs()));
     end = segments.EndOf(segments.IndexOf(end - 1), log.log_end_offset());
   }
-  progress.pass = Pass{leadership.leader,        leadership.leader_epoch, log.local_start_offset(),   end,
-                       partition.directory_id(), segments.generation(),   log.compaction().generation};
-  const auto may_take_over = [&](NodeId id) {
-    return id != leadership.leader && id != partition.role().node_id();
-  };
-  progress.pass->awaits_intact_leader = progress.failures < kMaxWaitsForIntactLeader &&
-                                        std::ranges::any_of(leadership.in_sync_replicas, may_take_over);
+  progress.pass = Pass{peer,
+                       leadership.leader_epoch,
+                       log.local_start_offset(),
+                       end,
+                       partition.directory_id(),
+                       segments.generation(),
+                       log.compaction().generation};
   partition.HoldTombstones();
   log::Info(
       "replica",
-      "Rebuilding {} below offset {} from leader {}, because this replica may have missed tombstones or "
+      "Rebuilding {} below offset {} from broker {}, because this replica may have missed tombstones or "
       "transaction markers.",
-      ToString(partition.name()), end.value(), leadership.leader.value());
+      ToString(partition.name()), end.value(), peer.value());
   return OkStatus();
 }
 
-env::Task<void> ReplicaRebuilder::HandOver(Partition& partition, Progress& progress,
-                                           LeaderEpoch leader_epoch) {
-  // Consumers wait for the handover, so the delay grows only while another replica reads this log to catch up. That
-  // replica gets the initial delay to begin.
-  const int64_t recently_ms = partition.role().context().NowMs() - kRebuildHandoverBackoff.DelayMs(0);
-  if (progress.handovers > 1 && !partition.local_log().HoldsTombstones(recently_ms)) {
-    const absl::Duration growth =
-        kRebuildHandoverBackoff.Delay(progress.handovers - 1) - kRebuildHandoverBackoff.initial;
-    if (env_.clock.Now() + growth < progress.hand_over_at) co_return;
-    progress.handovers = 0;
-    progress.hand_over_at = env_.clock.Now();
-  } else if (env_.clock.Now() < progress.hand_over_at) {
-    co_return;
+StatusOr<NodeId> ReplicaRebuilder::PlanAsLeader(Partition& partition, Progress& progress) {
+  const ReplicaRole& role = partition.role();
+  storage::Log& log = partition.local_log().log();
+  if (role.deposed()) return kNoNode;
+  if (progress.replayed_in != role.leadership().leader_epoch) {
+    // The transaction indexes of an interrupted pass still describe the old segments.
+    DOHLE_RETURN_IF_ERROR(log.RebuildProducers(env_.clock.WallTimeMs()));
+    progress.replayed_in = role.leadership().leader_epoch;
+    progress.failures = 0;
   }
-  int polls = 0;
-  for (; polls < kMaxRebuildHandoverPolls && !stop_.stopped(); ++polls) {
+  // Retention has removed the doubtful records, so the pass is empty.
+  if (!log.compaction().Withholds(log.local_start_offset())) return role.node_id();
+  std::vector<NodeId> followers = role.leadership().in_sync_replicas;
+  std::erase(followers, role.node_id());
+  const auto failures = static_cast<size_t>(progress.failures);
+  const bool lacks_source = failures >= kRebuildAttemptsPerFollower * followers.size();
+  storage::CompactionState state = log.compaction();
+  if (role.elected_outdated() || (lacks_source && log.config().unclean_leader_election_enable)) {
+    state.needs_rebuild = false;
+    DOHLE_RETURN_IF_ERROR(log.StoreCompaction(state));
+    partition.local_log().MarkChanged();
+    log::Warning(
+        "replica",
+        "Serving {} without a rebuild, because its election was unclean or the topic allows that. Deleted "
+        "or aborted records below offset {} may have returned.",
+        ToString(partition.name()), state.removed_end.value());
+    return kNoNode;
+  }
+  if (lacks_source) {
+    log::LimitedWarning(
+        "replica",
+        "The records of {} below offset {} are withheld, because a repair may have brought back deleted ones "
+        "and "
+        "no intact replica is in sync. Start the other replicas. If none of them catches up, set "
+        "unclean.leader.election.enable=true on the topic to serve the records anyway.",
+        ToString(partition.name()), state.removed_end.value());
+  }
+  if (followers.empty()) return UnavailableError("no other replica is in sync");
+  return followers[failures % followers.size()];
+}
+
+env::Task<void> ReplicaRebuilder::HandOver(Partition& partition, Progress& progress) {
+  if (!partition.has_followers()) co_return;
+  env::LaneGuard in_lane = co_await partition.local_log().EnterLane();
+  const LeaderEpoch leader_epoch = partition.role().leadership().leader_epoch;
+  const bool keeps_log = partition.role().elected_outdated();
+  in_lane.Leave();
+  if (keeps_log) co_return;
+  for (int poll = 0; poll < kMaxRebuildHandoverPolls && !stop_.stopped(); ++poll) {
     const bool in_progress = co_await partition.TryHandOver(leader_epoch, Offset(INT64_MAX));
     if (!in_progress) break;
+    progress.handed_over = true;
     co_await stop_.SleepFor(kRebuildHandoverPollInterval);
   }
   co_await partition.EndHandover();
-  if (polls > 0)
-    progress.hand_over_at = env_.clock.Now() + kRebuildHandoverBackoff.Delay(progress.handovers++);
 }
 
 Status ReplicaRebuilder::CheckUnchanged(Partition& partition, const Pass& pass) {
-  if (!partition.role().follows(pass.leader_epoch))
+  if (partition.role().leadership().leader_epoch != pass.leader_epoch)
     return MakeStatus(StatusCode::kAborted, "the leader has changed");
   const storage::Log& log = partition.local_log().log();
   if (partition.directory_id() != pass.directory || log.segments().generation() != pass.log_generation ||
@@ -142,7 +171,7 @@ env::Task<Status> ReplicaRebuilder::ReplaceSegment(Partition& partition, Pass& p
     DOHLE_RETURN_IF_ERROR(CheckUnchanged(partition, pass));
     pass.next = std::max(pass.next, replica.log.local_start_offset());
     if (pass.next >= pass.end) return OkStatus();
-    // The leader serves only committed records.
+    // The peer serves only committed records.
     if (pass.end > replica.high_watermark)
       return UnavailableError("the records below offset {} are not committed yet", pass.end.value());
     DOHLE_ASSIGN_OR_RETURN(
@@ -159,12 +188,12 @@ env::Task<Status> ReplicaRebuilder::ReplaceSegment(Partition& partition, Pass& p
     // The partition must see a device failure, so that it takes the log directory offline.
     DOHLE_RETURN_IF_ERROR(status);
     DOHLE_RETURN_IF_ERROR(CheckUnchanged(partition, pass));
-    // The segment has an offset at or above the log start offset, which only the leader could provide.
+    // The segment has an offset at or above the log start offset, which only the peer could provide.
     DOHLE_CHECK(pass.source.has_value());
     storage::CompactionState state = replica.log.compaction();
     DOHLE_CHECK(state.needs_rebuild);
     state.removed_end = std::max(state.removed_end, pass.source->removed_end);
-    state.needs_recompaction = true;  // The leader may have compacted less than this replica.
+    state.needs_recompaction = true;  // The peer may have compacted less than this replica.
     if (state != replica.log.compaction()) DOHLE_RETURN_IF_ERROR(replica.log.StoreCompaction(state));
     partition.future_replica().InvalidateFrom(Offset(0));
     partition.local_log().MarkChanged();
@@ -190,20 +219,20 @@ env::Task<Status> ReplicaRebuilder::Download(Partition& partition, Pass& pass, P
     if (reads > 0) co_await stop_.SleepFor(kRebuildReadInterval);
     if (stop_.stopped()) co_return RebuildStopped();
     const StatusOr<std::string> batches =
-        co_await reader.ReadFromLeader(pass.leader, pass.leader_epoch, key, offset);
+        co_await reader.ReadFromLeader(pass.peer, pass.leader_epoch, key, offset);
     if (!batches.ok()) co_return batches.status();
-    if (pass.awaits_intact_leader && reader.last_compaction().needs_rebuild)
-      co_return MakeStatus(StatusCode::kAborted, "the leader needs a rebuild too");
+    if (reader.last_compaction().needs_rebuild)
+      co_return MakeStatus(StatusCode::kAborted, "broker {} needs a rebuild too", pass.peer.value());
     if (!pass.source) pass.source = reader.last_compaction();
     if (pass.source->generation != reader.last_compaction().generation)
-      co_return MakeStatus(StatusCode::kAborted, "the leader has removed further tombstones or markers");
+      co_return MakeStatus(StatusCode::kAborted, "the source has removed further tombstones or markers");
     DOHLE_CO_RETURN_IF_ERROR(
         partition.local_log().ClaimSpace(storage::SpaceUse::kCompaction, batches->size()));
     const StatusOr<bool> accepted =
         co_await OnIoThread(env_.blocking_pool, [&] { return copy.Offer(*batches); });
     if (!accepted.ok() || *accepted) co_return accepted.status();
   }
-  co_return UnavailableError("the batch of leader {} at offset {} is damaged", pass.leader.value(),
+  co_return UnavailableError("the batch of broker {} at offset {} is damaged", pass.peer.value(),
                              offset.value());
 }
 

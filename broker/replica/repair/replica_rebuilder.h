@@ -4,13 +4,18 @@
 // A follower replaces its segments one after the other with the batches that its leader has for the same
 // offsets, and then derives its producer state again. All batches must come from one version of the leader's
 // log, so the rebuild starts again if the leader changes or removes a tombstone. The leader postpones such
-// removals during a rebuild. A leader cannot be rebuilt, so it hands over the leadership if it can.
+// removals during a rebuild. A leader tries once to hand over the leadership. If it still leads, an in-sync follower
+// takes the leader's part in its rebuild.
+//
+// A replica that needs a rebuild is never a source. If no other one exists, nothing tells the deleted records from the
+// live ones, and the leader withholds both until unclean.leader.election.enable lets it keep its log.
 //
 // A rebuild never truncates the log, and needs free space for one segment. Each old segment stays until its
 // replacement is verified and synced, so a damaged leader can still be repaired from it. After an interruption,
 // the log lacks only records that the leader had removed too.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -45,11 +50,13 @@ class ReplicaRebuilder {
   env::Task<void> RebuildAll();
   // Makes the current call of RebuildAll() and all later ones return soon.
   void Stop() { stop_.Stop(); }
+  // Returns the number of partitions that this broker leads although they need a rebuild. It is thread-safe.
+  size_t withholding_leaders() const { return withholding_leaders_; }
 
  private:
   // One pass over the segments of a log.
   struct Pass {
-    NodeId leader = kNoNode;
+    NodeId peer = kNoNode;  // The source of the batches.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     Offset next{0};  // The segments below this offset have been replaced.
     Offset end{0};
@@ -57,26 +64,26 @@ class ReplicaRebuilder {
     DirectoryId directory;
     uint64_t log_generation = 0;
     int64_t compaction_generation = 0;
-    Offset reached = kNoOffset;  // The highest offset that has been requested from the leader.
+    Offset reached = kNoOffset;  // The highest offset that has been requested from the peer.
     bool checkpointed = false;
-    bool awaits_intact_leader = false;  // If it is true, a leader that needs a rebuild itself is no source.
-    std::optional<storage::CompactionState> source = {};  // The leader's state at the first read.
+    std::optional<storage::CompactionState> source = {};  // The peer's state at the first read.
   };
   struct Progress {
     std::optional<Pass> pass;
     int failures = 0;
     env::MonotonicTime retry_at;
     LeaderEpoch replayed_in = kNoLeaderEpoch;  // The last epoch in which this replica was prepared to lead.
-    int handovers = 0;
-    env::MonotonicTime hand_over_at;
+    bool handed_over = false;                  // A second handover could move the leadership back and forth.
   };
 
   env::Task<Status> Rebuild(Partition& partition, Progress& progress);
-  // Begins a pass unless the current one can continue. A replica that does not follow gets none.
+  // Begins a pass unless the current one can continue. It begins none if there is no leader or nothing to rebuild.
   Status Plan(Partition& partition, Progress& progress);
-  env::Task<void> HandOver(Partition& partition, Progress& progress, LeaderEpoch leader_epoch);
+  // Returns the in-sync follower from which a leader tries to rebuild, or kNoNode if it has decided to keep its log.
+  StatusOr<NodeId> PlanAsLeader(Partition& partition, Progress& progress);
+  env::Task<void> HandOver(Partition& partition, Progress& progress);
   env::Task<Status> ReplaceSegment(Partition& partition, Pass& pass, PeerReader& reader);
-  // Offers the leader's batches at the offset that `copy` needs.
+  // Offers the peer's batches at the offset that `copy` needs.
   env::Task<Status> Download(Partition& partition, Pass& pass, PeerReader& reader,
                              storage::SegmentRepair& copy);
   // Returns kAborted if `pass` must start again. These methods run in the lane, and Finish() blocks.
@@ -88,6 +95,7 @@ class ReplicaRebuilder {
   const PeerReaderFactory make_reader_;
   const CheckpointWriter write_checkpoints_;
   env::StopSignal stop_;
+  std::atomic<size_t> withholding_leaders_{0};
   std::map<std::weak_ptr<Partition>, Progress, std::owner_less<>> progress_;
 };
 

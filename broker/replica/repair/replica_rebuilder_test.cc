@@ -26,7 +26,10 @@ class DirectPeerReader : public PeerReader {
   }
   env::Task<StatusOr<std::string>> ReadFromLeader(NodeId leader, LeaderEpoch leader_epoch, TopicIdPartition,
                                                   Offset offset) override {
-    return Send(leader, {.offset = offset, .current_leader_epoch = leader_epoch, .for_rebuild = true});
+    return Send(leader, {.offset = offset,
+                         .current_leader_epoch = leader_epoch,
+                         .only_from_leader = false,
+                         .for_rebuild = true});
   }
   storage::CompactionState last_compaction() const override { return last_; }
 
@@ -285,19 +288,19 @@ TEST_F(ReplicaRebuilderTest, ARepairThatLosesATombstoneDoesNotReviveAKey) {
   EXPECT_TRUE(Serves(2, 0));
 }
 
-TEST_F(ReplicaRebuilderTest, ARepairedLeaderGivesItsOldRecordsToNobodyIfAnotherReplicaCanTakeOver) {
+TEST_F(ReplicaRebuilderTest, ARepairedLeaderGivesItsOldRecordsToNobody) {
   config_.min_insync_replicas = 2;
   ReviveKeyOnTheLeader();
-  EXPECT_TRUE(Serves(1, 0)) << "no other replica is in sync";
   Run(Await(replicas_[1]->SetConfig(std::make_shared<const storage::LogConfig>(config_))));
-  EXPECT_TRUE(absl::IsAborted(CatchUp(2)));
+  Rebuild(1);
+  EXPECT_FALSE(Serves(1, 0)) << "no other replica is in sync";
+  EXPECT_TRUE(Serves(1, LogOf(1).compaction().removed_end.value()));
+  EXPECT_FALSE(CatchUp(2).ok());
+  const FetchOptions for_rebuild{.max_bytes = 1 << 20, .for_rebuild = true};
+  EXPECT_FALSE(Run(replicas_[1]->Fetch(for_rebuild, nullptr)).status.ok());
+
   for (const auto& [id, replica] : replicas_)
     Lead(*replica, {1, 3}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
-  EXPECT_FALSE(Serves(1, 0));
-  EXPECT_TRUE(Serves(1, LogOf(1).compaction().removed_end.value()));
-  Rebuild(2);
-  EXPECT_TRUE(replicas_[2]->local_log().needs_rebuild());
-
   ASSERT_TRUE(FetchOnce(3).ok());
   updates_.error = kafka::ErrorCode::kNewLeaderElected;
   Rebuild(1);
@@ -321,7 +324,10 @@ TEST_F(ReplicaRebuilderTest, CompactionRemovesTheRecordsThatARepairHasBroughtBac
 }
 
 TEST_F(ReplicaRebuilderTest, ALeaderThatNeedsARebuildHandsOver) {
-  ASSERT_TRUE(LogOf(1).StoreCompaction({.compacted = true, .needs_rebuild = true}).ok());
+  Put("kept", "1");
+  ASSERT_TRUE(CatchUp(2).ok());
+  ASSERT_TRUE(
+      LogOf(1).StoreCompaction({.compacted = true, .removed_end = Offset(1), .needs_rebuild = true}).ok());
   replicas_[1]->local_log().PublishDamage();
   Rebuild(1);
   EXPECT_TRUE(updates_.proposals.empty());
@@ -333,28 +339,37 @@ TEST_F(ReplicaRebuilderTest, ALeaderThatNeedsARebuildHandsOver) {
   EXPECT_EQ(updates_.proposals[0].in_sync_replicas.at(0).id, NodeId(2));
 }
 
-TEST_F(ReplicaRebuilderTest, ALeaderDelaysItsHandoverForLongOnlyWhileAnotherReplicaReadsItsLog) {
-  ASSERT_TRUE(LogOf(1).StoreCompaction({.compacted = true, .needs_rebuild = true}).ok());
-  replicas_[1]->local_log().PublishDamage();
-  Lead(*replicas_[1], {1, 2}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
-  ASSERT_TRUE(FetchOnce(2).ok());
-  updates_.error = kafka::ErrorCode::kIneligibleReplica;
+TEST_F(ReplicaRebuilderTest, ALeaderThatCannotHandOverIsRebuiltFromAFollower) {
+  ReviveKeyOnTheLeader();
+  for (const auto& [id, replica] : replicas_)
+    Lead(*replica, {1, 3}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  ASSERT_TRUE(FetchOnce(3).ok());
+  updates_.error = kafka::ErrorCode::kInvalidRequest;  // This is the response of Apache Kafka's controller.
+  Rebuild(1);
+  EXPECT_EQ(Records(1), "kept=1 filler=x ");
+  EXPECT_TRUE(Serves(1, 0));
+}
+
+TEST_F(ReplicaRebuilderTest, ALeaderWithoutASourceKeepsItsLogOnlyWithConsent) {
+  ReviveKeyOnTheLeader();
   PartitionRegistry registry;
   registry.Add({replicas_[1]});
   ReplicaRebuilder rebuilder(node_.env(), registry, [this] { return MakeReader(); }, &SkipCheckpoints);
-  const auto count_attempts = [&](bool is_read) {
-    int attempts = 0;
-    for (int round = 0; round < 10; ++round) {
-      world_.RunFor(absl::Seconds(21));
-      if (is_read) replicas_[1]->HoldTombstones();
-      updates_.proposals.clear();
-      Run(Await(rebuilder.RebuildAll()));
-      if (!updates_.proposals.empty()) ++attempts;
-    }
-    return attempts;
-  };
-  EXPECT_LE(count_attempts(/*is_read=*/true), 5);
-  EXPECT_EQ(count_attempts(/*is_read=*/false), 10);
+  Run(Await(rebuilder.RebuildAll()));
+  EXPECT_EQ(rebuilder.withholding_leaders(), 1u);
+  EXPECT_FALSE(Serves(1, 0));
+  config_.unclean_leader_election_enable = true;
+  Run(Await(replicas_[1]->SetConfig(std::make_shared<const storage::LogConfig>(config_))));
+  Rebuild(1);
+  EXPECT_TRUE(Serves(1, 0));
+}
+
+TEST_F(ReplicaRebuilderTest, AnUncleanlyElectedReplicaNeedsNoRebuild) {
+  MissTombstone();
+  EXPECT_TRUE(absl::IsAborted(CatchUp(2)));
+  Elect(2);
+  Rebuild(2);
+  EXPECT_TRUE(Serves(2, 0));
 }
 
 TEST_F(ReplicaRebuilderTest, ALeaderRedirectsNoConsumerWhileAFollowerIsRebuilt) {

@@ -228,6 +228,16 @@ TEST_F(InternalTopicLogTest, RejectsBatchLargerThanSegment) {
   EXPECT_EQ(*taken, Offset(0));
 }
 
+TEST_F(InternalTopicLogTest, ACoordinatorLoadsNoLogThatNeedsARebuild) {
+  Open({});
+  ASSERT_TRUE(Run(log_.Append(PartitionIndex(0), storage::testing::SimpleBatch(1))).ok());
+  EXPECT_TRUE(Run(log_.Read(PartitionIndex(0), Offset(0), 1 << 20)).ok());
+  storage::Log& stored = partitions_.All().front()->local_log().log();
+  ASSERT_TRUE(
+      stored.StoreCompaction({.compacted = true, .removed_end = Offset(1), .needs_rebuild = true}).ok());
+  EXPECT_TRUE(absl::IsUnavailable(Run(log_.Read(PartitionIndex(0), Offset(0), 1 << 20)).status()));
+}
+
 TEST(ImageTopicLookupTest, APinnedLookupKeepsItsImage) {
   metadata::MetadataCache cache;
   const std::weak_ptr<const MetadataImage> first = cache.Current();

@@ -109,6 +109,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
   auto locate_batches = [&](storage::Log& log, Offset) -> Status {
     storage::ReadOptions read;
     read.offset = std::max(from, log.log_start_offset());
+    if (log.compaction().Withholds(read.offset))
+      return UnavailableError("{} must be rebuilt first", ToString(partition->name()));
     read.max_bytes = max_bytes;
     read.upper_bound = log.log_end_offset();
     DOHLE_ASSIGN_OR_RETURN(storage::ReadResult result, log.Read(read));

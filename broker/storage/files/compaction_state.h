@@ -36,6 +36,9 @@ struct CompactionState {
   // log as dirty, or it would remove their tombstones and keep the records.
   bool needs_recompaction = false;
 
+  // Returns true if a read at `offset` could find deleted or aborted records, so that it must wait for the rebuild.
+  bool Withholds(Offset offset) const { return needs_rebuild && offset < removed_end; }
+
   friend bool operator==(const CompactionState&, const CompactionState&) = default;
 };
 
