@@ -57,7 +57,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Milliseconds(settings_.producer_id_expiration_check_interval_ms),
         [&logs] { return logs.ExpireProducers(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
-  every(absl::Milliseconds(250), [this] { return rebuilder_.RebuildAll(); });
+  every(absl::Milliseconds(250), [this] { return rebuilder_.StartRebuilds(); });
   after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
   every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });
   if (settings_.log_cleaner_enable)
@@ -94,6 +94,7 @@ env::Task<void> MaintenanceScheduler::Stop() {
   stop_.Stop();
   co_await ended_->WaitForever();
   DOHLE_CHECK(running_ == 0);
+  co_await rebuilder_.WaitUntilIdle();
 }
 
 }  // namespace dohle::replica

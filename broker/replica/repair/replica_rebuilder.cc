@@ -23,20 +23,45 @@ Status RebuildStopped() { return MakeStatus(StatusCode::kCancelled, "the broker 
 
 }  // namespace
 
-env::Task<void> ReplicaRebuilder::RebuildAll() {
+env::Task<void> ReplicaRebuilder::StartRebuilds() {
   std::erase_if(progress_, [](const auto& entry) {
     const std::shared_ptr<Partition> partition = entry.first.lock();
-    return partition == nullptr || !partition->local_log().needs_rebuild();
+    return !entry.second.running && (partition == nullptr || !partition->local_log().needs_rebuild());
   });
   const auto has_work = [](const Partition& partition) { return partition.local_log().needs_rebuild(); };
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Filter(has_work);
-  const auto leads = [](const std::shared_ptr<Partition>& partition) { return partition->has_followers(); };
-  withholding_leaders_ = static_cast<size_t>(std::ranges::count_if(partitions, leads));
+  std::vector<std::shared_ptr<Partition>> queue;
+  size_t leaders = 0;
   for (const auto& partition : partitions) {
-    if (stop_.stopped()) co_return;
+    env::LaneGuard in_lane = co_await partition->local_log().EnterLane();
+    const ReplicaRole& role = partition->role();
+    const LeaderEpoch epoch = role.leadership().leader_epoch;
+    const bool in_sync = Contains(role.leadership().in_sync_replicas, role.node_id());
+    if (role.leads()) ++leaders;
+    in_lane.Leave();
     Progress& progress = progress_[partition];
-    if (env_.clock.Now() < progress.retry_at) continue;
+    if (progress.running) continue;
+    if (std::exchange(progress.seen_epoch, epoch) != epoch) progress.retry_at = env::MonotonicTime();
+    if (in_sync) {
+      env::Spawn(*env::Executor::Current(), RebuildInTurn({partition}, /*is_queue=*/false, tasks_.Take()));
+    } else {
+      queue.push_back(partition);
+    }
+  }
+  withholding_leaders_ = leaders;
+  if (!queue.empty() && !std::exchange(queue_running_, true))
+    env::Spawn(*env::Executor::Current(), RebuildInTurn(std::move(queue), /*is_queue=*/true, tasks_.Take()));
+}
+
+env::Task<void> ReplicaRebuilder::RebuildInTurn(std::vector<std::shared_ptr<Partition>> partitions,
+                                                bool is_queue, env::RunningTasks::Hold) {
+  for (const auto& partition : partitions) {
+    if (stop_.stopped() || !partition->local_log().needs_rebuild()) continue;
+    Progress& progress = progress_[partition];
+    if (progress.running || env_.clock.Now() < progress.retry_at) continue;
+    progress.running = true;
     const Status rebuilt = co_await Rebuild(*partition, progress);
+    progress.running = false;
     if (rebuilt.ok() || absl::IsCancelled(rebuilt)) continue;
     // A leader tries another follower next time.
     if (absl::IsAborted(rebuilt) || partition->has_followers()) progress.pass.reset();
@@ -44,6 +69,7 @@ env::Task<void> ReplicaRebuilder::RebuildAll() {
     log::LimitedWarning("replica", "The rebuild of {} will be retried: {}", ToString(partition->name()),
                         Message(rebuilt));
   }
+  if (is_queue) queue_running_ = false;
 }
 
 env::Task<Status> ReplicaRebuilder::Rebuild(Partition& partition, Progress& progress) {

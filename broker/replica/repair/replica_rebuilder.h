@@ -20,10 +20,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/repair/peer_reader.h"
 #include "lib/env/env.h"
+#include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 
 namespace dohle::storage {
@@ -32,7 +34,7 @@ class SegmentRepair;
 
 namespace dohle::replica {
 
-// One coroutine at a time calls RebuildAll(), always on the same executor. Stop() may be called from any thread.
+// One coroutine at a time calls StartRebuilds(), always on the same executor. Stop() may be called from any thread.
 class ReplicaRebuilder {
  public:
   using PeerReaderFactory = std::function<std::unique_ptr<PeerReader>()>;
@@ -46,9 +48,12 @@ class ReplicaRebuilder {
         make_reader_(std::move(make_reader)),
         write_checkpoints_(std::move(write_checkpoints)) {}
 
-  // Continues each rebuild until it is complete or fails. A later call retries a failed one after a backoff.
-  env::Task<void> RebuildAll();
-  // Makes the current call of RebuildAll() and all later ones return soon.
+  // Continues each rebuild in the background until it is complete or fails. A later call retries a failed one after a
+  // backoff. Readers wait for the replicas in the ISR, so those start at once. The others are rebuilt one at a time.
+  env::Task<void> StartRebuilds();
+  // Waits until no rebuild is in progress. The object may then be destroyed.
+  env::Task<void> WaitUntilIdle() { return tasks_.WaitUntilIdle(); }
+  // Makes the rebuilds end soon, and prevents further ones.
   void Stop() { stop_.Stop(); }
   // Returns the number of partitions that this broker leads although they need a rebuild. It is thread-safe.
   size_t withholding_leaders() const { return withholding_leaders_; }
@@ -70,12 +75,17 @@ class ReplicaRebuilder {
   };
   struct Progress {
     std::optional<Pass> pass;
+    bool running = false;
+    LeaderEpoch seen_epoch = kNoLeaderEpoch;  // A new leader epoch ends the backoff.
     int failures = 0;
     env::MonotonicTime retry_at;
     LeaderEpoch replayed_in = kNoLeaderEpoch;  // The last epoch in which this replica was prepared to lead.
     bool handed_over = false;                  // A second handover could move the leadership back and forth.
   };
 
+  // `is_queue` is true for the replicas outside the ISR.
+  env::Task<void> RebuildInTurn(std::vector<std::shared_ptr<Partition>> partitions, bool is_queue,
+                                env::RunningTasks::Hold);
   env::Task<Status> Rebuild(Partition& partition, Progress& progress);
   // Begins a pass unless the current one can continue. It begins none if there is no leader or nothing to rebuild.
   Status Plan(Partition& partition, Progress& progress);
@@ -95,6 +105,8 @@ class ReplicaRebuilder {
   const PeerReaderFactory make_reader_;
   const CheckpointWriter write_checkpoints_;
   env::StopSignal stop_;
+  env::RunningTasks tasks_;
+  bool queue_running_ = false;
   std::atomic<size_t> withholding_leaders_{0};
   std::map<std::weak_ptr<Partition>, Progress, std::owner_less<>> progress_;
 };

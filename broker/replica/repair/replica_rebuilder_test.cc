@@ -140,12 +140,17 @@ class ReplicaRebuilderTest : public LeadTest {
     co_return true;
   }
   static env::Task<Status> SkipCheckpoints(DirectoryId) { co_return OkStatus(); }
+  static env::Task<Status> WaitFor(env::OneShot<bool>* event) {
+    if (event != nullptr) co_await event->WaitForever();
+    co_return OkStatus();
+  }
   std::unique_ptr<PeerReader> MakeReader() { return std::make_unique<DirectPeerReader>(replicas_); }
   void Rebuild(int32_t id) {
     PartitionRegistry registry;
     registry.Add({replicas_[id]});
     ReplicaRebuilder rebuilder(node_.env(), registry, [this] { return MakeReader(); }, &SkipCheckpoints);
-    Run(Await(rebuilder.RebuildAll()));
+    Run(Await(rebuilder.StartRebuilds()));
+    Run(Await(rebuilder.WaitUntilIdle()));
   }
   void Repair(int32_t id) {
     Run(VerifyLog(*replicas_[id], node_.env().blocking_pool, {})).IgnoreError();
@@ -355,7 +360,8 @@ TEST_F(ReplicaRebuilderTest, ALeaderWithoutASourceKeepsItsLogOnlyWithConsent) {
   PartitionRegistry registry;
   registry.Add({replicas_[1]});
   ReplicaRebuilder rebuilder(node_.env(), registry, [this] { return MakeReader(); }, &SkipCheckpoints);
-  Run(Await(rebuilder.RebuildAll()));
+  Run(Await(rebuilder.StartRebuilds()));
+  Run(Await(rebuilder.WaitUntilIdle()));
   EXPECT_EQ(rebuilder.withholding_leaders(), 1u);
   EXPECT_FALSE(Serves(1, 0));
   config_.unclean_leader_election_enable = true;
@@ -387,6 +393,39 @@ TEST_F(ReplicaRebuilderTest, ALeaderRedirectsNoConsumerWhileAFollowerIsRebuilt) 
   EXPECT_EQ(Run(replicas_[1]->ReadReplicas(Offset(0))).size(), 1u);
   world_.RunFor(absl::Milliseconds(kLagMs + 1));
   EXPECT_EQ(Run(replicas_[1]->ReadReplicas(Offset(0))).size(), 2u);
+}
+
+TEST_F(ReplicaRebuilderTest, AReplicaInTheIsrDoesNotWaitForAnotherRebuild) {
+  MissTombstone();
+  EXPECT_TRUE(absl::IsAborted(CatchUp(2)));
+  ASSERT_TRUE(CatchUp(3).ok());
+  // The registry holds one replica of each partition, so it gets the two replicas in turn.
+  PartitionRegistry registry;
+  registry.Add({replicas_[2]});
+  const auto resume = std::make_shared<env::OneShot<bool>>();
+  int started = 0;
+  const auto stall_first = [&](DirectoryId) { return WaitFor(++started == 1 ? resume.get() : nullptr); };
+  ReplicaRebuilder rebuilder(node_.env(), registry, [this] { return MakeReader(); }, stall_first);
+  Run(Await(rebuilder.StartRebuilds()));
+  Settle();
+
+  storage::CompactionState state = LogOf(3).compaction();
+  state.needs_rebuild = true;
+  ASSERT_TRUE(LogOf(3).StoreCompaction(state).ok());
+  replicas_[3]->local_log().PublishDamage();
+  registry.Remove({replicas_[2]});
+  registry.Add({replicas_[3]});
+  Run(Await(rebuilder.StartRebuilds()));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(Serves(3, 0)) << "replicas outside the ISR are rebuilt one at a time";
+  Lead(*replicas_[3], {1, 3}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
+  Run(Await(rebuilder.StartRebuilds()));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_TRUE(Serves(3, 0));
+  EXPECT_FALSE(Serves(2, 0));
+  resume->Set(true);
+  Run(Await(rebuilder.WaitUntilIdle()));
+  EXPECT_TRUE(Serves(2, 0));
 }
 
 TEST_F(ReplicaRebuilderTest, AnInterruptedRebuildContinues) {
