@@ -195,15 +195,15 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords records, EncodeRecords(changes.records));
       if (records.empty()) return records;
       DOHLE_ASSIGN_OR_RETURN(const MetadataImage after, CheckReplayable(write.image, records));
+      RecordList additions;
       if (client != nullptr) {
         DOHLE_RETURN_IF_ERROR(CheckDiskSpace(write.image, after, records));
-        DOHLE_RETURN_IF_ERROR(limits_.Admit(write.image, after, changes.records, *client));
+        DOHLE_RETURN_IF_ERROR(limits_.Admit(write.image, after, changes.records, *client, &additions));
       }
       NoteDeletions(context, changes.records, sessions_);
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
-      RecordList losses;
-      AppendLosses(context, LossesOfElections(context, changes.records), &losses);
-      DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(losses));
+      AppendLosses(context, LossesOfElections(context, changes.records), &additions);
+      DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(additions));
       std::ranges::move(encoded, std::back_inserter(records));
       return records;
     };

@@ -6,6 +6,8 @@
 #include "broker/controller/acls.h"
 #include "broker/controller/request_limits.h"
 #include "broker/metadata/user_registry_record.h"
+#include "lib/base/crc32c.h"
+#include "lib/base/parse_number.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/user_registry.h"
 
@@ -19,6 +21,41 @@ constexpr size_t kMaxNumberBytes = 20;
 
 // The counts of a kind start again at this number of clients, which bounds their memory.
 constexpr size_t kMaxCountedClients = 100'000;
+// Further users of a reserve are counted only in memory.
+constexpr size_t kMaxStoredCounts = 2000;
+
+std::string CountPrefix(std::string_view kind) { return fmt::format("dohle.reserve.{}.", kind); }
+std::string CountKey(std::string_view kind, std::string_view client) {
+  return fmt::format("{}{:08x}", CountPrefix(kind), Crc32c(client));
+}
+
+int64_t StoredCount(const metadata::ConfigMap& stored, const std::string& key) {
+  const auto found = stored.find(key);
+  return found == stored.end()
+             ? 0
+             : std::clamp<int64_t>(ParseNumber<int64_t>(found->second).value_or(0), 0, INT32_MAX);
+}
+
+// Appends the changes of the stored counts after `client` has changed a kind by `growth`, and thereby to `amount`.
+void UpdateStoredCounts(const metadata::ConfigMap& stored, const MetadataAmount& amount, int64_t growth,
+                        std::string_view client, RecordList* counts) {
+  const metadata::ConfigResource hidden{metadata::ConfigResourceType::kBroker,
+                                        std::string(metadata::kUserRegistryBroker)};
+  if (amount.used <= amount.limit) {
+    if (stored.empty()) return;
+    const std::string prefix = CountPrefix(amount.kind);
+    for (auto each = stored.lower_bound(prefix); each != stored.end() && each->first.starts_with(prefix);
+         ++each)
+      counts->push_back(ConfigChange(hidden, each->first, std::nullopt));
+    return;
+  }
+  const std::string key = CountKey(amount.kind, client);
+  const int64_t old = StoredCount(stored, key);
+  const int64_t taken = std::max<int64_t>(old + growth, 0);
+  if (client.empty() || taken == old || (old == 0 && stored.size() >= kMaxStoredCounts)) return;
+  counts->push_back(
+      ConfigChange(hidden, key, taken > 0 ? std::optional(std::to_string(taken)) : std::nullopt));
+}
 
 // Specifies by how much a record may exceed a limit.
 enum class Excess {
@@ -100,14 +137,17 @@ std::vector<MetadataAmount> MeasureMetadata(const MetadataImage& image) {
 }
 
 Status MetadataLimits::Admit(const MetadataImage& before, const MetadataImage& after,
-                             const RecordList& records, std::string_view client) {
+                             const RecordList& records, std::string_view client, RecordList* counts) {
   const std::vector<MetadataAmount> old_amounts = MeasureMetadata(before);
   const std::vector<MetadataAmount> amounts = MeasureMetadata(after);
+  const metadata::ConfigMap& stored =
+      before.configs.Find(metadata::ConfigResourceType::kBroker, metadata::kUserRegistryBroker);
   for (size_t i = 0; i < amounts.size(); ++i) {
     const MetadataAmount& amount = amounts[i];
     if (amount.used <= std::max(amount.limit, old_amounts[i].used)) continue;
-    const int64_t added =
-        static_cast<int64_t>(added_[amount.kind].used_by(client)) + amount.used - old_amounts[i].used;
+    const int64_t held = std::max(static_cast<int64_t>(added_[amount.kind].used_by(client)),
+                                  StoredCount(stored, CountKey(amount.kind, client)));
+    const int64_t added = held + amount.used - old_amounts[i].used;
     // The reserve extends beyond the quarter that a client can fill with important records.
     if (!client.empty() && added <= (amount.limit + amount.limit / 8 * 3 - amount.used) / 32) continue;
     const Excess needed = amount.used <= amount.limit + amount.limit / 4 ? Excess::kQuarter : Excess::kAny;
@@ -120,11 +160,13 @@ Status MetadataLimits::Admit(const MetadataImage& before, const MetadataImage& a
         "the entries that are no longer needed.",
         amount.kind, amount.used, amount.limit);
   }
-  for (size_t i = 0; i < amounts.size() && !client.empty(); ++i) {
+  for (size_t i = 0; i < amounts.size(); ++i) {
+    const int64_t growth = amounts[i].used - old_amounts[i].used;
+    UpdateStoredCounts(stored, amounts[i], growth, client, counts);
+    if (client.empty()) continue;
     const std::string_view kind = amounts[i].kind;
     if (added_[kind].clients() >= kMaxCountedClients) added_.erase(kind);
     ClientBudget& added = added_[kind];
-    const int64_t growth = amounts[i].used - old_amounts[i].used;
     if (growth >= 0) {
       added.Charge(client, static_cast<size_t>(growth));
     } else if (const size_t held = added.used_by(client); held > 0) {

@@ -31,16 +31,18 @@ std::vector<MetadataAmount> MeasureMetadata(const metadata::MetadataImage& image
 // which is only open to clients that have added little: at most 1/32 of the reserve that remains.
 //
 // The metadata does not name its creators, so this class counts the additions that one controller process has accepted.
-// A client can take another part of the reserve from the next controller, but never all of it. The class is not
-// thread-safe.
+// What a client has taken of a reserve is also stored as a hidden setting, so that the next controller does not grant
+// it again. Those settings exist only while the limit is exceeded. The class is not thread-safe.
 class MetadataLimits {
  public:
   // Checks the `records` of `client`, which change `before` into `after`, and counts them if they are allowed. Returns
   // kInvalidArgument if they make a kind grow beyond its limit. Changes that are needed to free disk space, to revoke
   // access or to operate the cluster may exceed the limit, unless the same request also contains ordinary additions.
-  // An empty `client` is unknown, and cannot use the reserve.
+  // An empty `client` is unknown, and cannot use the reserve. The caller must write the records that are appended to
+  // `counts` in the same batch.
   Status Admit(const metadata::MetadataImage& before, const metadata::MetadataImage& after,
-               const std::vector<metadata::VersionedRecord>& records, std::string_view client);
+               const std::vector<metadata::VersionedRecord>& records, std::string_view client,
+               std::vector<metadata::VersionedRecord>* counts);
 
  private:
   std::map<std::string_view, ClientBudget> added_;  // The keys are the kinds.

@@ -51,8 +51,9 @@ class MetadataLimitsTest : public ::testing::Test {
     MetadataImage full = cluster_.image();
     const int64_t mib = times << 20;
     full.usage = {300'000 * times, 64 * mib, 16 * mib, 16 * mib, 4 * mib, 32 * mib, 32 * mib, 128 * mib};
+    RecordList counts;
     return MetadataLimits()
-        .Admit(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records, "")
+        .Admit(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records, "", &counts)
         .ok();
   }
 
@@ -116,9 +117,10 @@ TEST_F(MetadataLimitsTest, AClientThatHasFilledALimitDoesNotBlockTheOthers) {
   const auto add = [&](std::string_view client, int64_t bytes) {
     MetadataImage after = image;
     after.usage.group_settings_bytes += bytes;
-    const bool admitted = limits.Admit(image, after, records, client).ok();
-    if (admitted) image.usage = after.usage;
-    return admitted;
+    RecordList counts;
+    if (!limits.Admit(image, after, records, client, &counts).ok()) return false;
+    image = CheckReplayable(after, EncodeRecords(counts).value()).value();
+    return true;
   };
   EXPECT_TRUE(add("greedy", kLimit));
   EXPECT_FALSE(add("greedy", 1));
@@ -126,12 +128,15 @@ TEST_F(MetadataLimitsTest, AClientThatHasFilledALimitDoesNotBlockTheOthers) {
   EXPECT_TRUE(add("other", 1000));
   // A client can replace its entries any number of times.
   for (int i = 0; i < 5; ++i) EXPECT_TRUE(add("other", 100'000) && add("other", -100'000));
-  // A new controller does not know the greedy client, which gets only a part of the reserve each time.
-  for (int controller = 0; controller < 20; ++controller) {
-    limits = MetadataLimits();
-    while (add("greedy", 1000)) ASSERT_LT(image.usage.group_settings_bytes, kLimit + kLimit / 8 * 3);
-  }
+  // The second controller does not know the greedy client. It grants a part of the reserve, which no later one repeats.
+  limits = MetadataLimits();
+  while (add("greedy", 1000)) ASSERT_LT(image.usage.group_settings_bytes, kLimit + kLimit / 64);
+  limits = MetadataLimits();
+  EXPECT_FALSE(add("greedy", 1000));
   EXPECT_TRUE(add("other", 1000));
+  EXPECT_EQ(image.configs.Find(Type::kBroker, metadata::kUserRegistryBroker).size(), 2u);
+  EXPECT_TRUE(add("greedy", -kLimit / 2));
+  EXPECT_TRUE(image.configs.Find(Type::kBroker, metadata::kUserRegistryBroker).empty());
 }
 
 }  // namespace
