@@ -168,6 +168,21 @@ TEST_F(GroupBudgetTest, LoadedStateIsAcceptedBeyondTheLimits) {
   EXPECT_EQ(JoinAndSync("/a0", "/a", 100), ErrorCode::kNone);
 }
 
+TEST_F(GroupBudgetTest, ALoadedGroupBelongsToItsClientAgain) {
+  ASSERT_EQ(Commit("assigned", "/a"), ErrorCode::kNone);
+  ASSERT_EQ(JoinAndSync("joined", "/b", 100), ErrorCode::kNone);
+  Reload();
+  ASSERT_EQ(Commit("assigned", "/a"), ErrorCode::kNone);
+  EXPECT_GT(budget_->used_by("/a"), 0u);
+  std::string addresses;
+  shard_->Visit("assigned",
+                [&](const GroupView& view) { addresses += view.group.reservation.first_address(); });
+  shard_->Visit("joined", [&](const GroupView& view) {
+    addresses += view.group.SummarizeMembers([](std::string_view) { return true; }).client_host;
+  });
+  EXPECT_EQ(addresses, "/a/b");
+}
+
 TEST_F(GroupBudgetTest, MemoryIsReleased) {
   ASSERT_EQ(Commit("g", "/a", 0, 1000), ErrorCode::kNone);
   ASSERT_EQ(JoinAndSync("g", "/b", 200'000), ErrorCode::kNone);

@@ -301,6 +301,7 @@ MemberSummary ClassicGroup::SummarizeMembers(const SubscriptionParser::Filter& k
     // A member subscribes to the same topics in each of its protocols.
     if (!member.protocols.empty()) parser.AddSubscription(member.protocols.front().metadata);
     parser.AddAssignment(member.assignment);
+    summary.client_host = member.client_host;
     if (!Is(GroupState::kStable)) continue;
     summary.client_ids.push_back(member.client_id);
     summary.idle_members += kafka::IsEmptyAssignment(member.assignment);

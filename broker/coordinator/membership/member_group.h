@@ -144,6 +144,7 @@ MemberSummary MemberGroup<M>::SummarizeMembers(const SubscriptionParser::Filter&
   for (const Member* member : SortedMembers()) {
     summary.idle_members += member->current.assigned.empty() && member->target.empty();
     summary.client_ids.push_back(member->metadata.client_id);
+    summary.client_host = member->metadata.client_host;
   }
   return summary;
 }

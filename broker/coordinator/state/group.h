@@ -49,6 +49,7 @@ struct MemberSummary {
   int64_t assigned_ms = 0;                   // The wall-clock time of the last rebalance, if it is positive.
   // The partitions for which a share group has a state in a share coordinator, in ascending order.
   std::vector<std::pair<TopicId, int32_t>> share_partitions;
+  std::string_view client_host;  // The address of one of the members.
 };
 
 // The default implementations of the virtual methods are right for a group without members.

@@ -46,6 +46,14 @@ void GroupReservation::Settle(GroupBudget& budget, size_t used_bytes) {
   DOHLE_CHECK(bytes_ >= used_bytes);
 }
 
+void GroupReservation::Adopt(std::string_view address) {
+  if (shares_.empty() || !shares_.front().address.empty() || address.empty()) return;
+  Share& loaded = shares_.front();
+  budget_->Charge(address, loaded.bytes);
+  budget_->Release(loaded.address, loaded.bytes);
+  loaded.address = address;
+}
+
 void GroupReservation::Swap(GroupReservation& other) {
   std::swap(budget_, other.budget_);
   std::swap(shares_, other.shares_);

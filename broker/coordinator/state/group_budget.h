@@ -67,6 +67,10 @@ class GroupReservation {
   // last. A reservation that exceeds `used_bytes` by more than a quarter plus 64 KiB releases the excess.
   void Settle(GroupBudget& budget, size_t used_bytes);
 
+  // Charges the part that was loaded from the log to `address`, regardless of the limits. Does nothing if that part
+  // already has an address.
+  void Adopt(std::string_view address);
+
   // Exchanges the reserved bytes with `other`, so that a converted group can take over those of its predecessor.
   void Swap(GroupReservation& other);
 

@@ -69,8 +69,6 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   group.id = view.group.id();
   group.type = kafka::lag::GroupTypeFromName(ToString(view.group.type()));
   group.members = static_cast<int32_t>(view.group.member_count());
-  if (const std::string_view address = view.group.reservation.first_address(); !address.empty())
-    group.address_hash = kafka::OffsetLookups::HashClientId(address);
   for (const coordinator::GroupView::Offset& offset : view.offsets) {
     if (offset.committed->offset < 0) continue;  // A negative offset means that none is committed.
     auto topic = group.topics.find(offset.topic);
@@ -80,6 +78,10 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   // Members can name any number of topics, but only those that exist have a lag.
   const coordinator::MemberSummary members = view.group.SummarizeMembers(
       [&image](std::string_view topic) { return image.topics.Find(topic) != nullptr; });
+  // After a failover, only the records of the members name an address.
+  std::string_view address = view.group.reservation.first_address();
+  if (address.empty()) address = members.client_host;
+  if (!address.empty()) group.address_hash = kafka::OffsetLookups::HashClientId(address);
   group.idle_members = members.idle_members;
   if (members.assigned_ms > 0) group.assigned_ms = members.assigned_ms;
   for (const std::string_view id : members.client_ids)
