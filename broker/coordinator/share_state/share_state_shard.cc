@@ -45,6 +45,17 @@ size_t VersionBytes(const share::SharePartitionKey& key, const StoredShareState*
   return 384 + key.group_id.size() + BatchBytes(stored);
 }
 
+// Returns true if `client` may hold `bytes` for the batches of a state, in place of `charge`. The batches that were
+// loaded from the log belong to no client, so a client gets a new share after each failover. The second half of the
+// memory is therefore open only to clients that hold little of what remains.
+bool LeavesRoomForOthers(const GroupBudget& budget, const ClientCharge& charge, const std::string& client,
+                         size_t bytes) {
+  const size_t used = budget.used() - charge.amount() + bytes;
+  if (used <= budget.limit() / 2) return true;
+  const size_t held = budget.used_by(client) - (charge.client() == client ? charge.amount() : 0) + bytes;
+  return used < budget.limit() && held <= (budget.limit() - used) / 32;
+}
+
 // Returns true if the state has not changed since a snapshot repeated it.
 bool IsIdle(const StoredShareState& stored) {
   return stored.updates == 0 && stored.snapshot.create_ms != stored.snapshot.write_ms;
@@ -173,8 +184,12 @@ share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& ke
   }
   // The superseded version stays in memory until the write is committed.
   const size_t superseded_bytes = known ? VersionBytes(key, before) : 0;
-  if (known && grows && address_hash != 0 &&
-      !entry->second.batch_charge.TrySet(*budget_, std::to_string(address_hash), BatchBytes(after))) {
+  const auto charge_batches = [&](ClientCharge& charge) {
+    const std::string client = std::to_string(address_hash);
+    return LeavesRoomForOthers(*budget_, charge, client, BatchBytes(after)) &&
+           charge.TrySet(*budget_, client, BatchBytes(after));
+  };
+  if (known && grows && address_hash != 0 && !charge_batches(entry->second.batch_charge)) {
     budget_->CountRefusal();
     return {ErrorCode::kCoordinatorNotAvailable,
             "The acknowledgements of this client's address take too much of the share coordinator's memory. "

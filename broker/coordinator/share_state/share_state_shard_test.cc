@@ -163,6 +163,25 @@ TEST_F(ShareStateShardTest, OnlyTheFirstStartOffsetAndAResetMustBeDurable) {
   EXPECT_TRUE(log_.back().durable);
 }
 
+TEST_F(ShareStateShardTest, FailoversDoNotLetOneAddressFillTheMemory) {
+  int32_t partitions = 0;
+  const auto write_as = [&](int32_t address_hash, int64_t batches) {
+    share::ShareState gaps{0, LeaderEpoch(0), Offset(0)};
+    for (int64_t offset = 1; offset < 2 * batches; offset += 2)
+      gaps.batches.push_back({Offset(offset), Offset(offset), share::DeliveryState::kAcknowledged, 1});
+    gaps.address_hash = address_hash;
+    EXPECT_EQ(Send(kInitialize, {}, partitions), ErrorCode::kNone);
+    Send(kRead, {}, partitions);
+    return Send(kWrite, gaps, partitions++);
+  };
+  for (int failover = 0; failover < 10; ++failover) {
+    while (write_as(1, 1000) == ErrorCode::kNone) ASSERT_LT(partitions, 100);
+    Reload();
+  }
+  EXPECT_LT(budget_->used_bytes(), budget_->max_bytes() / 4 * 3);
+  EXPECT_EQ(write_as(2, 100), ErrorCode::kNone);
+}
+
 TEST_F(ShareStateShardTest, AnUnreadableRecordIsNotPruned) {
   Send(kInitialize);
   log_.push_back({log_[0].key, "?"});
