@@ -7,6 +7,7 @@
 #include "broker/controller/decision_runner.h"
 #include "broker/controller/delete_topics.h"
 #include "broker/controller/testing/test_node.h"
+#include "broker/metadata/replica_sync.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
@@ -55,6 +56,11 @@ class ControllerTest : public ::testing::Test {
 
   TestNode node;
 };
+
+TEST_F(ControllerTest, ItsRegistrationShowsThatItWaitsForSyncs) {
+  EXPECT_EQ(node.image().cluster.controllers.size(), 1u);
+  EXPECT_FALSE(metadata::MayRemoveReplicasAtOnce(node.image()));
+}
 
 TEST_F(ControllerTest, NewClusterHasFormattedFeatures) {
   const auto& image = node.image();

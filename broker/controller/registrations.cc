@@ -10,6 +10,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/registration_fields.h"
+#include "broker/metadata/replica_sync.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::controller {
@@ -210,10 +211,11 @@ Decision<kafka::UnregisterBrokerResponse> UnregisterBroker(const DecisionContext
 std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const MetadataImage& image,
                                                                        const ControllerConfig& config) {
   if (image.features.metadata_version() < kControllerRegistrationVersion) return std::nullopt;
+  metadata::SupportedFeatures features = metadata::NodeFeatures(config.max_format_level);
+  features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
   const metadata::ControllerRegistration* registered = image.cluster.controllers.Find(config.node_id);
   if (registered != nullptr && registered->incarnation_id == config.incarnation_id &&
-      registered->endpoints == config.endpoints &&
-      registered->features == metadata::NodeFeatures(config.max_format_level)) {
+      registered->endpoints == config.endpoints && registered->features == features) {
     return std::nullopt;
   }
   kafka::ControllerRegistrationRequest request;
@@ -226,7 +228,7 @@ std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const Met
     listener.port = endpoint.port;
     listener.security_protocol = endpoint.security_protocol;
   }
-  for (const auto& [name, range] : metadata::NodeFeatures(config.max_format_level)) {
+  for (const auto& [name, range] : features) {
     request.features.push_back(
         {.name = std::string(name), .min_supported_version = range.min, .max_supported_version = range.max});
   }

@@ -8,7 +8,7 @@
 
 namespace dohle::metadata {
 
-// Every broker of Dohle registers with this feature, which is never finalized (see object_storage_feature.h).
+// Every broker and controller of Dohle registers with this feature, which is never finalized (see object_storage_feature.h).
 inline constexpr std::string_view kReplicaSyncFeature = "dohle.replica.sync.version";
 
 // Returns false if one of `brokers` is registered without kReplicaSyncFeature.
@@ -18,6 +18,16 @@ bool AllSyncTheirReplicas(const MetadataImage& image, const NodeIds& brokers) {
     const BrokerRegistration* broker = image.cluster.Broker(id);
     return broker == nullptr || broker->features.contains(kReplicaSyncFeature);
   });
+}
+
+// Returns true if the active controller may be Apache Kafka's, which removes a replica without waiting for a sync.
+inline bool MayRemoveReplicasAtOnce(const MetadataImage& image) {
+  constexpr int16_t kFirstVersionWithControllers = 15;  // Before 3.7-IV0, controllers do not register.
+  const int16_t version = image.features.metadata_version();
+  for (const auto& [id, controller] : image.cluster.controllers) {
+    if (!controller.features.contains(kReplicaSyncFeature)) return true;
+  }
+  return version > 0 && version < kFirstVersionWithControllers;
 }
 
 // Returns true if a reassignment gives up an established replica and keeps no new one, whose sync would replace it.

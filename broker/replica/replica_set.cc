@@ -83,13 +83,28 @@ bool FollowsCrash(const storage::LogRegistry& logs) {
                               [](const auto& directory) { return directory->clean_shutdown(); });
 }
 
+// Returns true if the replicas that remain after `update` has reassigned `partition` may not have synced their logs.
+bool RemainingReplicasMayBeUnsynced(const metadata::MetadataUpdate& update, const Partition& partition) {
+  const auto state_in =
+      [&partition](const metadata::ImagePtr& image) -> const metadata::PartitionRegistration* {
+    const metadata::TopicImage* topic = image == nullptr ? nullptr : image->topics.Find(partition.topic_id());
+    return topic == nullptr ? nullptr : topic->Partition(partition.name().partition);
+  };
+  const metadata::PartitionRegistration* before = state_in(update.before);
+  const metadata::PartitionRegistration* after = state_in(update.after);
+  if (after == nullptr) return false;
+  if (!metadata::AllSyncTheirReplicas(*update.after, after->isr)) return true;
+  // A new replica syncs before it joins the ISR, whichever controller is active.
+  const auto has_joined = [after](NodeId id) { return after->InIsr(id); };
+  const bool replaced = before != nullptr && std::ranges::any_of(before->adding_replicas, has_joined);
+  return !replaced && metadata::MayRemoveReplicasAtOnce(*update.after);
+}
+
 // Sets the renamed log of a reassigned replica aside if its replacement is not known to be durable and intact, and returns true in
-// that case. Otherwise, that happens only if the broker crashes before the removal. `state` may be null. Blocks.
-bool KeepReassignedLog(storage::Log& log, const metadata::MetadataImage& image,
-                       const metadata::PartitionRegistration* state, bool may_predate_crash) {
+// that case. Otherwise, that happens only if the broker crashes before the removal. Blocks.
+bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate_crash) {
   if (!storage::MarkSetAside(log.file_system(), log.directory()).ok()) return false;
-  const bool unsynced =
-      log.size_bytes() > 0 && state != nullptr && !metadata::AllSyncTheirReplicas(image, state->isr);
+  const bool unsynced = log.size_bytes() > 0 && others_unsynced;
   // The remaining replicas may have skipped or dropped the uploaded segments long ago.
   const bool unverified = log.size_bytes() > 0 && log.tiered();
   // Without that mark, the directory stays for seven days.
@@ -296,7 +311,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     co_await fetchers_->Follow(std::move(changes));
   }
   std::vector<std::unique_ptr<storage::Log>> logs;
-  std::map<const storage::Log*, const metadata::PartitionRegistration*> reassigned;
+  std::map<const storage::Log*, bool> reassigned;  // The value is true if the other replicas may be unsynced.
   std::set<DirectoryId> directories;
   for (const auto& partition : removed) {
     auto log = co_await partition->Release();
@@ -307,8 +322,8 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     DOHLE_CHECK(!partition->future_replica().active());
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
-    if (const metadata::TopicImage* topic = update.after->topics.Find(partition->topic_id()))
-      reassigned[log.get()] = topic->Partition(partition->name().partition);
+    if (update.after->topics.Find(partition->topic_id()) != nullptr)
+      reassigned[log.get()] = RemainingReplicasMayBeUnsynced(update, *partition);
     logs.push_back(std::move(log));
   }
   for (const DirectoryId& directory : directories)
@@ -321,7 +336,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
       auto path = directories_.registry().Remove(*log);
       if (path.ok()) {
         if (reassigned.contains(log.get()) &&
-            KeepReassignedLog(*log, *update.after, reassigned.at(log.get()), may_predate_crash))
+            KeepReassignedLog(*log, reassigned.at(log.get()), may_predate_crash))
           continue;
         directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
       } else {

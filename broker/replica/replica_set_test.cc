@@ -376,6 +376,20 @@ TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {
   EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
 }
 
+TEST_F(ReplicaSetTest, AReplicaThatApacheKafkasControllerRemovesIsSetAside) {
+  image_->cluster.controllers.Set(NodeId(100), {});
+  Publish(true);
+  for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
+  Publish();
+  for (int i = 0; i < 2; ++i) Append(i);
+  for (int i = 0; i < 2; ++i) Assign(i, {kSelf, kTwo}, kSelf);
+  Change(1).adding_replicas = {kTwo};
+  Publish();
+  for (int i = 0; i < 2; ++i) Assign(i, {kTwo}, kTwo);
+  Publish();
+  EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-delete"}));
+}
+
 TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerification) {
   config_.remote_storage_enable = config_.has_object_storage = true;
   Stop();
