@@ -169,26 +169,12 @@ bool HasInputFor(const ReadingGroup& owner, size_t partitions, const TopicReader
          !std::ranges::all_of(owner.topics, HasStreamsInternalName);
 }
 
-// Kafka Streams commits no offset for an input that has had no records. The internal topics behind such an input are
-// still empty, unlike the others of the stopped application, which are all in `topics`.
-env::Task<void> FindUnfedTopics(Admin* admin, std::vector<const TopicDescription*> topics,
-                                TopicReaders* result) {
-  std::vector<PartitionWithLeader> partitions;
-  for (const TopicDescription* topic : topics) {
-    for (const PartitionDescription& partition : topic->partitions)
-      partitions.push_back({topic->name, partition.index, partition.leader});
-  }
-  const std::vector<StatusOr<int64_t>> ends = co_await admin->LatestOffsets(partitions);
-  std::set<std::string> fed;
-  bool any_may_be_fed = false;
-  for (size_t i = 0; i < ends.size(); ++i) {
-    if (ends[i].ok() && *ends[i] > 0) fed.insert(partitions[i].topic);
-    any_may_be_fed = any_may_be_fed || !ends[i].ok() || *ends[i] > 0;
-  }
-  for (const TopicDescription* topic : topics) {
-    if (any_may_be_fed && !fed.contains(topic->name))
-      result->unexplained.try_emplace(topic->partitions.size(), topic->name);
-  }
+// Records that `topic` belongs to an application that may have further inputs.
+void NoteStopped(const std::string& topic, TopicReaders* result) {
+  const auto found = result->partitions.find(topic);
+  if (found == result->partitions.end()) return;
+  if (result->largest_of_stopped.empty() || found->second > result->partitions.at(result->largest_of_stopped))
+    result->largest_of_stopped = topic;
 }
 
 // Returns the topics that are only named like a changelog. Kafka Streams sets cleanup.policy=compact and
@@ -214,18 +200,20 @@ env::Task<std::set<std::string>> FindOrdinaryChangelogs(Admin* admin,
 env::Task<void> ExplainInternalTopics(Admin* admin, const std::vector<TopicDescription>* topics,
                                       ReadersById* readers, TopicReaders* result) {
   for (const TopicDescription& topic : *topics) result->partitions[topic.name] = topic.partitions.size();
-  std::map<std::string, std::vector<const TopicDescription*>> of_stopped;
   const std::set<std::string> ordinary = co_await FindOrdinaryChangelogs(admin, topics);
   for (const TopicDescription& topic : *topics) {
     if (!HasStreamsInternalName(topic.name) || ordinary.contains(topic.name)) continue;
     const ReadingGroup* owner = MarkOwnersOf(topic.name, *readers);
     if (owner != nullptr && owner->rebalancing) continue;  // The rebalance is already an obstacle.
-    if (owner == nullptr || !HasInputFor(*owner, topic.partitions.size(), *result))
-      result->unexplained.try_emplace(topic.partitions.size(), topic.name);
-    if (owner != nullptr && !owner->lists_all_inputs) of_stopped[owner->id].push_back(&topic);
+    if (owner == nullptr || !owner->lists_all_inputs ||
+        !HasInputFor(*owner, topic.partitions.size(), *result))
+      NoteStopped(topic.name, result);
   }
-  for (const auto& entry : of_stopped) {
-    if (entry.second.size() > 1) co_await FindUnfedTopics(admin, entry.second, result);
+  // A join needs no internal topic if its table is restored from the input.
+  for (const auto& entry : *readers) {
+    const ReadingGroup& group = entry.second;
+    if (!group.streams || group.lists_all_inputs || group.rebalancing) continue;
+    for (const std::string& topic : group.topics) NoteStopped(topic, result);
   }
 }
 
@@ -307,18 +295,18 @@ std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, st
     return GrowthObstacle{false,
                           fmt::format("the readers of the topic are unknown ({})", Message(readers.status))};
   }
-  if (doubt || readers.unexplained.empty()) return doubt;
+  if (doubt || readers.largest_of_stopped.empty()) return doubt;
   const auto partitions = readers.partitions.find(topic);
   if (partitions == readers.partitions.end())
     return GrowthObstacle{false, "the topic has not been listed yet"};
-  const auto internal = readers.unexplained.find(partitions->second);
-  if (internal == readers.unexplained.end()) return std::nullopt;
+  if (partitions->second > readers.partitions.at(readers.largest_of_stopped)) return std::nullopt;
   return GrowthObstacle{
       true,
-      fmt::format("a stopped Kafka Streams application may read the topic. The topic {} looks like one of "
-                  "its internal topics, and has as many partitions and no known input. If there is such an "
-                  "application, start it so that its inputs become known",
-                  internal->second)};
+      fmt::format(
+          "a stopped Kafka Streams application may read the topic without having an offset for it. The "
+          "topic {} seems to belong to that application, and has at least as many partitions. If there is "
+          "such an application, start it so that its inputs become known",
+          readers.largest_of_stopped)};
 }
 
 }  // namespace dohle::kafka::client

@@ -3,8 +3,8 @@
 // Kafka Streams gives its internal topics as many partitions as their inputs have, and it requires the inputs of a
 // join to have the same number. It stops if such a topic grows, and partitions cannot be removed again. No API
 // reveals which inputs are joined, so every topic that a Streams application reads counts. A stopped application
-// with the classic protocol reveals only the inputs for which it has offsets. If those do not explain one of its
-// internal topics, any topic with as many partitions may be an input.
+// with the classic protocol reveals only the inputs for which it has offsets. A further input may be merged or joined
+// with those, and then has at most as many partitions as the application's largest topic. Every such topic is in doubt.
 //
 // The operator and the command-line tool both ask FindGrowthObstacle() before they add partitions.
 #pragma once
@@ -36,9 +36,8 @@ struct TopicReaders {
   };
   std::vector<Group> groups;
   std::map<std::string, size_t, std::less<>> partitions = {};  // The number of partitions of each topic.
-  // The internal topics of Kafka Streams whose inputs are unknown. The keys are their numbers of partitions, and
-  // there is one example for each.
-  std::map<size_t, std::string> unexplained = {};
+  // The largest topic that belongs to a Streams application whose inputs are not all known, or an empty string.
+  std::string largest_of_stopped = {};
   Status status = {};  // If this is an error, groups or their topics may be missing.
 };
 

@@ -13,8 +13,6 @@
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
-#include "lib/kafka/messages/list_offsets_request.h"
-#include "lib/kafka/messages/list_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
@@ -47,7 +45,6 @@ class TopicReadersTest : public testing::Test {
     Serve<DescribeGroupsRequest>(&classic_);
     Serve<StreamsGroupDescribeRequest>(&streams_);
     Serve<OffsetFetchRequest>(&offsets_);
-    Serve<ListOffsetsRequest>(&ends_);
     Serve<DescribeConfigsRequest>(&settings_);
   }
   ~TopicReadersTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
@@ -56,16 +53,12 @@ class TopicReadersTest : public testing::Test {
   void Serve(const Response* response) {
     broker_.On<Request, Response>([response](const Request&, int16_t) { return *response; });
   }
-  void AddTopic(const std::string& name, int32_t partitions = 1, int64_t end_offset = 0) {
+  void AddTopic(const std::string& name, int32_t partitions = 1) {
     auto& topic = metadata_.topics.emplace_back();
     topic.name = Text(std::string(name));
-    auto& end = ends_.topics.emplace_back();
-    end.name = std::string(name);
     for (int32_t index = 0; index < partitions; ++index) {
       topic.partitions.emplace_back().leader_id = 0;
       topic.partitions.back().partition_index = index;
-      end.partitions.emplace_back().offset = end_offset;
-      end.partitions.back().partition_index = index;
     }
   }
   void Commit(const std::string& topic, const std::string& metadata = "") {
@@ -95,15 +88,16 @@ class TopicReadersTest : public testing::Test {
   DescribeGroupsResponse classic_;
   StreamsGroupDescribeResponse streams_;
   OffsetFetchResponse offsets_;
-  ListOffsetsResponse ends_;
   DescribeConfigsResponse settings_;
 };
 
 TEST_F(TopicReadersTest, APlainConsumerIsNoObstacle) {
   Subscribe("range");
   Commit("clicks", "a note of the application");
-  AddTopic("application-totals-changelog", 2);
-  EXPECT_EQ(Verdict(), "free");
+  AddTopic("application-totals-changelog");
+  AddTopic("wide", 2);
+  Commit("wide");
+  EXPECT_EQ(Verdict("wide"), "free");
 }
 
 TEST_F(TopicReadersTest, FindsAllInputsOfAStreamsGroupEvenWithoutMembers) {
@@ -123,10 +117,11 @@ TEST_F(TopicReadersTest, RecognisesTheClassicProtocolByItsAssignor) {
 }
 
 TEST_F(TopicReadersTest, RecognisesAStoppedApplicationByItsInternalTopics) {
-  Commit("clicks");
+  AddTopic("wide", 2);
+  Commit("wide");
+  EXPECT_EQ(Verdict("wide"), "free");
   AddTopic("app-totals-changelog");
-  EXPECT_EQ(Verdict(), "needed");
-  EXPECT_EQ(Verdict("other"), "free");
+  EXPECT_EQ(Verdict("wide"), "needed");
 }
 
 TEST_F(TopicReadersTest, RecognisesAStoppedApplicationByItsOffsets) {
@@ -167,23 +162,22 @@ TEST_F(TopicReadersTest, ATopicThatIsOnlyNamedLikeAChangelogIsNoEvidence) {
   EXPECT_EQ(FindGrowthObstacle(readers, "clicks").value().cause.find("delete"), std::string::npos);
 }
 
-TEST_F(TopicReadersTest, AnInputOfAnotherSizeDoesNotExplainAnInternalTopic) {
-  Commit("clicks");
-  AddTopic("wide", 2);
+TEST_F(TopicReadersTest, AStoppedApplicationMayMergeAnyTopicUpToItsSize) {
+  AddTopic("known", 2);
+  AddTopic("merged", 2);
+  AddTopic("wide", 3);
+  Commit("known");
   AddTopic("app-totals-changelog", 2);
-  EXPECT_EQ(Verdict("wide"), "needed");
-  EXPECT_EQ(Verdict("other"), "free");
+  EXPECT_EQ(Verdict("merged"), "needed");
+  EXPECT_EQ(Verdict("other"), "needed") << "a smaller input could outgrow the changelog";
+  EXPECT_EQ(Verdict("wide"), "free");
+  Subscribe("stream");
+  EXPECT_EQ(Verdict("merged"), "free") << "a running application reveals all its inputs";
 }
 
-TEST_F(TopicReadersTest, AnEmptyInternalTopicRevealsAnInputWithoutOffsets) {
-  Commit("clicks");
-  AddTopic("app-left-changelog", 1, 7);
-  AddTopic("app-right-changelog", 1, 7);
-  EXPECT_EQ(Verdict("other"), "free");
-  ends_.topics.back().partitions[0].offset = 0;
+TEST_F(TopicReadersTest, AStoppedApplicationMayJoinWithoutAnInternalTopic) {
+  Commit("clicks", "AgAAAZQxYp3o");
   EXPECT_EQ(Verdict("other"), "needed");
-  Subscribe("stream");
-  EXPECT_EQ(Verdict("other"), "free");
 }
 
 TEST_F(TopicReadersTest, InternalTopicsNeedNoReader) {
