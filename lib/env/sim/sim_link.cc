@@ -61,8 +61,13 @@ void SimLink::Break() {
 
 void SimLink::Send(int side, Segment segment) {
   Direction& direction = outgoing(side);
+  const MonotonicTime now = network_.scheduler().now();
+  direction.stalled_until =
+      std::max(direction.stalled_until, now) +
+      network_.RetransmissionTime(endpoint(side).host, endpoint(1 - side).host, segment.data.size());
   direction.in_flight.push_back(std::move(segment));
-  network_.Launch(Arrival{std::shared_ptr<Direction>(shared_from_this(), &direction)});
+  network_.Launch(Arrival{std::shared_ptr<Direction>(shared_from_this(), &direction)},
+                  direction.stalled_until - now);
 }
 
 void SimLink::Arrival::operator()() const {

@@ -71,9 +71,10 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     SimRoute* route;
     std::deque<Segment> in_flight = {};
     std::string arrived = {};
-    size_t unacknowledged = 0;  // The bytes that were written and are not yet acknowledged.
-    size_t read = 0;            // The bytes that were read and are not yet acknowledged.
-    bool ended = false;         // Whether the end of the stream has arrived.
+    size_t unacknowledged = 0;         // The bytes that were written and are not yet acknowledged.
+    size_t read = 0;                   // The bytes that were read and are not yet acknowledged.
+    bool ended = false;                // Whether the end of the stream has arrived.
+    MonotonicTime stalled_until = {};  // The time at which the last retransmission ends.
   };
   // The event that delivers a segment. It is two words large, so an AnyInvocable stores it without an
   // allocation.

@@ -1,5 +1,6 @@
 #include "lib/env/sim/sim_network.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -61,14 +62,36 @@ void SimNetwork::ResetConnections(const std::string& a, const std::string& b) {
 
 void SimNetwork::Transmit(const std::string& from, const std::string& to,
                           absl::AnyInvocable<void()> arrival) {
-  Launch(Message{&FindSimRoute(from, to), std::move(arrival)});
+  Launch(Message{&FindSimRoute(from, to), std::move(arrival)}, RetransmissionTime(from, to, 0));
 }
 
-void SimNetwork::Launch(absl::AnyInvocable<void()>&& message) {
+void SimNetwork::SetPacketLoss(const std::string& host, double share) {
+  DOHLE_CHECK(share >= 0 && share < 1);
+  packet_loss_.erase(host);
+  if (share > 0) packet_loss_[host] = share;
+}
+
+absl::Duration SimNetwork::RetransmissionTime(const std::string& from, const std::string& to, size_t bytes) {
+  constexpr size_t kPacketBytes = 1448;
+  if (packet_loss_.empty() || from == to) return absl::ZeroDuration();
+  double share = 0;
+  for (const auto& [host, lost] : packet_loss_) {
+    if (host == from || host == to) share = std::max(share, lost);
+  }
+  absl::Duration time;
+  for (size_t packet = 0; share > 0 && packet <= bytes / kPacketBytes; ++packet) {
+    for (absl::Duration wait = kRetransmission; random_.Chance(share);
+         wait = std::min(2 * wait, absl::Minutes(2)))
+      time += wait;
+  }
+  return time;
+}
+
+void SimNetwork::Launch(absl::AnyInvocable<void()>&& message, absl::Duration extra_delay) {
   absl::Duration delay = absl::Nanoseconds(random_.Between(absl::ToInt64Nanoseconds(min_network_delay_),
                                                            absl::ToInt64Nanoseconds(max_network_delay_)));
   if (loss_chance_ > 0 && random_.Chance(loss_chance_)) delay += kRetransmission;
-  scheduler_.After(delay, std::move(message));
+  scheduler_.After(delay + extra_delay, std::move(message));
 }
 
 size_t SimNetwork::Piece(size_t n) {

@@ -41,6 +41,9 @@ class SimNetwork {
   void SetDelay(absl::Duration min_delay, absl::Duration max_delay);
   // Sets the probability that a message is lost once, which delays it by a 200 ms retransmission.
   void set_loss_chance(double chance) { loss_chance_ = chance; }
+  // Makes `host` lose this share of the packets that it sends and receives, or none if `share` is 0. As in TCP, a lost
+  // packet is sent again after a delay that starts at 200 ms and doubles, and it holds back the rest of its stream.
+  void SetPacketLoss(const std::string& host, double share);
   // If true (the default), reads and writes sometimes transfer only a random part of the data. If false, they
   // transfer as much as possible.
   void set_partial_io(bool pieces) { pieces_ = pieces; }
@@ -65,7 +68,9 @@ class SimNetwork {
   void Transmit(const std::string& from, const std::string& to, absl::AnyInvocable<void()> arrival);
   // Runs `message` after a network delay. The message itself must check whether its route is cut, and add
   // itself to the route's held messages in that case.
-  void Launch(absl::AnyInvocable<void()>&& message);
+  void Launch(absl::AnyInvocable<void()>&& message, absl::Duration extra_delay = absl::ZeroDuration());
+  // Draws the time that the retransmissions of a message of `bytes` take (see SetPacketLoss()).
+  absl::Duration RetransmissionTime(const std::string& from, const std::string& to, size_t bytes);
   // Returns the route between two hosts. The reference stays valid for the lifetime of the network.
   SimRoute& FindSimRoute(const std::string& from, const std::string& to) { return routes_[{from, to}]; }
   // Returns how many of `n` bytes one read or write transfers, between 1 and `n`.
@@ -101,6 +106,7 @@ class SimNetwork {
   absl::Duration min_network_delay_ = absl::Microseconds(20);
   absl::Duration max_network_delay_ = absl::Microseconds(500);
   double loss_chance_ = 0;
+  std::map<std::string, double> packet_loss_;
   bool pieces_ = true;
   std::map<RouteKey, SimRoute> routes_;
   std::map<std::string, Host> hosts_;

@@ -181,6 +181,21 @@ TEST_F(SimWorldTest, ConnectFailsAsTheSystemWould) {
   EXPECT_EQ(stopped.status.code(), StatusCode::kUnavailable);
 }
 
+TEST_F(SimWorldTest, PacketLossDelaysAStreamButLosesNoData) {
+  SimWorld world(seed_);
+  SimNode& server = world.AddNode("server");
+  SimNode& node = world.AddNode("node");
+  const auto listener = ListenAndEcho(server, 9092);
+  Client client;
+  StartClient(node, "server", 200, &client);
+  ASSERT_TRUE(world.RunUntil([&] { return client.round_trips == 1; }));
+  const MonotonicTime began = world.now();
+  world.network().SetPacketLoss("server", 0.1);
+  ASSERT_TRUE(world.RunUntilIdle());
+  EXPECT_EQ(client.round_trips, 200) << client.status;
+  EXPECT_GT(world.now() - began, absl::Seconds(30)) << "it takes 20 seconds without a loss";
+}
+
 TEST_F(SimWorldTest, PartitionStallsStreamUntilHealed) {
   for (const bool to_server : {true, false}) {
     SimWorld world(seed_);
