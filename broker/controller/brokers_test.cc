@@ -155,6 +155,25 @@ TEST_F(BrokersTest, IsUnfencedWhenItHasReadItsRegistration) {
             kafka::ToCode(ErrorCode::kStaleBrokerEpoch));
 }
 
+TEST(DispensableBrokerTest, NoPartitionMayLoseItsLeaderOrItsMinimum) {
+  testing::TestCluster cluster;
+  cluster.AddBrokers({1, 2, 3, 4});
+  cluster.AddTopic("orders", {testing::Ids({1, 2, 3})});
+  cluster.AddTopic("single", {testing::Ids({4})});
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "min.insync.replicas", "2");
+  EXPECT_TRUE(IsDispensable(cluster.Context(), NodeId(1)));
+  EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(4)));
+  PartitionRegistration alone = cluster.Partition("orders");
+  alone.isr = testing::Ids({1});
+  cluster.SetPartition("orders", 0, alone);
+  EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(1)));
+  alone.elr = testing::Ids({2});
+  cluster.SetPartition("orders", 0, alone);
+  EXPECT_TRUE(IsDispensable(cluster.Context(), NodeId(1)));
+  cluster.SetFenced(3, true);
+  EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(1)));
+}
+
 TEST_F(BrokersTest, LeadersMoveAwayBeforeABrokerShutsDown) {
   kafka::BrokerHeartbeatRequest request = Request(1);
   request.want_shut_down = true;

@@ -213,12 +213,15 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
       [&](const DecisionContext& context) -> Decision<kafka::BrokerHeartbeatResponse> {
     const NodeId broker(request.broker_id);
     const Offset registration_offset = sessions_->RegistrationOffset(context.image, broker);
-    HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request);
+    const bool lossy = broker == NodeId(lossy_broker_.load()) && IsDispensable(context, broker);
+    HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request, lossy);
     DOHLE_CHECK(decision.response.error_code == 0 || decision.records.empty());
     if (decision.response.error_code == 0) {
       if (decision.response.is_fenced && !request.want_shut_down && context.image.cluster.IsActive(broker)) {
-        log::Warning("controller", "Fencing broker {} because {}. Check its disks.", broker.value(),
-                     request.want_fence ? "it has asked to be fenced" : "it has stopped applying metadata");
+        const char* disks =
+            request.want_fence ? "it has asked to be fenced" : "it has stopped applying metadata";
+        log::Warning("controller", "Fencing broker {} because {}. Check its {}.", broker.value(),
+                     lossy ? "it loses many packets" : disks, lossy ? "network" : "disks");
       }
       sessions_->Touch(broker, request.current_metadata_offset, context.now_ms);
       DOHLE_CHECK(!decision.moves_leaders || !decision.response.should_shut_down);

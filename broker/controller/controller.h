@@ -119,6 +119,9 @@ class Controller {
   // Fences a broker that has failed, without waiting for its session to expire. Does nothing if the broker is
   // already fenced, or if `epoch` is no longer its broker epoch.
   env::Task<Status> FenceBroker(NodeId broker, BrokerEpoch epoch, FenceReason reason = FenceReason::kExited);
+  // Makes the heartbeats of `broker` fence it for as long as the other brokers can serve all its partitions. kNoNode
+  // ends that. Returns the previous value. It may be called from any thread, also on a standby controller.
+  NodeId SetLossyBroker(NodeId broker) { return NodeId(lossy_broker_.exchange(broker.value())); }
 
   // ---- Periodic tasks
   //
@@ -143,6 +146,7 @@ class Controller {
   metadata::MetadataLog& log_;
   const std::unique_ptr<DecisionRunner> runner_;
   std::atomic<int64_t> timed_out_sessions_ = 0;
+  std::atomic<int32_t> lossy_broker_ = kNoNode.value();
   // The following members are used only by decisions, which run in the metadata lane.
   BrokerSessions* const sessions_;  // `runner_` owns them.
   const std::unique_ptr<PeriodicTasks> periodic_tasks_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/controller/elections.h"
+#include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
 
@@ -42,10 +43,10 @@ bool ReportsNewOfflineDirectory(const BrokerRegistration& broker, const std::vec
 
 State NextState(const DecisionContext& context, const BrokerSessions& sessions,
                 const BrokerRegistration& broker, Offset registration_offset,
-                const kafka::BrokerHeartbeatRequest& request) {
+                const kafka::BrokerHeartbeatRequest& request, bool must_fence) {
   // A broker that applies no metadata would never serve the partitions that it is given to lead.
-  const bool fence =
-      request.want_fence || sessions.IsStalled(broker.id, request.current_metadata_offset, context.now_ms);
+  const bool fence = must_fence || request.want_fence ||
+                     sessions.IsStalled(broker.id, request.current_metadata_offset, context.now_ms);
   switch (CurrentState(broker)) {
     case State::kFenced:
       if (request.want_shut_down) return State::kShutdownNow;
@@ -144,13 +145,14 @@ void AppendTransition(const DecisionContext& context, const BrokerRegistration& 
 }  // namespace
 
 HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerSessions& sessions,
-                                  Offset registration_offset, const kafka::BrokerHeartbeatRequest& request) {
+                                  Offset registration_offset, const kafka::BrokerHeartbeatRequest& request,
+                                  bool must_fence) {
   if (const ApiError error = CheckHeartbeat(context, request); !error.ok()) {
     return {Reject<kafka::BrokerHeartbeatResponse>(error)};
   }
   HeartbeatDecision decision;
   const BrokerRegistration& broker = *context.image.cluster.Broker(NodeId(request.broker_id));
-  const State next = NextState(context, sessions, broker, registration_offset, request);
+  const State next = NextState(context, sessions, broker, registration_offset, request, must_fence);
   // A controlled shutdown cannot be undone, and only the broker itself may start one.
   DOHLE_CHECK(CurrentState(broker) != State::kControlledShutdown || next != State::kUnfenced);
   DOHLE_CHECK(next != State::kShutdownNow || request.want_shut_down || broker.in_controlled_shutdown);
@@ -171,6 +173,17 @@ HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerSe
   // A broker that has not applied its own registration could lead with the state of its previous process.
   DOHLE_CHECK(!broker.fenced || decision.response.is_fenced || decision.response.is_caught_up);
   return decision;
+}
+
+bool IsDispensable(const DecisionContext& context, NodeId broker) {
+  const auto has_replica = [broker](const PartitionRegistration& state) { return state.HasReplica(broker); };
+  const auto remains = [&](NodeId id) { return id != broker && context.image.cluster.IsActive(id); };
+  return VisitPartitions(context, has_replica, [&](const PartitionView& partition) {
+    const PartitionRegistration& state = partition.state;
+    // The followers of a lossy leader may have left the ISR, and catch up once it has gone.
+    return (std::ranges::any_of(state.isr, remains) || std::ranges::any_of(state.elr, remains)) &&
+           std::ranges::count_if(state.replicas, remains) >= EffectiveMinIsr(partition);
+  });
 }
 
 bool FenceBroker(const DecisionContext& context, NodeId id, RecordList* records) {

@@ -21,9 +21,14 @@ struct HeartbeatDecision : Decision<kafka::BrokerHeartbeatResponse> {
 // log directories. `registration_offset` is the offset of the broker's registration record. The broker is
 // unfenced only after it has applied that record. Responds with STALE_BROKER_EPOCH if the broker is not
 // registered with the epoch of the request, with INVALID_REQUEST if it lists too many directories, and with
-// NOT_CONTROLLER if the broker has read beyond the end of this log.
+// NOT_CONTROLLER if the broker has read beyond the end of this log. If `must_fence` is true, the broker is treated
+// as if it had asked to be fenced.
 HeartbeatDecision DecideHeartbeat(const DecisionContext& context, const BrokerSessions& sessions,
-                                  Offset registration_offset, const kafka::BrokerHeartbeatRequest& request);
+                                  Offset registration_offset, const kafka::BrokerHeartbeatRequest& request,
+                                  bool must_fence = false);
+
+// Returns true if every partition of `broker` can have a clean leader and min.insync.replicas without that broker.
+bool IsDispensable(const DecisionContext& context, NodeId broker);
 
 // Appends the records that remove the registered `broker` from all ISRs and fence it. Returns false if they
 // do not fit into one batch, and the caller must then call it again after the write. The fencing record comes

@@ -27,6 +27,7 @@ void NodeMembership::StartPings(env::Env& controller_env, env::Executor& executo
   const std::vector<std::string>& names = config_.listeners.controller_listener_names;
   server::PingSenderOptions options{config_.node_id, cluster_id_, names.empty() ? "" : names.front(),
                                     &executor};
+  options.on_own_ping = [this](const server::Ping& ping) { parts_.control.pings.OnOwnPing(ping); };
   ping_sender_ = std::make_unique<server::PingSender>(std::move(options), parts_.control.broker_epoch,
                                                       parts_.metadata_log, controller_env);
   ping_sender_->Start();

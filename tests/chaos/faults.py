@@ -60,7 +60,6 @@ class Clock:
 
 class Fault:
     what = "?"
-    starves_clients = False  # True if the node keeps its partitions, although clients can hardly reach it.
 
     def __init__(self, ground, node, chance):
         self.ground, self.node = ground, node
@@ -154,16 +153,19 @@ class CutFromOne(_NetworkFault):
 
 class Lossy(_NetworkFault):
     from_clients = True
+    shares = (0.02, 0.1, 0.3)
 
     def __init__(self, ground, node, chance):
         super().__init__(ground, node, chance)
-        self._share = chance.choice([0.02, 0.1, 0.3])
+        self._share = chance.choice(self.shares)
         self.what = f"{self._share:.0%} of its packets are lost"
-        # Single pings still arrive, but TCP can then need longer for a batch than the clients wait.
-        self.starves_clients = self._share > 0.1
 
     def _hurt(self, source, target):
         self.ground.cluster.network.lose(source, target, self._share)
+
+
+class HeavyLoss(Lossy):
+    shares = (0.3,)
 
 
 class FullDisk(Fault):

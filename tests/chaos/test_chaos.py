@@ -30,7 +30,7 @@ from interop.ground import RF
         pytest.param(faults.Mute, False, True, id="mute"),
         pytest.param(faults.Mute, True, True, id="mute_controller"),
         pytest.param(faults.CutFromOne, False, True, id="cut_from_one"),
-        pytest.param(faults.Lossy, False, True, id="lossy"),
+        pytest.param(faults.HeavyLoss, False, True, id="lossy"),
         pytest.param(faults.FullDisk, False, False, id="full_disk"),
         pytest.param(faults.FullDisk, True, True, id="full_disk_controller"),
         pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
@@ -39,7 +39,7 @@ from interop.ground import RF
 def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
     """Injects one fault into the active controller or another node.
 
-    With `goes_on`, clients must make progress during the fault, unless the node loses too many packets.
+    With `goes_on`, clients must make progress during the fault.
     """
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
     with ChaosGround(testbed, name, combined_nodes(testbed.nodes, 3)) as ground:
@@ -49,12 +49,19 @@ def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
         others = [
             node
             for node in ground.nodes.values()
-            if node is not controller and fault in faults.BORNE_BY[node.kind]
+            if node is not controller and issubclass(fault, tuple(faults.BORNE_BY[node.kind]))
         ]
         victim = controller if of_controller else ground.chance.choice(others)
         hurt = fault(ground, victim, ground.chance)
         ground.begin(hurt)
-        if goes_on and not hurt.starves_clients:
+        if fault is faults.HeavyLoss and APACHE in testbed.nodes:
+            goes_on = False  # Apache Kafka takes no part in the pings.
+        elif fault is faults.HeavyLoss:
+            verdict = f"Node {victim.node_id} loses many packets"
+            eventually(
+                lambda: any(verdict in n.log_path.read_text() for n in ground.nodes.values()), verdict, 90
+            )
+        if goes_on:
             ground.progress(f"while {hurt}", 90)
         else:
             time.sleep(ground.chance.uniform(2, 8))

@@ -5,12 +5,16 @@
 #include <gtest/gtest.h>
 
 #include "broker/raft/types.h"
+#include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record_batch.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/producer.h"
+#include "tests/support/test_scale.h"
 
 namespace dohle::sim {
 namespace {
@@ -215,6 +219,59 @@ TEST_P(SilentFailureTest, OutageOfTheWholeNetworkChangesNoLeader) {
   world.RunFor(absl::Milliseconds(1800));
   world.network().HealAll();
   EXPECT_EQ(LeaderChanges(), 0);
+}
+
+class LossyNetworkTest : public SilentFailureTest {
+ protected:
+  static env::Task<bool> ListsBroker(Client* requested, int32_t id) {
+    const auto response = co_await requested->Call<kafka::DescribeClusterResponse>(
+        RequestTarget::Any(), kafka::DescribeClusterRequest(), 2);
+    EXPECT_TRUE(response.ok()) << response.status();
+    if (!response.ok()) co_return false;
+    for (const auto& broker : response->message.brokers) {
+      if (broker.broker_id == id) co_return true;
+    }
+    co_return false;
+  }
+  // Returns whether node `i` is an unfenced broker, according to the node that `survivor` asks.
+  bool IsActive(size_t i) {
+    return env::RunInWorld(world, *client_node.env().executors.front(),
+                           ListsBroker(&*survivor, static_cast<int32_t>(i + 1)))
+        .value();
+  }
+  void Ask(size_t i) {
+    survivor.emplace(client_node.env(), std::vector<env::Endpoint>(2, {cluster.host(i), 9092}), "survivor");
+  }
+  void ExpectHandover(size_t lossy) {
+    Ask((lossy + 1) % cluster.size());
+    world.RunFor(absl::Seconds(10));
+    world.network().SetPacketLoss(cluster.host(lossy), 0.3);
+    world.RunFor(absl::Seconds(60));
+    EXPECT_NE(ActiveController(), lossy);
+    EXPECT_FALSE(RunUntil([&] { return IsActive(lossy); }, absl::Minutes(2)));
+    WriteEverywhere(&*survivor);
+    EXPECT_TRUE(RunUntil([&] { return written == kPartitions; }, absl::Seconds(1)));
+    world.network().SetPacketLoss(cluster.host(lossy), 0);
+    EXPECT_FALSE(RunUntil([&] { return IsActive(lossy); }, absl::Seconds(40)));
+    EXPECT_TRUE(RunUntil([&] { return IsActive(lossy); }, absl::Seconds(40)));
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, LossyNetworkTest, ::testing::Range<uint64_t>(1, 1 + Scaled(2, 20)));
+
+TEST_P(LossyNetworkTest, TheActiveControllerHandsOver) { ExpectHandover(ActiveController()); }
+TEST_P(LossyNetworkTest, AnotherVoterHandsOver) { ExpectHandover((ActiveController() + 1) % 3); }
+TEST_P(LossyNetworkTest, ABrokerWithoutControllerRoleHandsOver) { ExpectHandover(kObserver); }
+
+// The timeouts can still fence a broker, but nothing keeps it fenced.
+TEST_P(LossyNetworkTest, AUniformLossBlamesNoBroker) {
+  Ask(kObserver);
+  for (const double share : {0.1, 0.3}) {
+    for (size_t i = 0; i < cluster.size(); ++i) world.network().SetPacketLoss(cluster.host(i), share);
+    world.RunFor(absl::Minutes(2));
+    for (size_t i = 0; i < cluster.size(); ++i) world.network().SetPacketLoss(cluster.host(i), 0);
+    world.RunFor(absl::Seconds(20));
+    for (size_t i = 0; i < cluster.size(); ++i) EXPECT_TRUE(IsActive(i)) << share;
+  }
 }
 
 class BrokerWithoutPingsTest : public ClusterTest {

@@ -9,7 +9,13 @@
 namespace dohle::server {
 
 std::string FormatPing(const Ping& ping) {
-  return fmt::format("{}.{}.{}", ping.node.value(), ping.process, ping.broker_epoch.value());
+  std::string text = fmt::format("{}.{}.{}", ping.node.value(), ping.process, ping.broker_epoch.value());
+  for (const LinkRating& link : ping.links) {
+    if (link.quality == LinkQuality::kUnknown) continue;
+    text += link.quality == LinkQuality::kClean ? ".c" : ".l";
+    text += std::to_string(link.voter.value());
+  }
+  return text;
 }
 
 std::optional<Ping> ParsePing(std::string_view text) {
@@ -22,7 +28,15 @@ std::optional<Ping> ParsePing(std::string_view text) {
   const std::optional<int64_t> process = ParseNumber<int64_t>(take_field());
   const std::optional<int64_t> epoch = ParseNumber<int64_t>(take_field());
   if (node < 0 || !process || !epoch) return std::nullopt;
-  return Ping{NodeId(node), *process, BrokerEpoch(*epoch)};
+  Ping ping{NodeId(node), *process, BrokerEpoch(*epoch)};
+  constexpr size_t kMaxLinks = 16;
+  while (!text.empty() && ping.links.size() < kMaxLinks) {
+    const std::string_view field = take_field();
+    if (!field.starts_with('c') && !field.starts_with('l')) continue;
+    if (const std::optional<int32_t> voter = ParseNumber<int32_t>(field.substr(1)))
+      ping.links.push_back({NodeId(*voter), field[0] == 'c' ? LinkQuality::kClean : LinkQuality::kLossy});
+  }
+  return ping;
 }
 
 }  // namespace dohle::server

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/time/time.h"
 #include "lib/base/ids.h"
 
@@ -21,17 +22,29 @@ namespace dohle::server {
 inline constexpr std::string_view kPingSoftwareName = "dohle-ping";
 inline constexpr absl::Duration kPingInterval = absl::Milliseconds(250);
 
+enum class LinkQuality : uint8_t { kUnknown, kClean, kLossy };
+
+// The sender's rating of its link to one voter (see packet_loss.h).
+struct LinkRating {
+  NodeId voter = kNoNode;
+  LinkQuality quality = LinkQuality::kUnknown;
+
+  friend bool operator==(const LinkRating&, const LinkRating&) = default;
+};
+using LinkRatings = absl::InlinedVector<LinkRating, 4>;
+
 struct Ping {
   NodeId node = kNoNode;
   int64_t process = 0;           // A random number that changes when the node restarts.
   BrokerEpoch broker_epoch{-1};  // It is -1 unless the node is a registered broker.
+  LinkRatings links = {};        // The text omits the links of unknown quality.
 
   friend bool operator==(const Ping&, const Ping&) = default;
 };
 
 // Returns the software version that carries `ping`. It matches the pattern of KIP-511.
 std::string FormatPing(const Ping& ping);
-// Reverses FormatPing(). Returns nullopt if `text` is malformed. Further fields at the end are ignored.
+// Reverses FormatPing(). Returns nullopt if `text` is malformed. Unknown fields at the end are ignored.
 std::optional<Ping> ParsePing(std::string_view text);
 
 }  // namespace dohle::server

@@ -41,6 +41,7 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
       log::LimitedInfo("server", "Broker {} will be fenced if its pings stop.", node.value());
     peer.ping = ping;
     peer.timer.OnPing(now);
+    losses_.OnRatings(node, ping.links, now);
     peer.fence_before = env::MonotonicTime();
     if (peer.connection == connection && peer.watch != 0) return;
     peer.connection = connection;
@@ -51,6 +52,31 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
   on_end = [this, node, connection] { OnConnectionEnd(node, connection); };
   // The watch runs on the thread that reads the pings, so that it notices when that thread stalls.
   env::Spawn(*env::Executor::Current(), Watch(node, watch, tasks_.Take()));
+}
+
+void PingMonitor::OnOwnPing(const Ping& ping) {
+  const env::MonotonicTime now = env_.clock.Now();
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (stop_.stopped()) return;
+  losses_.OnRatings(ping.node, ping.links, now);
+  const NodeId lossy = losses_.Judge(now);
+  const NodeId before = controller_.SetLossyBroker(lossy);
+  if (before != lossy && before != kNoNode)
+    log::Info("server", "Node {} no longer loses packets.", before.value());
+  if (lossy == kNoNode) return;
+  if (before != lossy) {
+    log::Warning(
+        "server",
+        "Node {} loses many packets, and the other nodes do not. It gives up its leaderships if the other "
+        "brokers can serve all its partitions. Check its network.",
+        lossy.value());
+  }
+  // An election needs two voters that doubt the leader at the same time, so the report is repeated.
+  if (lossy != ping.node) env::Spawn(*env_.executors.front(), DeposeIfLeader(lossy, tasks_.Take()));
+}
+
+env::Task<void> PingMonitor::DeposeIfLeader(NodeId node, Hold) {
+  co_await log_.ReportSilence(node, /*silent=*/true);
 }
 
 void PingMonitor::OnConnectionEnd(NodeId node, const void* connection) {
@@ -74,7 +100,8 @@ env::Task<void> PingMonitor::Watch(NodeId node, uint64_t watch, Hold) {
       if (!next.has_value()) {
         peer.watch = 0;
         if (!ReachesMajorityOfVoters(now)) co_return;
-        if (ReachesHalfOfBrokers(now)) peer.fence_before = now + kVerdictLifetime;
+        if (ReachesHalfOfBrokers(now) && !losses_.OthersLosePackets(node))
+          peer.fence_before = now + kVerdictLifetime;
         break;
       }
       due = *next;

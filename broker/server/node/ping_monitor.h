@@ -12,6 +12,9 @@
 //
 // Each silence is judged once. The monitor watches the node again when its next ping arrives.
 //
+// The monitor also keeps a node that loses many packets from leading partitions or the quorum (see packet_loss.h). While
+// other nodes lose packets, a silence is weak evidence and fences no broker.
+//
 // This class is thread-safe.
 #pragma once
 
@@ -21,6 +24,7 @@
 #include <mutex>
 
 #include "broker/metadata/metadata_log.h"
+#include "broker/server/node/packet_loss.h"
 #include "broker/server/node/ping.h"
 #include "broker/server/node/silence_timer.h"
 #include "lib/env/env.h"
@@ -48,6 +52,8 @@ class PingMonitor : public metadata::QuorumListener {
   // connection. The function overwrites `on_end` without calling the previous callback. The connection must
   // therefore carry the pings of only one node, and no broker heartbeats, whose handler also sets `on_end`.
   void OnPing(const Ping& ping, std::function<void()>& on_end);
+  // Records this node's own ratings of its links, and acts on those of all nodes. Call it once a second.
+  void OnOwnPing(const Ping& ping);
 
   // If this node has become the active controller, starts to fence the brokers that it found silent within the
   // last three seconds. It does not wait for the result.
@@ -77,6 +83,7 @@ class PingMonitor : public metadata::QuorumListener {
   bool ReachesHalfOfBrokers(env::MonotonicTime now) const;
   // Acts on the verdict that `node` is silent.
   env::Task<void> Report(NodeId node, Hold);
+  env::Task<void> DeposeIfLeader(NodeId node, Hold);
   // Starts to fence every broker with a recent verdict. Does nothing unless this node is the active controller.
   void FenceSilentBrokers();
   env::Task<void> Fence(Ping last_ping, Hold);
@@ -89,6 +96,7 @@ class PingMonitor : public metadata::QuorumListener {
   std::mutex mutex_;
   std::map<NodeId, Peer> peers_;
   uint64_t last_watch_ = 0;
+  LossDetector losses_;
 };
 
 }  // namespace dohle::server

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/server/node/ping.h"
+#include "broker/server/node/packet_loss.h"
 #include "lib/env/run_on.h"
 #include "lib/kafka/client/node_client.h"
 #include "lib/kafka/messages/api_versions_request.h"
@@ -29,6 +29,7 @@ struct PingSender::Link {
   std::optional<kafka::client::NodeClient> client;
   int64_t failures = 0;  // The failures since the last acknowledged ping.
   bool suspected = false;
+  LinkHistory history;
   env::StopSignal stop;
 
   void Close() {
@@ -54,8 +55,16 @@ absl::Duration PingSender::UntilNextMultiple(absl::Duration period) const {
 env::Task<void> PingSender::FollowVoters(std::shared_ptr<env::StopSignal> stop) {
   while (!stop->stopped()) {
     UpdateLinks();
+    if (is_voter_) options_.on_own_ping(MakePing());
     (void)co_await stop->SleepFor(UntilNextMultiple(kVoterRefreshInterval));
   }
+}
+
+Ping PingSender::MakePing() const {
+  Ping ping{options_.node_id, process_, epoch_.Get()};
+  const env::MonotonicTime now = env_.clock.Now();
+  for (const auto& [voter, link] : links_) ping.links.push_back({voter, link->history.Rate(now)});
+  return ping;
 }
 
 void PingSender::UpdateLinks() {
@@ -101,13 +110,19 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
 env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
   // A voter that has not acknowledged a ping yet may be an Apache Kafka node, which is never suspected.
   bool acknowledged = false;
-  while (link->client->connected()) {
+  if (link->stop.stopped()) co_return OkStatus();
+  env::MonotonicTime due = env_.clock.Now();
+  while (!link->stop.stopped() && link->client->connected()) {
+    const env::MonotonicTime sent = env_.clock.Now();
     kafka::ApiVersionsRequest request;
     request.client_software_name = kafka::Text::Copy(kPingSoftwareName);
-    request.client_software_version = kafka::Text(FormatPing({options_.node_id, process_, epoch_.Get()}));
+    request.client_software_version = kafka::Text(FormatPing(MakePing()));
     const auto reply =
         co_await link->client->Call<kafka::ApiVersionsResponse>(std::move(request), kPingApiVersions);
     if (link->stop.stopped()) break;
+    const env::MonotonicTime now = env_.clock.Now();
+    if (reply.ok() || absl::IsDeadlineExceeded(reply.status()))
+      link->history.Record(now, sent - due, now - sent);
     if (acknowledged && absl::IsDeadlineExceeded(reply.status())) SetSuspected(*link, true);
     if (!reply.ok()) co_return reply.status();
     if (reply->message.error_code != 0 || !reply->message.api_keys.empty())
@@ -115,7 +130,9 @@ env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
     acknowledged = true;
     link->failures = 0;
     SetSuspected(*link, false);
-    (void)co_await link->stop.SleepFor(UntilNextMultiple(kPingInterval));
+    const absl::Duration pause = UntilNextMultiple(kPingInterval);
+    due = now + pause;
+    (void)co_await link->stop.SleepFor(pause);
   }
   co_return OkStatus();
 }

@@ -11,12 +11,14 @@
 // The methods may be called on any executor. All state belongs to the executor that sends the pings.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/ping.h"
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
@@ -29,6 +31,8 @@ struct PingSenderOptions {
   // The name of the controller listener. A voter that has no such listener is pinged on its first listener.
   std::string listener;
   env::Executor* executor = nullptr;  // The executor that sends the pings.
+  // On a voter, this receives the node's own ping once a second, on `executor`. It must be set.
+  std::function<void(const Ping&)> on_own_ping = nullptr;
 };
 
 class PingSender {
@@ -49,6 +53,7 @@ class PingSender {
   // A coroutine may outlive this object. After each suspension, it therefore checks its stop signal first.
   env::Task<void> FollowVoters(std::shared_ptr<env::StopSignal> stop);
   void UpdateLinks();
+  Ping MakePing() const;
   env::Task<void> RunLink(std::shared_ptr<Link> link);
   // Sends pings over the open connection of `link` until one fails. Returns kUnimplemented if the voter does not
   // accept pings.

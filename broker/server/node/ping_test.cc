@@ -11,6 +11,13 @@ TEST(PingTest, ParsesWhatItFormats) {
     EXPECT_EQ(ParsePing(FormatPing(ping)), ping);
 }
 
+TEST(PingTest, CarriesTheRatingsOfLinks) {
+  const Ping ping{
+      NodeId(1), 2, BrokerEpoch(3), {{NodeId(0), LinkQuality::kClean}, {NodeId(1000), LinkQuality::kLossy}}};
+  EXPECT_EQ(FormatPing(ping), "1.2.3.c0.l1000");
+  EXPECT_EQ(ParsePing("1.2.3.c0..later.l1000"), ping);
+}
+
 TEST(PingTest, IgnoresFieldsOfLaterVersions) {
   EXPECT_EQ(ParsePing("1.2.3.more"), (Ping{NodeId(1), 2, BrokerEpoch(3)}));
 }
