@@ -74,16 +74,18 @@ groups:
       - record: dohle_broker:start_time_seconds:max
         expr: max by (namespace, dohle_cluster, dohle_broker) (process_start_time_seconds{dohle_broker!=""})
       # The next three series exist for a minute after their event, and dashboards show them as annotations. They
-      # compare with the last known value, so they also notice a change across a gap of up to an hour.
+      # compare with the last known value, so they also notice a change across a gap of up to an hour, and
+      # a failed scrape does not interrupt them. A start time moves by a second if the clock is corrected.
       - record: dohle_broker:restarted:recent
         expr: >-
           group by (namespace, dohle_cluster, dohle_broker) (
-            dohle_broker:start_time_seconds:max > last_over_time(dohle_broker:start_time_seconds:max[1h] offset 1m))
+            last_over_time(dohle_broker:start_time_seconds:max[1m]) - 1.5
+            > last_over_time(dohle_broker:start_time_seconds:max[1h] offset 1m))
       - record: dohle_cluster:scaled:recent
         expr: >-
           count_values by (namespace, dohle_cluster) ("brokers",
-            dohle_cluster:brokers:max != last_over_time(dohle_cluster:brokers:max[1h] offset 1m))
+            last_over_time(dohle_cluster:brokers:max[1m]) != last_over_time(dohle_cluster:brokers:max[1h] offset 1m))
       - record: dohle_topic:grown:recent
         expr: >-
           count_values by (namespace, dohle_cluster, topic) ("partitions",
-            dohle_topic:partitions:max > last_over_time(dohle_topic:partitions:max[1h] offset 1m))
+            last_over_time(dohle_topic:partitions:max[1m]) > last_over_time(dohle_topic:partitions:max[1h] offset 1m))
