@@ -57,19 +57,32 @@ void TopicThroughput::AddBytes(int64_t now_ms, const ClusterSample& sample) {
   absl::erase_if(brokers_, [&](const auto& entry) { return entry.second.seen_ms < oldest_ms; });
   for (const auto& [host, broker] : sample.brokers) {
     const BrokerPage& page = *broker.page;
-    const auto previous = std::exchange(brokers_[host], {now_ms, broker.page}).page;
+    const Broker seen = std::exchange(brokers_[host], {now_ms, broker.page});
+    const BrokerPage* previous = seen.page.get();
     const bool same_process = previous != nullptr && previous->IsSameProcess(page);
     // The counters of a process that started recently began at zero. Those of any other unknown process only
     // serve as the base for the next measurement.
     const bool new_process =
         previous_ms_ && page.start_time_ms + BrokerPage::kStartTimeErrorMs >= std::max(oldest_ms, *first_ms_);
     if (!same_process && !new_process) continue;
+    const int64_t since_ms = same_process ? seen.seen_ms : page.start_time_ms;
     for (const auto& [name, counters] : page.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;
       const ByteCounts before = same_process ? previous->TopicOrEmpty(name).bytes : ByteCounts();
-      topic->second.total.bytes_in += CounterIncrease(before.in, counters.bytes.in);
-      topic->second.total.bytes_out += CounterIncrease(before.out, counters.bytes.out);
+      const double in = CounterIncrease(before.in, counters.bytes.in);
+      const double out = CounterIncrease(before.out, counters.bytes.out);
+      topic->second.total.bytes_in += in;
+      topic->second.total.bytes_out += out;
+      // The measurements that have missed this broker get their part. A window that begins with one of them would
+      // otherwise count bytes from before its start.
+      for (Sample& missed : topic->second.samples) {
+        if (missed.time_ms <= since_ms || missed.time_ms >= now_ms) continue;
+        const double part =
+            static_cast<double>(missed.time_ms - since_ms) / static_cast<double>(now_ms - since_ms);
+        missed.total.bytes_in += part * in;
+        missed.total.bytes_out += part * out;
+      }
     }
   }
 }

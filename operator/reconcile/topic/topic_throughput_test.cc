@@ -66,5 +66,14 @@ TEST_F(TopicThroughputTest, StaysConstantThroughLeaderMovesAndRestarts) {
   EXPECT_EQ(Rates().bytes_in, 100) << "an old process that is seen for the first time";
 }
 
+TEST_F(TopicThroughputTest, AMissedPageDoesNotRaiseALaterRate) {
+  Measure({0}, {Page("a", 0)});
+  Measure({0});
+  for (int i = 2; i < 8; ++i) {
+    Measure({0}, {Page("a", 500 * i)});
+    EXPECT_EQ(Rates().bytes_in, 100) << i;
+  }
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
