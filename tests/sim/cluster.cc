@@ -59,8 +59,8 @@ size_t Cluster::controllers() const {
   return some == 0 ? size() : std::min(some, size());
 }
 
-ClusterOptions WithPingsForSomeSeeds(ClusterOptions options, uint64_t seed) {
-  for (int i = 0; seed % 4 != 1 && i < options.nodes; ++i)
+ClusterOptions WithPingsForMostSeeds(ClusterOptions options, uint64_t seed) {
+  for (int i = 0; seed % 8 == 0 && i < options.nodes; ++i)
     options.without_pings.insert(static_cast<size_t>(i));
   return options;
 }

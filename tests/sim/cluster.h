@@ -47,8 +47,8 @@ struct ClusterOptions {
   server::ConfigMap properties;  // Further broker properties, which override those of the simulation.
 };
 
-// Turns off the pings of all nodes for three of four seeds. Pings make quiet periods much slower to simulate.
-ClusterOptions WithPingsForSomeSeeds(ClusterOptions options, uint64_t seed);
+// Turns off the pings of all nodes for one of eight seeds, which can then afford the long quiet periods.
+ClusterOptions WithPingsForMostSeeds(ClusterOptions options, uint64_t seed);
 
 class Cluster {
  public:

@@ -280,9 +280,11 @@ void Faults::DrawOne(absl::Duration when) {
 
 // Schedules a quiet period and returns its length. The clients usually resume shortly before the next fault.
 absl::Duration Faults::ScheduleQuietPeriod(absl::Duration when) {
-  const bool long_one = world_.random().Chance(0.125);
-  const absl::Duration quiet = absl::Seconds(long_one ? world_.random().Between(600, 1200)  //
-                                                      : world_.random().Between(60, 240));
+  // Pings cause most of the work of an idle cluster.
+  int64_t seconds = world_.random().Between(15, 60);
+  if (!cluster_.options().without_pings.empty() || cluster_.size() == 1)
+    seconds *= world_.random().Chance(cluster_.size() == 1 ? 0.125 : 0.5) ? 20 : 4;
+  const absl::Duration quiet = absl::Seconds(seconds);
   const absl::Duration at_work = absl::Milliseconds(world_.random().Between(-500, 3000));
   At(when, fmt::format("the clients are mostly idle for {}", absl::FormatDuration(quiet)),
      [this] { control_.quiet = true; });

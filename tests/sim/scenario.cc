@@ -480,7 +480,7 @@ RunResult Run::Execute() {
 }  // namespace
 
 RunResult RunSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return Run(seed, WithPingsForSomeSeeds(std::move(options), seed), quiet).Execute();
+  return Run(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim

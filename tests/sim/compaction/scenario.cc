@@ -221,7 +221,7 @@ RunResult CompactionRun::Execute() {
 }  // namespace
 
 RunResult RunCompactionSeed(uint64_t seed, ClusterOptions options, QuietPeriods) {
-  return CompactionRun(seed, WithPingsForSomeSeeds(std::move(options), seed)).Execute();
+  return CompactionRun(seed, WithPingsForMostSeeds(std::move(options), seed)).Execute();
 }
 
 }  // namespace dohle::sim

@@ -260,7 +260,7 @@ RunResult GroupRun::Execute() {
 namespace dohle::sim {
 
 RunResult RunGroupSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return groups::GroupRun(seed, std::move(options), quiet).Execute();
+  return groups::GroupRun(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim

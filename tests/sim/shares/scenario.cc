@@ -350,7 +350,7 @@ RunResult ShareRun::Execute() {
 namespace dohle::sim {
 
 RunResult RunShareSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return shares::ShareRun(seed, WithPingsForSomeSeeds(std::move(options), seed), quiet).Execute();
+  return shares::ShareRun(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim

@@ -289,7 +289,7 @@ RunResult TransactionRun::Execute() {
 }  // namespace
 
 RunResult RunTransactionSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
-  return TransactionRun(seed, WithPingsForSomeSeeds(std::move(options), seed), quiet).Execute();
+  return TransactionRun(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
 }  // namespace dohle::sim
