@@ -5,27 +5,9 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/record.h"
-#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 
 namespace dohle::archive {
-namespace {
-
-constexpr Backoff kStoreBackoff{absl::Milliseconds(100), absl::Seconds(8)};
-constexpr int kFailuresBeforeReport = 3;
-constexpr absl::Duration kProbeInterval = absl::Seconds(55);
-constexpr absl::Duration kMaxRequestWait = absl::Seconds(8);
-constexpr size_t kMaxQueuedProposals = 1000;
-
-Status LostCommitsError(int64_t witnessed) {
-  return DataLossError(
-      "The journal has lost commits, because a broker has seen {}, which the bucket lacks. Restore the "
-      "journal, and restart the controllers. To continue without those commits, stop all nodes, and "
-      "then start them again.",
-      JournalKey(kCommitPrefix, witnessed));
-}
-
-}  // namespace
 
 env::Task<Status> ActiveJournal::ConfirmLeadership(const ArchiveAnchor* anchor) {
   metadata::VersionedRecord record{kafka::NoOpRecord()};
@@ -36,7 +18,7 @@ env::Task<Status> ActiveJournal::ConfirmLeadership(const ArchiveAnchor* anchor) 
   bool in_term = false;
   const auto decide = [&](const metadata::WriteContext& context) {
     // The first records of a new cluster must be the controller's.
-    in_term = context.epoch == term_.epoch && context.image.features.metadata_version() > 0;
+    in_term = context.epoch == period_.epoch && context.image.features.metadata_version() > 0;
     metadata::EncodedRecords records;
     if (in_term) records.push_back(kafka::EncodeMetadataRecord(record.record, record.version));
     return records;
@@ -54,7 +36,7 @@ CommitHeader ActiveJournal::NextHeader() const {
           .previous_id = last.id,
           .cluster_id = options_.cluster_id,
           .owner = options_.owner,
-          .controller_epoch = term_.epoch,
+          .controller_epoch = period_.epoch,
           .metadata_offset = image()->provenance.end_offset(),
           .time_ms = env_.clock.WallTimeMs(),
           .age_ms = last.age_ms,
@@ -63,7 +45,7 @@ CommitHeader ActiveJournal::NextHeader() const {
 
 env::Task<Status> ActiveJournal::StageTakeover() {
   // This needs no store, so that the metadata of a copy cannot grow before the end of the term is recorded.
-  if (const ArchiveAnchor ended = WithEndOfWriter(AnchorOf(*image()), term_); ended != AnchorOf(*image())) {
+  if (const ArchiveAnchor ended = WithEndOfWriter(AnchorOf(*image()), period_); ended != AnchorOf(*image())) {
     const Status recorded = co_await ConfirmLeadership(&ended);
     if (!recorded.ok()) co_return recorded;
   }
@@ -72,23 +54,22 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   // sequence of the takeover. The image is therefore never older than the catalog.
   Status status = co_await ConfirmLeadership();
   if (!status.ok()) co_return status;
-  DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, takeover_.Plan(loaded.state, term_, *image()));
+  DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, takeover_.Plan(loaded.state, period_, *image()));
   const CommitHeader& last = loaded.state.last;
   if (last.sequence < 0) status = co_await takeover_.CheckPrefixIsEmpty();
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
-  if (last.sequence >= 0 && witnessed_[last.archive_id] > last.sequence)
-    co_return LostCommitsError(witnessed_[last.archive_id]);
+  DOHLE_CO_RETURN_IF_ERROR(term_.CheckNoLostCommits(last));
   // The anchor precedes the commit, so that a successor can continue after a crash between the two. A new journal
   // keeps a tentative id, because the first commit of a predecessor may still arrive.
   const ArchiveAnchor before = AnchorOf(*image());
   Uuid archive_id = last.archive_id;
   if (last.sequence < 0) archive_id = Uuid::Parse(before.id).value_or(env_.random.NextUuid());
-  const ArchiveAnchor anchor{ToString(archive_id), before.confirmed, term_.epoch};
+  const ArchiveAnchor anchor{ToString(archive_id), before.confirmed, period_.epoch};
   status = co_await ConfirmLeadership(&anchor);
   if (!status.ok()) co_return status;
   // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
-  if (!running()) co_return UnavailableError("The active controller is changing.");
+  if (!term_.running()) co_return UnavailableError("The active controller is changing.");
   for (const TopicId& id : takeover.stray_topics) {
     log::Warning(
         "archive",
@@ -115,50 +96,48 @@ env::Task<Status> ActiveJournal::TakeOver() {
     co_return UnavailableError("Another controller is still writing the journal.");
   }
   if (!commit.ok()) co_return commit.status();
-  DOHLE_CHECK(!has_taken_over() && commit->header.controller_epoch == term_.epoch);
-  takeover_sequence_ = commit->header.sequence;
+  term_.OnTakeover(commit->header, env_.clock.Now());
   feed_.Add(*std::move(commit));
   unusable_objects_ = DescribeUnusableObjects(writer_.state().catalog, *image());
   takeover_.Finish();
   window_.emplace(options_, store_, writer_, env_.clock);
   collector_.emplace(options_, store_, writer_, env_, std::bind_front(&ActiveJournal::MayDelete, this));
-  next_probe_ = env_.clock.Now() + kProbeInterval;
   log::Info("archive", "This controller writes the journal at {} from the sequence {} on.", options_.url,
-            takeover_sequence_);
+            term_.takeover_sequence());
   co_return OkStatus();
 }
 
 env::Task<Status> ActiveJournal::StageProposals() {
-  staged_ = std::exchange(queued_, {});
-  const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, staged_);
-  if (!checks.store_error.ok()) next_probe_ = env_.clock.Now();
-  if (!running()) co_return OkStatus();
+  const Proposals proposals = term_.BeginCommit();
+  const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, proposals);
+  if (!checks.store_error.ok()) term_.RequestProbe(env_.clock.Now());
+  if (!term_.running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();
   const RestoreDemands demands = options_.restore_demands(*metadata);
   JournalCommit commit{.header = NextHeader(), .findings = checker_.TakeFindings()};
   // With a backup, only a round removes topics, because its point may still have them.
   if (!options_.backup_retention && !demands.metadata_incomplete)
     commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
-  AcceptProposals(staged_, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
+  AcceptProposals(proposals, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
   const bool window_changes = window_->Prepare(demands, commit);
   const bool needed = window_changes || commit.point || !commit.changes.empty() || !commit.findings.empty() ||
                       !commit.removed_topics.empty() || writer_.needs_commit() || collector_->needs_commit();
   const Status staged = needed ? writer_.Stage(commit) : OkStatus();
-  if (!staged.ok()) staged_.clear();
+  if (!staged.ok()) term_.EndCommit(/*decided=*/false);
   co_return staged;
 }
 
 env::Task<Status> ActiveJournal::CommitOrProbe() {
   // After a failure, the bucket may have been emptied or replaced, so nothing is written before it has been
   // checked.
-  if (commit_failures_.count > 0 || env_.clock.Now() >= next_probe_) {
+  if (term_.NeedsProbe(env_.clock.Now())) {
     feed_.DropUnusedCheckpoint();
     Status status = co_await writer_.CheckOwnership();
     if (status.ok() && !writer_.has_staged()) status = co_await writer_.CheckStore();
     if (!status.ok()) co_return status;
-    next_probe_ = env_.clock.Now() + kProbeInterval;
+    term_.OnProbe(env_.clock.Now());
   }
-  const ArchiveAnchor anchor{ToString(writer_.state().last.archive_id), /*confirmed=*/true, term_.epoch};
+  const ArchiveAnchor anchor{ToString(writer_.state().last.archive_id), /*confirmed=*/true, period_.epoch};
   if (AnchorOf(*image()) != anchor) {
     // The administrator may have deleted the setting in order to give up an archive that no longer exists.
     Status status = co_await writer_.CheckOwnership();
@@ -169,8 +148,8 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
     const Status staged = co_await StageProposals();
     if (!staged.ok()) co_return staged;
   }
-  if (!running()) co_return halted_;
-  ready_ = true;
+  term_.OnAnchored();
+  if (!term_.running()) co_return term_.halt();
   if (writer_.has_staged()) {
     DOHLE_CO_ASSIGN_OR_RETURN(JournalObject commit, co_await writer_.Flush());
     feed_.Add(std::move(commit));
@@ -178,26 +157,26 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
     window_->OnCommit();
     wake_.Notify();  // A topic in the commit may have been deleted during the write.
   }
-  for (const auto& proposal : std::exchange(staged_, {})) proposal->done = true;
+  term_.EndCommit(/*decided=*/true);
   co_return OkStatus();
 }
 
 env::Task<void> ActiveJournal::CommitLoop() {
-  while (running() && takeover_.MustWait(*image())) co_await wake_.WaitFor(kProbeInterval);
-  while (running()) {
+  while (term_.running() && takeover_.MustWait(*image())) co_await wake_.WaitFor(kProbeInterval);
+  while (term_.running()) {
     const env::MonotonicTime began = env_.clock.Now();
     Status status;
-    if (!has_taken_over()) status = co_await TakeOver();
+    if (term_.state() == JournalTerm::State::kTakingOver) status = co_await TakeOver();
     if (status.ok()) status = co_await CommitOrProbe();
-    co_await RecordAttempt(status, began, commit_failures_);
-    if (status.ok()) co_await wake_.WaitFor(next_probe_ - env_.clock.Now());
+    co_await RecordAttempt(Loop::kCommits, status, began);
+    if (status.ok()) co_await wake_.WaitFor(term_.next_probe() - env_.clock.Now());
   }
 }
 
 env::Task<void> ActiveJournal::MaintenanceLoop() {
   Status last_pass;
-  while (running()) {
-    const bool possible = ready_ && commit_failures_.lasting.ok();
+  while (term_.running()) {
+    const bool possible = term_.may_maintain();
     const absl::Duration until_pass =
         possible ? collector_->next_pass() - env_.clock.Now() : absl::InfiniteDuration();
     const bool pass_is_due = until_pass <= absl::ZeroDuration();
@@ -217,15 +196,15 @@ env::Task<void> ActiveJournal::MaintenanceLoop() {
     wake_checker_.Notify();
     if (status.ok() && pass_is_due)
       status = co_await window_->FindNextStart(options_.restore_demands(*image()));
-    if (ProblemOf(status) == ArchiveProblem::kWrongArchive) next_probe_ = env_.clock.Now();
+    if (ProblemOf(status) == ArchiveProblem::kWrongArchive) term_.RequestProbe(env_.clock.Now());
     wake_.Notify();
-    co_await RecordAttempt(status, began, maintenance_failures_);
+    co_await RecordAttempt(Loop::kMaintenance, status, began);
   }
 }
 
 env::Task<void> ActiveJournal::CheckLoop() {
-  while (running()) {
-    if (!ready_ || !commit_failures_.lasting.ok()) {
+  while (term_.running()) {
+    if (!term_.may_maintain()) {
       const auto changed = changed_;
       co_await changed->SleepFor(absl::InfiniteDuration());
       continue;
@@ -236,76 +215,31 @@ env::Task<void> ActiveJournal::CheckLoop() {
   }
 }
 
-env::Task<void> ActiveJournal::RecordAttempt(Status status, env::MonotonicTime began, Failures& failures) {
-  const bool fenced = has_taken_over() && ProblemOf(status) == ArchiveProblem::kForeignOwner;
-  failures.count = status.ok() ? 0 : failures.count + 1;
-  Status confirmed;
-  const bool timed_out = !status.ok() && env_.clock.Now() - began > kMaxRequestWait;
-  const bool lasts = fenced || timed_out || failures.count >= kFailuresBeforeReport;
-  // A deposed controller is expected to meet the objects of its successor, which is no reason for an alert.
-  if (lasts) confirmed = co_await ConfirmLeadership();
-  if (status.ok() || (lasts && confirmed.ok())) failures.lasting = status;
-  if (fenced && confirmed.ok()) halted_ = status;
-  if (!commit_failures_.lasting.ok()) queued_.clear();
-  const ArchiveHealth after = Health();
-  if (after.problem != ArchiveProblem::kUnknown &&
-      std::exchange(logged_problem_, after.problem) != after.problem) {
-    if (after.ok()) {
-      log::Info("archive", "The archive at {} is usable again.", options_.url);
-    } else {
-      log::Warning("archive", "{}", after.message);
-    }
-  }
-  NotifyChange();
-  if (!status.ok()) co_await stop_.SleepFor(kStoreBackoff.Delay(failures.count - 1));
+env::Task<void> ActiveJournal::RecordAttempt(Loop loop, Status status, env::MonotonicTime began) {
+  const JournalTerm::Attempt attempt{loop, std::move(status), env_.clock.Now() - began};
+  bool proven = false;
+  if (term_.NeedsProof(attempt)) proven = (co_await ConfirmLeadership()).ok();
+  const absl::Duration backoff = term_.OnAttempt(attempt, proven);
+  AnnounceChange();
+  if (!attempt.status.ok()) co_await stop_.SleepFor(backoff);
 }
 
 ArchiveHealth ActiveJournal::Health() const {
-  Status status = halted_;
-  status.Update(commit_failures_.lasting);
-  // While a rolling restart enables object storage, such brokers are expected, and no topic can be tiered
-  // yet.
-  if (!writer_.state().catalog.topics.empty()) status.Update(CheckAllBrokersRead(*image()));
-  if (!status.ok()) return HealthOf(status, options_.url);
-  if (!ready_)
-    return {ArchiveProblem::kUnknown,
-            fmt::format("The controller is still loading the journal from {}.", options_.url)};
-  status = maintenance_failures_.lasting;
-  status.Update(unusable_objects_);
-  status.Update(collector_->damage());
-  status.Update(collector_->deletion_error());
-  ArchiveHealth health = HealthOf(status, options_.url);
-  health.only_maintenance = !health.ok();
-  return health;
+  // While a rolling restart enables object storage, brokers without it are expected, and no topic can be tiered yet.
+  const Status readers = writer_.state().catalog.topics.empty() ? OkStatus() : CheckAllBrokersRead(*image());
+  Status objects = unusable_objects_;
+  if (collector_) objects.Update(collector_->damage());
+  if (collector_) objects.Update(collector_->deletion_error());
+  return term_.Health(readers, objects);
 }
 
 bool ActiveJournal::MayDelete(const PartitionId* partition) const {
-  if (!running() || writer_.needs_commit()) return false;
-  const metadata::ImagePtr metadata = image();
-  for (const auto& [id, broker] : metadata->cluster.brokers) {
-    const auto report = records_missing_.find(id);
-    if (report == records_missing_.end() ? !broker.fenced : report->second) return false;
-  }
-  // Only a leader would report that it relies on the chunk.
-  const metadata::TopicImage* topic =
-      partition == nullptr ? nullptr : metadata->topics.Find(partition->topic_id);
-  const auto* registration = topic == nullptr ? nullptr : topic->Partition(partition->index);
-  return registration == nullptr || registration->leader != kNoNode;
+  return !writer_.needs_commit() && term_.MayDelete(*image(), partition);
 }
 
 Status ActiveJournal::CheckServing() const {
   if (stop_.stopped()) return UnavailableError("The active controller is changing.");
-  if (ready_ && halted_.ok() && ProblemOf(commit_failures_.lasting) != ArchiveProblem::kWrongArchive)
-    return OkStatus();
-  return UnavailableError("{}", Health().message);
-}
-
-bool ActiveJournal::TruncationInDoubt() const {
-  const auto truncates = [](const std::shared_ptr<Proposal>& proposal) {
-    return std::ranges::any_of(proposal->changes,
-                               [](const LogChange& change) { return change.truncate_to.has_value(); });
-  };
-  return std::ranges::any_of(staged_, truncates) || std::ranges::any_of(queued_, truncates);
+  return term_.Serves() ? OkStatus() : UnavailableError("{}", Health().message);
 }
 
 env::Task<CatalogResponse> ActiveJournal::Serve(CatalogRequest request) {
@@ -318,24 +252,12 @@ env::Task<CatalogResponse> ActiveJournal::Serve(CatalogRequest request) {
 
 env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse* response) {
   const env::MonotonicTime deadline = env_.clock.Now() + kMaxRequestWait;
-  const CommitHeader& known = request.known;
-  // A catalog from another term may be that of a successor, which this controller must not replace with its
-  // own.
-  const bool other_term = known.sequence < 0 || known.controller_epoch != term_.epoch;
-  if (request.fresh || !request.changes.empty() || other_term) {
-    const Status confirmed = co_await ConfirmLeadership();
-    if (!confirmed.ok()) co_return confirmed;
-  }
-  const bool is_witness = other_term && ToString(known.archive_id) == AnchoredArchiveId(*image());
-  if (is_witness) witnessed_[known.archive_id] = std::max(witnessed_[known.archive_id], known.sequence);
-  if (!other_term && image()->cluster.brokers.Contains(request.broker))
-    records_missing_[request.broker] = request.records_missing;
-  const auto is_ready = [&] { return ready_; };
+  if (term_.NeedsProof(request)) DOHLE_CO_RETURN_IF_ERROR(co_await ConfirmLeadership());
+  const JournalTerm::State before = term_.state();
+  term_.OnRequest(request, *image());
+  if (term_.state() != before) AnnounceChange();
+  const auto is_ready = [&] { return term_.state() == JournalTerm::State::kServing; };
   co_await WaitUntil(is_ready, deadline);
-  if (ready_ && halted_.ok() && is_witness && known.sequence >= takeover_sequence_) {
-    halted_ = LostCommitsError(known.sequence);
-    log::Error("archive", "{}", Health().message);
-  }
   DOHLE_CO_RETURN_IF_ERROR(CheckServing());
   for (const PackId& id : request.suspects) checker_.Suspect(id);
   if (!request.suspects.empty()) wake_checker_.Notify();
@@ -347,11 +269,7 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
     response->results = decided.ok() ? proposal->results : std::vector(results, decided);
   }
   if (request.fresh) {
-    // A replica must not drop records on the strength of chunks that the journal may no longer name.
-    // Nor may a refill end below records that the journal may be about to name.
-    const auto is_settled = [&] {
-      return !TruncationInDoubt() && !ChangesRefilledPartition(staged_, *image());
-    };
+    const auto is_settled = [&] { return term_.IsSettled(*image()); };
     co_await WaitUntil(is_settled, deadline);
     if (!is_settled())
       co_return UnavailableError("A change of the archive at {} is not confirmed yet.", options_.url);
@@ -368,7 +286,7 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
 }
 
 env::Task<Status> ActiveJournal::Propose(std::shared_ptr<Proposal> proposal, env::MonotonicTime deadline) {
-  if (commit_failures_.lasting.ok() && queued_.size() < kMaxQueuedProposals) queued_.push_back(proposal);
+  term_.Enqueue(proposal);
   wake_.Notify();
   const auto is_done = [&] { return proposal->done; };
   co_await WaitUntil(is_done, deadline);
@@ -378,10 +296,8 @@ env::Task<Status> ActiveJournal::Propose(std::shared_ptr<Proposal> proposal, env
 
 StatusOr<Catalog> ActiveJournal::SettledCatalog() const {
   DOHLE_RETURN_IF_ERROR(CheckServing());
-  if (!commit_failures_.lasting.ok()) return UnavailableError("{}", Health().message);
-  const auto is_round = [](const auto& proposal) { return proposal->round.has_value(); };
-  if (std::ranges::any_of(staged_, is_round) || std::ranges::any_of(queued_, is_round) ||
-      (options_.backup_retention && !window_->has_base()))
+  if (!term_.commits_work()) return UnavailableError("{}", Health().message);
+  if (term_.RoundInDoubt() || (options_.backup_retention && !window_->has_base()))
     return UnavailableError("The controller is still writing the journal at {}.", options_.url);
   return writer_.state().catalog;
 }
@@ -392,7 +308,7 @@ env::Task<StatusOr<RestorePoint>> ActiveJournal::CommitRound(RoundCommit round) 
   DOHLE_CO_ASSIGN_OR_RETURN(const Catalog catalog, SettledCatalog());
   if (!options_.backup_retention || options_.restore_demands(*round.image).metadata_incomplete)
     co_return UnavailableError("The backup is disabled, or the cluster's metadata is still being restored.");
-  if (round.catalog_sequence < takeover_sequence_ ||
+  if (round.catalog_sequence < term_.takeover_sequence() ||
       (catalog.point && round.catalog_sequence < catalog.point->sequence))
     co_return MakeStatus(StatusCode::kAborted, "The round is based on an outdated catalog.");
   const auto proposal = std::make_shared<Proposal>(Proposal{.round = std::move(round)});
@@ -424,25 +340,37 @@ StatusOr<PointHold> ActiveJournal::Hold(int64_t point) {
 }
 
 void ActiveJournal::Suspect(UnusableObject entry) {
-  if (!ready_) return;
+  if (term_.state() != JournalTerm::State::kServing) return;
   checker_.Suspect(std::move(entry));
   wake_checker_.Notify();
 }
 
 env::Task<void> ActiveJournal::WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline) {
-  while (!condition() && running() && commit_failures_.lasting.ok() && env_.clock.Now() < deadline) {
+  while (!condition() && term_.running() && term_.commits_work() && env_.clock.Now() < deadline) {
     const auto changed = changed_;
     co_await changed->SleepFor(deadline - env_.clock.Now());
   }
 }
 
-void ActiveJournal::NotifyChange() { std::exchange(changed_, std::make_shared<env::StopSignal>())->Stop(); }
+void ActiveJournal::AnnounceChange() {
+  const ArchiveHealth health = Health();
+  if (health.problem != ArchiveProblem::kUnknown &&
+      std::exchange(logged_problem_, health.problem) != health.problem) {
+    if (health.ok()) {
+      log::Info("archive", "The archive at {} is usable again.", options_.url);
+    } else {
+      log::Warning("archive", "{}", health.message);
+    }
+  }
+  std::exchange(changed_, std::make_shared<env::StopSignal>())->Stop();
+}
 
 void ActiveJournal::Stop() {
+  term_.End();
   stop_.Stop();
   wake_.Notify();
   wake_checker_.Notify();
-  NotifyChange();
+  changed_->Stop();
 }
 
 }  // namespace dohle::archive

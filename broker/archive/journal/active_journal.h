@@ -1,17 +1,16 @@
 // Runs the journal for one term of the active controller. It takes the journal over, commits the leaders'
-// changes, removes the logs of deleted topics, and serves the catalog. All methods must run on the first
-// executor.
+// changes, removes the logs of deleted topics, and serves the catalog. It performs the I/O for the
+// decisions of JournalTerm. All methods must run on the first executor.
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "broker/archive/journal/catalog_feed.h"
+#include "broker/archive/journal/journal_term.h"
 #include "broker/archive/journal/object_checker.h"
-#include "broker/archive/journal/proposals.h"
 #include "broker/archive/journal/takeover.h"
 #include "broker/archive/journal/window_keeper.h"
 #include "broker/metadata/metadata_log.h"
@@ -23,10 +22,10 @@ namespace dohle::archive {
 class ActiveJournal {
  public:
   // The references must outlive this object, which must outlive its tasks.
-  ActiveJournal(const JournalOptions& options, ControllerTerm term, object_store::ObjectStore& store,
+  ActiveJournal(const JournalOptions& options, ControllerTerm period, object_store::ObjectStore& store,
                 metadata::MetadataLog& log, env::Env& env)
       : options_(options),
-        term_(term),
+        period_(period),
         store_(store),
         log_(log),
         env_(env),
@@ -57,14 +56,8 @@ class ActiveJournal {
   void Suspect(UnusableObject entry);
 
  private:
-  // The recent results of a loop.
-  struct Failures {
-    int count = 0;
-    Status lasting;  // It is OK until several attempts in a row, or a slow one, have failed.
-  };
+  using Loop = JournalTerm::Attempt::Loop;
 
-  bool has_taken_over() const { return collector_.has_value(); }
-  bool running() const { return !stop_.stopped() && halted_.ok(); }
   metadata::ImagePtr image() const { return log_.cache().Current(); }
   ArchiveHealth Health() const;
 
@@ -75,12 +68,12 @@ class ActiveJournal {
   env::Task<Status> TakeOver();
   // Returns the header of the next commit.
   CommitHeader NextHeader() const;
-  // Moves the queued proposals to `staged_`, and stages a commit if they, deleted topics or the window need one.
+  // Stages a commit if the waiting proposals, deleted topics or the window need one.
   env::Task<Status> StageProposals();
   // Writes one commit, or else checks the store if that is due.
   env::Task<Status> CommitOrProbe();
   // Updates the health after an attempt that started at `began`, and backs off after a failure.
-  env::Task<void> RecordAttempt(Status status, env::MonotonicTime began, Failures& failures);
+  env::Task<void> RecordAttempt(Loop loop, Status status, env::MonotonicTime began);
   bool MayDelete(const PartitionId* partition) const;
 
   env::Task<Status> Answer(CatalogRequest request, CatalogResponse* response);
@@ -88,14 +81,14 @@ class ActiveJournal {
   env::Task<Status> Propose(std::shared_ptr<Proposal> proposal, env::MonotonicTime deadline);
   // Returns why brokers must not rely on the catalog now, or OK.
   Status CheckServing() const;
-  bool TruncationInDoubt() const;
   // Waits until `condition` holds, commits fail persistently, or `deadline` passes.
   env::Task<void> WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline);
-  // Wakes the tasks that sleep on `changed_`.
-  void NotifyChange();
+  // Logs a change of the health, and wakes the tasks that sleep on `changed_`.
+  void AnnounceChange();
 
   const JournalOptions& options_;
-  const ControllerTerm term_;
+  const ControllerTerm period_;
+  JournalTerm term_{options_.url, period_.epoch};
   object_store::ObjectStore& store_;
   metadata::MetadataLog& log_;
   env::Env& env_;
@@ -106,19 +99,8 @@ class ActiveJournal {
   std::optional<WindowKeeper> window_;
   std::optional<GarbageCollector> collector_;
   CatalogFeed feed_;
-  int64_t takeover_sequence_ = -1;
-  bool ready_ = false;  // True once the takeover is durable and the metadata names the archive.
-  Proposals queued_;
-  Proposals staged_;
-  // The highest sequence of each archive that a broker has received from an earlier controller.
-  std::map<Uuid, int64_t> witnessed_;
-  std::map<NodeId, bool> records_missing_;  // The last report of each broker that has this term's catalog.
-  env::MonotonicTime next_probe_;
   std::string round_problem_;
-  Failures commit_failures_;
-  Failures maintenance_failures_;
   ArchiveProblem logged_problem_ = ArchiveProblem::kNone;
-  Status halted_;  // The reason why this controller must not use the archive for the rest of its term.
   env::AutoResetEvent wake_;
   env::AutoResetEvent wake_checker_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();
