@@ -1,5 +1,6 @@
 // Performs the steps that planner.h chooses for one replica. A pass observes the replica, plans and acts, until nothing
 // is left to do. An upload or a recall runs beside the passes, so that retention and the metrics never wait for it.
+// worker_state.h decides when these things happen.
 //
 // All calls must be made on the first executor of the environment. The worker must be owned by a shared_ptr.
 #pragma once
@@ -12,6 +13,7 @@
 #include "broker/archive/tiering/tiering_metrics.h"
 #include "broker/archive/tiering/transfers.h"
 #include "broker/archive/tiering/upload_probe.h"
+#include "broker/archive/tiering/worker_state.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/running_tasks.h"
 
@@ -58,38 +60,23 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
  private:
   class Signals;
 
-  // The consecutive failures of an activity.
-  struct Failures {
-    int count = 0;
-    env::MonotonicTime retry_at;
-    std::optional<TieringProblem> problem;  // It is set once the failures have persisted.
-  };
-  // The state of the replica before the last refresh of the catalog, and the ArchivedLog::sequence after it.
-  struct Refreshed {
-    LeaderEpoch leader_epoch;
-    std::shared_ptr<const storage::LogConfig> config;
-    int64_t sequence;
-    int64_t recorded_sequence = -1;  // The sequence that the log has been given since then.
-  };
-  enum class TransferState : uint8_t { kIdle, kRunning, kUploaded };
-
-  bool ended() const { return closed_ || context_.stop.stopped(); }
-
   env::Task<void> Pass(std::shared_ptr<PartitionWorker> self, env::RunningTasks::Hold);
-  // These methods return true if the pass must observe the replica again.
-  env::Task<StatusOr<bool>> Advance();
-  // `unusable` is the result of FirstUnusableChunk().
-  env::Task<StatusOr<bool>> Synchronize(const replica::ObservedLog& log, const ArchivedLog& archived,
-                                        const Chunk* unusable);
-  env::Task<StatusOr<bool>> Perform(TieringStep step, const replica::ObservedLog& log,
-                                    const ArchivedLog& archived);
-  env::Task<StatusOr<bool>> ContinueTransfer(TieringStep step, const replica::ObservedLog& log,
-                                             LogChange change);
-
+  env::Task<StatusOr<StepResult>> Step();
   // Observes the replica, and attaches the reader if it is tiered.
   env::Task<StatusOr<replica::ObservedLog>> Observe();
+  // Makes the replica and the catalog know each other. `unusable` is the result of FirstUnusableChunk().
+  env::Task<StatusOr<StepResult>> Synchronize(const replica::ObservedLog& log, const ArchivedLog& archived,
+                                              const Chunk* unusable, bool in_doubt);
+  // Returns the next step, and reports its problems. `catalog` may be null.
+  TieringStep Plan(const replica::ObservedLog& log, const Catalog* catalog, const ArchivedLog& archived,
+                   int64_t now_ms);
+  env::Task<StatusOr<StepResult>> Perform(TieringStep step, const replica::ObservedLog& log,
+                                          const ArchivedLog& archived, LogChange change);
+  env::Task<StatusOr<StepResult>> ContinueTransfer(TieringStep step, const replica::ObservedLog& log,
+                                                   LogChange change);
   env::Task<void> RunTransfer(std::shared_ptr<PartitionWorker> self, env::RunningTasks::Hold);
-  void RecordFailure(Failures& failures, const Status& error, TieringProblem problem);
+  // Logs the last of `failures` if they have persisted.
+  void LogFailures(const WorkerFailures& failures) const;
   void PublishReport();
 
   WorkerContext& context_;
@@ -100,27 +87,8 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   std::shared_ptr<DropGuard> guard_;
   std::shared_ptr<ChunkRepair> repair_;
 
-  // A pass starts when one of these values changes.
-  LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
-  std::shared_ptr<const storage::LogConfig> config_;
-  int64_t seen_sequence_ = -1;
-  uint64_t seen_changes_ = 0;
-
-  bool closed_ = false;
-  bool dormant_ = false;  // True if the topic is not tiered and has no chunks.
-  bool in_pass_ = false;
-  bool repeat_pass_ = false;  // True if a transfer has ended during the pass.
-  env::MonotonicTime retention_at_;
-  PlanOptions plan_options_;
-  std::optional<Refreshed> refreshed_;
-  Failures pass_failures_;
-
-  Transfer transfer_;
-  TransferState transfer_state_ = TransferState::kIdle;
-  bool chunk_refused_ = false;  // True from the refusal of a chunk until an empty commit has succeeded.
-  int refusals_ = 0;            // The number of chunks in a row that the controller has refused.
-  env::MonotonicTime uploaded_at_;
-  Failures transfer_failures_;
+  PassState passes_{context_.options};
+  TransferState transfers_;
 
   std::optional<DirectoryId> directory_id_;  // The directory whose path is in the report.
   PartitionReport report_;                   // Its problem comes from the last plan.
