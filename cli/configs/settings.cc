@@ -8,10 +8,7 @@
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
 #include "lib/base/java_text.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
-#include "lib/kafka/messages/incremental_alter_configs_request.h"
-#include "lib/kafka/messages/incremental_alter_configs_response.h"
+#include "lib/kafka/client/config_requests.h"
 
 namespace dohle::cli {
 namespace {
@@ -48,17 +45,10 @@ Route RouteFor(const ConfigResource& resource) {
   return is_node && id ? Route::Broker(NodeId(*id)) : Route::Any();
 }
 
-StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, const ConfigResource& resource,
-                                       bool all) {
-  kafka::DescribeConfigsRequest request;
-  request.include_synonyms = true;
-  request.resources.push_back({static_cast<int8_t>(resource.kind), resource.name, std::nullopt});
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::DescribeConfigsResponse>(route, std::move(request)));
-  if (response.message.results.size() != 1) return absl::UnavailableError("the response has no result");
-  DOHLE_RETURN_IF_ERROR(StatusIn(response.message.results[0]));
+SettingsByName SettingsIn(const kafka::client::DescribedConfigs& described, const ConfigResource& resource,
+                          bool all) {
   SettingsByName settings;
-  for (const auto& config : response.message.results[0].configs) {
+  for (const auto& config : described.configs) {
     const auto index = static_cast<uint8_t>(config.config_source);
     const std::string_view source = kSettingSources[index < std::size(kSettingSources) ? index : 0];
     if (!all && source != OwnSource(resource)) continue;
@@ -72,6 +62,19 @@ StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, con
     }
     settings.emplace(config.name.view(), std::move(setting));
   }
+  return settings;
+}
+
+StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, const ConfigResource& resource,
+                                       bool all) {
+  DOHLE_ASSIGN_OR_RETURN(ClusterClient * client, session.Connect());
+  const kafka::client::ConfigQuery query{
+      .route = route, .type = static_cast<int8_t>(resource.kind), .names = {resource.name}, .synonyms = true};
+  SettingsByName settings;
+  const auto visit = [&](size_t, const kafka::client::DescribedConfigs& described) {
+    settings = SettingsIn(described, resource, all);
+  };
+  DOHLE_RETURN_IF_ERROR(session.Wait(DescribeResourceConfigs(*client, query, visit)).front());
   return settings;
 }
 
@@ -129,20 +132,12 @@ Table SettingsTable(const std::vector<Setting>& settings) {
 
 Status AlterSettings(Session& session, const ConfigResource& resource,
                      const std::vector<SettingChange>& changes) {
-  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  kafka::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({static_cast<int8_t>(resource.kind), resource.name, {}});
-  for (const SettingChange& change : changes)
-    request.resources[0].configs.push_back({change.name, change.value ? kSet : kDelete, change.value});
+  kafka::client::ConfigAlteration alteration{static_cast<int8_t>(resource.kind), resource.name};
+  for (const SettingChange& change : changes) alteration.changes.emplace_back(change.name, change.value);
   const Route route = RouteFor(resource);
-  DOHLE_RETURN_IF_ERROR(
-      RetryAction(session, "change the settings of " + ResourceText(resource), [&](ClusterClient&) -> Status {
-        DOHLE_ASSIGN_OR_RETURN(const auto response,
-                               session.Call<kafka::IncrementalAlterConfigsResponse>(route, request));
-        if (response.message.responses.size() != 1)
-          return absl::UnavailableError("the response has no result");
-        return StatusIn(response.message.responses[0]);
-      }));
+  DOHLE_RETURN_IF_ERROR(RetryAction(
+      session, "change the settings of " + ResourceText(resource),
+      [&](ClusterClient& client) { return session.Wait(AlterOneResource(client, route, alteration)); }));
   if (resource.kind == Kind::kLogger) return OkStatus();  // Log levels do not pass through the controller.
   AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
     if (route.kind == Route::Kind::kBroker && route.broker != broker) return true;

@@ -37,10 +37,12 @@ class ItemResults {
 
   // Records that the item at `index` is requested under `key`, which must stay valid.
   void Expect(Key key, size_t index) { indexes_[key] = index; }
-  // Stores a result, unless its key was not requested.
-  void Set(Key key, Result result) {
+  // Stores a result and returns the index of its item, unless its key was not requested.
+  std::optional<size_t> Set(Key key, Result result) {
     const auto found = indexes_.find(key);
-    if (found != indexes_.end()) results_[found->second] = std::move(result);
+    if (found == indexes_.end()) return std::nullopt;
+    results_[found->second] = std::move(result);
+    return found->second;
   }
 
   std::vector<Result> Finish() { return std::move(results_); }

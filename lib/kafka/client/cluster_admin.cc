@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <tuple>
 
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/add_raft_voter_request.h"
 #include "lib/kafka/messages/add_raft_voter_response.h"
@@ -14,14 +16,10 @@
 #include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/elect_leaders_request.h"
 #include "lib/kafka/messages/elect_leaders_response.h"
-#include "lib/kafka/messages/incremental_alter_configs_request.h"
-#include "lib/kafka/messages/incremental_alter_configs_response.h"
 #include "lib/kafka/messages/list_partition_reassignments_request.h"
 #include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/remove_raft_voter_request.h"
@@ -58,6 +56,28 @@ template <typename... Codes>
 Status Ignoring(const Status& status, Codes... ignored) {
   const std::optional<ErrorCode> error = KafkaError(status);
   return ((error == ignored) || ...) ? OkStatus() : status;
+}
+
+// Returns the values of a broker, or the cluster-wide ones for kNoNode. If `source` is set, it omits all others.
+env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerResource(ClusterClient& client,
+                                                                               NodeId broker,
+                                                                               std::vector<std::string> keys,
+                                                                               std::optional<int8_t> source) {
+  ConfigQuery query{broker == kNoNode ? Route::Any() : Route::Broker(broker),
+                    static_cast<int8_t>(ConfigChange::Kind::kBroker),
+                    {broker == kNoNode ? std::string() : std::to_string(broker.value())},
+                    std::move(keys)};
+  std::map<std::string, std::string> values;
+  ConfigVisitor visit = [&values, source](size_t, const DescribedConfigs& described) {
+    for (const auto& config : described.configs) {
+      if (config.value && (!source || config.config_source == *source))
+        values.emplace(config.name.view(), View(config.value));
+    }
+  };
+  const std::vector<Status> statuses =
+      co_await DescribeResourceConfigs(client, std::move(query), std::move(visit));
+  DOHLE_CO_RETURN_IF_ERROR(statuses.front());
+  co_return values;
 }
 
 }  // namespace
@@ -123,71 +143,33 @@ env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassign
 
 env::Task<std::vector<StatusOr<std::string>>> ClusterAdmin::DescribeTopicConfig(
     std::vector<std::string> topics, std::string key) {
-  ItemResults<StatusOr<std::string>> values(topics.size());
-  for (const Slice slice : SplitByCount(topics.size())) {
-    DescribeConfigsRequest request;
-    for (size_t i = slice.begin; i < slice.end; ++i) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kTopic);
-      resource.resource_name = topics[i];
-      resource.configuration_keys.emplace();
-      resource.configuration_keys->emplace_back(Text(key));
-      values.Expect(topics[i], i);
+  std::vector<StatusOr<std::string>> values(topics.size(),
+                                            UnavailableError("the broker does not report {}", key));
+  ConfigQuery query{
+      .type = static_cast<int8_t>(ConfigChange::Kind::kTopic), .names = std::move(topics), .keys = {key}};
+  ConfigVisitor visit = [&values, &key](size_t index, const DescribedConfigs& described) {
+    for (const auto& config : described.configs) {
+      if (config.name.view() == key) values[index] = std::string(View(config.value));
     }
-    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-    if (!response.ok()) co_return values.FailFrom(slice.begin, response.status());
-    for (const auto& resource : response->message.results) {
-      const std::string_view topic = resource.resource_name.view();
-      const Status status = StatusOfEntry(resource);
-      if (!status.ok()) values.Set(topic, status);
-      for (const auto& config : resource.configs) {
-        if (config.name.view() == key) values.Set(topic, std::string(View(config.value)));
-      }
-    }
+  };
+  const std::vector<Status> statuses =
+      co_await DescribeResourceConfigs(client_, std::move(query), std::move(visit));
+  for (size_t i = 0; i < statuses.size(); ++i) {
+    if (!statuses[i].ok()) values[i] = statuses[i];
   }
-  co_return values.Finish();
+  co_return values;
 }
 
 env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBrokerDefaults() {
   constexpr int8_t kDynamicDefaultBrokerConfig = 3;  // DescribeConfigsResponse.ConfigSource
-  DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kBroker);
-  resource.resource_name = Text(std::string());
-  resource.configuration_keys.reset();
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.results.size() != 1) {
-    co_return UnavailableError("the response does not include the default broker configuration");
-  }
-  const auto& result = response->message.results[0];
-  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));
-  std::map<std::string, std::string> values;
-  for (const auto& config : result.configs) {
-    if (config.config_source != kDynamicDefaultBrokerConfig || !config.value) continue;
-    values[std::string(config.name.view())] = std::string(View(config.value));
-  }
-  co_return values;
+  return DescribeBrokerResource(client_, kNoNode, {}, kDynamicDefaultBrokerConfig);
 }
 
 env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBrokerValues(
-    NodeId broker, std::vector<std::string> keys) {
-  DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kBroker);
-  resource.resource_name = Text(std::to_string(broker.value()));
-  resource.configuration_keys.emplace();
-  for (const std::string& key : keys) resource.configuration_keys->emplace_back(Text(key));
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request));
-  if (!response.ok()) co_return response.status();
-  std::map<std::string, std::string> values;
-  for (const auto& result : response->message.results) {
-    DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));
-    for (const auto& config : result.configs) {
-      if (config.value) values[std::string(config.name.view())] = std::string(View(config.value));
-    }
-  }
-  co_return values;
+    NodeId broker, std::vector<std::string> keys, bool only_own) {
+  constexpr int8_t kDynamicBrokerConfig = 2;  // DescribeConfigsResponse.ConfigSource
+  return DescribeBrokerResource(client_, broker, std::move(keys),
+                                only_own ? std::optional(kDynamicBrokerConfig) : std::nullopt);
 }
 
 env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> reassignments) {
@@ -254,44 +236,25 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
 
 env::Task<Status> ClusterAdmin::AlterConfigs(std::vector<ConfigChange> changes) {
   // Only a broker itself can validate its own settings. Other brokers reject a request that names it.
-  std::map<NodeId, std::vector<ConfigChange>> parts;
-  for (ConfigChange& change : changes) {
+  std::map<NodeId, std::vector<ConfigAlteration>> parts;
+  std::map<std::tuple<int32_t, int8_t, std::string_view>, size_t>
+      places;  // The index of each resource in its part.
+  for (const ConfigChange& change : changes) {
     int32_t id = kNoNode.value();
     if (change.kind == ConfigChange::Kind::kBroker && !change.forward_to_controller)
       std::from_chars(change.name.data(), change.name.data() + change.name.size(), id);
-    parts[NodeId(id)].push_back(std::move(change));
+    std::vector<ConfigAlteration>& part = parts[NodeId(id)];
+    const auto type = static_cast<int8_t>(change.kind);
+    const size_t place = places.try_emplace({id, type, change.name}, part.size()).first->second;
+    if (place == part.size()) part.push_back({type, change.name});
+    part[place].changes.emplace_back(change.key, change.value);
   }
   Status first;
   for (auto& [broker, part] : parts) {
-    const Status altered = co_await AlterConfigsOf(broker, std::move(part));
-    first.Update(altered);
-  }
-  co_return first;
-}
-
-env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<ConfigChange> changes) {
-  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  IncrementalAlterConfigsRequest request;
-  std::map<std::pair<int8_t, std::string_view>, size_t> resources;
-  for (const ConfigChange& change : changes) {
-    const auto kind = static_cast<int8_t>(change.kind);
-    const auto [place, added] =
-        resources.try_emplace(std::pair(kind, std::string_view(change.name)), request.resources.size());
-    if (added) {
-      request.resources.push_back({.resource_type = kind, .resource_name = change.name});
-    }
-    auto& config = request.resources[place->second].configs.emplace_back();
-    config.name = change.key;
-    config.config_operation = change.value ? kSet : kDelete;
-    config.value = change.value ? std::optional<Text>(Text(*change.value)) : std::nullopt;
-  }
-  Route route = broker == kNoNode ? Route::Controller() : Route::Broker(broker);
-  auto response =
-      co_await client_.Call<IncrementalAlterConfigsResponse>(std::move(route), std::move(request));
-  if (!response.ok()) co_return response.status();
-  Status first;
-  for (const auto& resource : response->message.responses) {
-    first.Update(StatusOfEntry(resource));
+    Route route = broker == kNoNode ? Route::Controller() : Route::Broker(broker);
+    const std::vector<Status> results =
+        co_await AlterResourceConfigs(client_, std::move(route), std::move(part));
+    for (const Status& result : results) first.Update(result);
   }
   co_return first;
 }

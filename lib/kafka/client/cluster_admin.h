@@ -103,9 +103,11 @@ class ClusterAdmin {
   // Returns the dynamic cluster-wide broker defaults by key. Sensitive values are omitted.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerDefaults();
   // Returns the values of `keys` that are in effect on `broker`, wherever they are set. Keys without a value
-  // are omitted. The request goes to that broker, so its advertised address must be reachable.
+  // are omitted. The request goes to that broker, so its advertised address must be reachable. With `only_own`,
+  // the result has only the values that are set dynamically for this broker.
   env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerValues(NodeId broker,
-                                                                               std::vector<std::string> keys);
+                                                                               std::vector<std::string> keys,
+                                                                               bool only_own = false);
 
   // Starts or cancels reassignments, and returns the first Kafka error. The other reassignments may have been
   // applied anyway. A long list takes several requests. If one of them gets no valid response, its error is
@@ -131,8 +133,6 @@ class ClusterAdmin {
 
  private:
   env::Task<Status> SendFeatures(UpdateFeaturesRequest request);
-  // Sends the changes to `broker`, or over the controller route if `broker` is kNoNode.
-  env::Task<Status> AlterConfigsOf(NodeId broker, std::vector<ConfigChange> changes);
 
   ClusterClient& client_;
 };

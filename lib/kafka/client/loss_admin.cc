@@ -4,29 +4,22 @@
 #include <tuple>
 #include <utility>
 
-#include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
-#include "lib/kafka/messages/incremental_alter_configs_request.h"
-#include "lib/kafka/messages/incremental_alter_configs_response.h"
+#include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/user_registry.h"
 
 namespace dohle::kafka::client {
 
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client, Route route) {
-  DescribeConfigsRequest request;
-  request.resources.push_back({kUserRegistryResourceType, kLossesResourceName, std::nullopt});
-  auto response = co_await client.Call<DescribeConfigsResponse>(std::move(route), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.results.size() != 1) co_return UnavailableError("the response has no result");
-  const auto& result = response->message.results[0];
-  if (ErrorFromCode(result.error_code) == ErrorCode::kInvalidRequest)
+  SecurityAdmin admin(client, std::move(route));
+  std::vector<std::string> all_keys;
+  const auto entries = co_await admin.DescribeRegistry(std::string(kLossesResourceName), std::move(all_keys));
+  if (KafkaError(entries.status()) == ErrorCode::kInvalidRequest)
     co_return MakeStatus(StatusCode::kUnimplemented, "the broker does not record losses");
-  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));
+  if (!entries.ok()) co_return entries.status();
   std::vector<Loss> losses;
-  for (const auto& config : result.configs)
-    losses.push_back(ParseLoss(View(config.value), config.name.view()));
+  for (const auto& [id, text] : *entries) losses.push_back(ParseLoss(text, id));
   std::ranges::stable_sort(losses, {}, [](const Loss& loss) {
     return std::tuple(loss.topic.empty(), loss.topic.starts_with("__"), std::string_view(loss.topic),
                       loss.partition, loss.time_ms);
@@ -51,16 +44,9 @@ env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client) {
 }
 
 env::Task<Status> AcknowledgeLosses(ClusterClient& client, std::vector<std::string> ids) {
-  constexpr int8_t kSet = 0;  // AlterConfigOp.OpType
-  IncrementalAlterConfigsRequest request;
-  request.resources.push_back({kUserRegistryResourceType, kLossesResourceName, {}});
-  for (const std::string& id : ids)
-    request.resources[0].configs.push_back({id, kSet, Text(kAcknowledgeLoss)});
-  auto response =
-      co_await client.Call<IncrementalAlterConfigsResponse>(Route::Controller(), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.responses.size() != 1) co_return UnavailableError("the response has no result");
-  co_return StatusOfEntry(response->message.responses[0]);
+  ConfigAlteration losses{kUserRegistryResourceType, std::string(kLossesResourceName)};
+  for (const std::string& id : ids) losses.changes.emplace_back(id, std::string(kAcknowledgeLoss));
+  return AlterOneResource(client, Route::Controller(), std::move(losses));
 }
 
 }  // namespace dohle::kafka::client

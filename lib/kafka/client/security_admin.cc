@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/alter_client_quotas_request.h"
 #include "lib/kafka/messages/alter_client_quotas_response.h"
@@ -16,12 +17,8 @@
 #include "lib/kafka/messages/describe_acls_response.h"
 #include "lib/kafka/messages/describe_client_quotas_request.h"
 #include "lib/kafka/messages/describe_client_quotas_response.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_request.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_response.h"
-#include "lib/kafka/messages/incremental_alter_configs_request.h"
-#include "lib/kafka/messages/incremental_alter_configs_response.h"
 
 namespace dohle::kafka::client {
 namespace {
@@ -104,31 +101,6 @@ struct ScramApi {
   }
 };
 
-void AddRegistryChange(std::string_view resource, const std::string& key, std::optional<std::string> value,
-                       IncrementalAlterConfigsRequest& request) {
-  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  if (request.resources.empty()) request.resources.push_back({kUserRegistryResourceType, resource, {}});
-  auto& config = request.resources[0].configs.emplace_back();
-  config.name = key;
-  config.config_operation = value ? kSet : kDelete;
-  config.value.reset();
-  if (value) config.value = Text(*std::move(value));
-}
-
-struct UserRegistryApi {
-  using Request = IncrementalAlterConfigsRequest;
-  using Response = IncrementalAlterConfigsResponse;
-
-  static void Add(const UserRecordChange& change, Request& request) {
-    AddRegistryChange(kUserRegistryResourceName, change.user,
-                      change.record ? std::optional(FormatUserRecord(*change.record)) : std::nullopt,
-                      request);
-  }
-  static Status StatusOf(const Response& response, const UserRecordChange&, size_t) {
-    return response.responses.size() == 1 ? StatusOfEntry(response.responses[0]) : MissingSecurityResult();
-  }
-};
-
 template <typename Api, typename Item>
 env::Task<std::vector<Status>> AlterInSlices(ClusterClient* client, std::vector<Item> items) {
   std::vector<Status> statuses;
@@ -156,7 +128,7 @@ env::Task<StatusOr<std::vector<Acl>>> SecurityAdmin::DescribeAcls() {
   request.resource_name_filter.reset();
   request.principal_filter.reset();
   request.host_filter.reset();
-  auto response = co_await client_.Call<DescribeAclsResponse>(Route::Any(), std::move(request));
+  auto response = co_await client_.Call<DescribeAclsResponse>(source_, std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::vector<Acl> acls;
@@ -185,7 +157,7 @@ env::Task<StatusOr<std::map<std::string, UserQuotas>>> SecurityAdmin::DescribeUs
   DescribeClientQuotasRequest request;
   request.components.push_back({kUserEntityType, kMatchAnyName, std::nullopt});
   request.strict = true;
-  auto response = co_await client_.Call<DescribeClientQuotasResponse>(Route::Any(), std::move(request));
+  auto response = co_await client_.Call<DescribeClientQuotasResponse>(source_, std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::map<std::string, UserQuotas> quotas;
@@ -205,8 +177,7 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterUserQuotas(std::vector<UserQu
 env::Task<StatusOr<std::map<std::string, ScramIterations>>> SecurityAdmin::DescribeScramUsers() {
   // An empty list selects all users. So does null, but Apache Kafka then fails to send a refusal.
   DescribeUserScramCredentialsRequest request;
-  auto response =
-      co_await client_.Call<DescribeUserScramCredentialsResponse>(Route::Any(), std::move(request));
+  auto response = co_await client_.Call<DescribeUserScramCredentialsResponse>(source_, std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::map<std::string, ScramIterations> users;
@@ -234,23 +205,30 @@ env::Task<StatusOr<std::map<std::string, UserRecord>>> SecurityAdmin::DescribeUs
 }
 
 env::Task<std::vector<Status>> SecurityAdmin::AlterUserRecords(std::vector<UserRecordChange> changes) {
-  return AlterInSlices<UserRegistryApi>(&client_, std::move(changes));
+  std::vector<Status> statuses;
+  for (const Slice slice : SplitByCount(changes.size())) {
+    ConfigAlteration registry{kUserRegistryResourceType, std::string(kUserRegistryResourceName)};
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      const std::optional<UserRecord>& record = changes[i].record;
+      registry.changes.emplace_back(changes[i].user,
+                                    record ? std::optional(FormatUserRecord(*record)) : std::nullopt);
+    }
+    const Status altered = co_await AlterOneResource(client_, Route::Controller(), std::move(registry));
+    statuses.resize(slice.end, altered);
+  }
+  co_return statuses;
 }
 
 env::Task<StatusOr<std::map<std::string, std::string>>> SecurityAdmin::DescribeRegistry(
     std::string resource, std::vector<std::string> keys) {
-  DescribeConfigsRequest request;
-  request.resources.push_back({kUserRegistryResourceType, resource, std::nullopt});
-  if (!keys.empty()) request.resources[0].configuration_keys.emplace();
-  for (const std::string& key : keys) request.resources[0].configuration_keys->emplace_back(Text(key));
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.results.size() != 1) co_return MissingSecurityResult();
-  const Status status = StatusOfEntry(response->message.results[0]);
-  if (!status.ok()) co_return status;
+  ConfigQuery query{source_, kUserRegistryResourceType, {resource}, std::move(keys)};
   std::map<std::string, std::string> values;
-  for (const auto& config : response->message.results[0].configs)
-    values.emplace(config.name.view(), View(config.value));
+  ConfigVisitor visit = [&](size_t, const DescribedConfigs& described) {
+    for (const auto& config : described.configs) values.emplace(config.name.view(), View(config.value));
+  };
+  const std::vector<Status> statuses =
+      co_await DescribeResourceConfigs(client_, std::move(query), std::move(visit));
+  DOHLE_CO_RETURN_IF_ERROR(statuses.front());
   co_return values;
 }
 
@@ -259,12 +237,10 @@ env::Task<StatusOr<Attachments>> SecurityAdmin::DescribeAttachments() {
 }
 
 env::Task<Status> SecurityAdmin::AlterAttachments(std::vector<AttachmentChange> changes) {
-  IncrementalAlterConfigsRequest request;
-  for (const AttachmentChange& change : changes)
-    AddRegistryChange(kAttachmentsResourceName, change.key, change.value, request);
-  auto response =
-      co_await client_.Call<IncrementalAlterConfigsResponse>(Route::Controller(), std::move(request));
-  co_return response.ok() ? UserRegistryApi::StatusOf(response->message, {}, 0) : response.status();
+  ConfigAlteration attachments{kUserRegistryResourceType, std::string(kAttachmentsResourceName)};
+  for (AttachmentChange& change : changes)
+    attachments.changes.emplace_back(std::move(change.key), std::move(change.value));
+  return AlterOneResource(client_, Route::Controller(), std::move(attachments));
 }
 
 }  // namespace dohle::kafka::client

@@ -2,14 +2,15 @@
 // credentials (KIP-554), and Dohle's user registry and attachments. The class is not thread-safe, and must be used on the
 // executor of its ClusterClient.
 //
-// A method that takes a list returns one status for each item, in the same order, as admin.h describes. Reads
-// go to an arbitrary broker, which may not have seen the latest writes yet.
+// A method that takes a list returns one status for each item, in the same order, as admin.h describes. The broker
+// that serves a read may not have seen the latest writes yet.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/base/status.h"
@@ -52,7 +53,9 @@ struct UserRecordChange {
 class SecurityAdmin {
  public:
   // `client` must outlive this object, and this object must outlive all calls in progress.
-  explicit SecurityAdmin(ClusterClient& client) : client_(client) {}
+  // The reads go to `source`.
+  explicit SecurityAdmin(ClusterClient& client, Route source = {})
+      : client_(client), source_(std::move(source)) {}
 
   // Returns all ACLs. Fails with the Kafka error SECURITY_DISABLED if the broker has no authorizer.
   env::Task<StatusOr<std::vector<Acl>>> DescribeAcls();
@@ -84,6 +87,7 @@ class SecurityAdmin {
 
  private:
   ClusterClient& client_;
+  Route source_;
 };
 
 }  // namespace dohle::kafka::client

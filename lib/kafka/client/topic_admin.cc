@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
@@ -10,10 +11,6 @@
 #include "lib/kafka/messages/create_topics_response.h"
 #include "lib/kafka/messages/delete_topics_request.h"
 #include "lib/kafka/messages/delete_topics_response.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
-#include "lib/kafka/messages/incremental_alter_configs_request.h"
-#include "lib/kafka/messages/incremental_alter_configs_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 
@@ -22,8 +19,6 @@ namespace {
 
 constexpr int8_t kTopicResource = 2;       // org.apache.kafka.common.config.ConfigResource.Type
 constexpr int8_t kDynamicTopicConfig = 1;  // DescribeConfigsResponse.ConfigSource
-// The number of topics per request. It is small, because the response lists all keys of each topic.
-constexpr size_t kMaxConfigsPerRequest = 250;
 
 constexpr VersionRange kMetadataVersions{10, 13};    // These versions return topic ids.
 constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
@@ -173,63 +168,28 @@ env::Task<std::vector<Status>> TopicAdmin::CreatePartitions(std::vector<TopicGro
 
 env::Task<std::vector<StatusOr<TopicConfigs>>> TopicAdmin::DescribeTopicConfigs(
     std::vector<std::string> topics) {
-  ItemResults<StatusOr<TopicConfigs>> results(topics.size());
-  for (const Slice slice : SplitByCount(topics.size(), kMaxConfigsPerRequest)) {
-    DescribeConfigsRequest request;
-    for (size_t i = slice.begin; i < slice.end; ++i) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = kTopicResource;
-      resource.resource_name = topics[i];
-      resource.configuration_keys.reset();
-      results.Expect(topics[i], i);
+  std::vector<StatusOr<TopicConfigs>> results(topics.size());
+  ConfigQuery query{.type = kTopicResource, .names = std::move(topics)};
+  ConfigVisitor visit = [&results](size_t index, const DescribedConfigs& described) {
+    TopicConfigs& configs = results[index].emplace();
+    for (const auto& config : described.configs) {
+      if (config.config_source == kDynamicTopicConfig)
+        configs.emplace(config.name.view(), View(config.value));
     }
-    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
-    for (const auto& resource : response->message.results) {
-      const Status status = StatusOfEntry(resource);
-      if (!status.ok()) {
-        results.Set(resource.resource_name.view(), status);
-        continue;
-      }
-      TopicConfigs configs;
-      for (const auto& config : resource.configs) {
-        if (config.config_source == kDynamicTopicConfig) {
-          configs.emplace(std::string(config.name), std::string(View(config.value)));
-        }
-      }
-      results.Set(resource.resource_name.view(), std::move(configs));
-    }
+  };
+  const std::vector<Status> statuses =
+      co_await DescribeResourceConfigs(client_, std::move(query), std::move(visit));
+  for (size_t i = 0; i < statuses.size(); ++i) {
+    if (!statuses[i].ok()) results[i] = statuses[i];
   }
-  co_return results.Finish();
+  co_return results;
 }
 
 env::Task<std::vector<Status>> TopicAdmin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
-  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  ItemResults<Status> results(changes.size());
-  std::vector<size_t> costs;
-  for (const TopicConfigChange& change : changes) costs.push_back(std::max<size_t>(change.changes.size(), 1));
-  for (const Slice slice : SplitByCost(costs)) {
-    IncrementalAlterConfigsRequest request;
-    for (size_t i = slice.begin; i < slice.end; ++i) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = kTopicResource;
-      resource.resource_name = changes[i].topic;
-      for (const auto& [key, value] : changes[i].changes) {
-        auto& config = resource.configs.emplace_back();
-        config.name = key;
-        config.config_operation = value ? kSet : kDelete;
-        config.value = value ? std::optional<Text>(Text(*value)) : std::nullopt;
-      }
-      results.Expect(changes[i].topic, i);
-    }
-    auto response =
-        co_await client_.Call<IncrementalAlterConfigsResponse>(Route::Controller(), std::move(request));
-    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
-    for (const auto& resource : response->message.responses) {
-      results.Set(resource.resource_name.view(), StatusOfEntry(resource));
-    }
-  }
-  co_return results.Finish();
+  std::vector<ConfigAlteration> resources;
+  for (TopicConfigChange& change : changes)
+    resources.push_back({kTopicResource, std::move(change.topic), std::move(change.changes)});
+  return AlterResourceConfigs(client_, Route::Controller(), std::move(resources));
 }
 
 }  // namespace dohle::kafka::client

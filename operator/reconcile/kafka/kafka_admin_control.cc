@@ -11,8 +11,6 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -111,24 +109,14 @@ QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
 // Returns the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
 // can still report an earlier cluster-wide default.
 env::Task<std::optional<int64_t>> OwnThrottleOf(client::ClusterClient& cluster, NodeId broker) {
-  constexpr int8_t kDynamicBrokerConfig = 2;  // DescribeConfigsResponse.ConfigSource
-  kafka::DescribeConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = static_cast<int8_t>(client::ConfigChange::Kind::kBroker);
-  resource.resource_name = kafka::Text(std::to_string(broker.value()));
-  resource.configuration_keys.emplace();
-  resource.configuration_keys->emplace_back(std::string(kLeaderThrottle));
-  resource.configuration_keys->emplace_back(std::string(kFollowerThrottle));
-  const auto response = co_await cluster.Call<kafka::DescribeConfigsResponse>(client::Route::Broker(broker),
-                                                                              std::move(request));
+  std::vector<std::string> keys = {std::string(kLeaderThrottle), std::string(kFollowerThrottle)};
+  client::ClusterAdmin admin(cluster);
+  const auto values = co_await admin.DescribeBrokerValues(broker, std::move(keys), /*only_own=*/true);
   std::optional<int64_t> lowest;
-  if (!response.ok()) co_return lowest;
-  for (const auto& result : response->message.results) {
-    for (const auto& config : result.configs) {
-      if (config.config_source != kDynamicBrokerConfig || !config.value) continue;
-      const std::optional<int64_t> rate = ParseNumber<int64_t>(config.value->view());
-      if (rate && (!lowest || *rate < *lowest)) lowest = rate;
-    }
+  if (!values.ok()) co_return lowest;
+  for (const auto& [key, value] : *values) {
+    const std::optional<int64_t> rate = ParseNumber<int64_t>(value);
+    if (rate && (!lowest || *rate < *lowest)) lowest = rate;
   }
   co_return lowest;
 }
