@@ -6,6 +6,7 @@
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
@@ -166,6 +167,22 @@ TEST_F(AdminTest, FailedRequestFailsAllRemainingItems) {
   EXPECT_TRUE(results[999].ok());
   EXPECT_EQ(results[1000].status().code(), StatusCode::kDeadlineExceeded);
   EXPECT_EQ(results[2999].status().code(), StatusCode::kDeadlineExceeded);
+}
+
+TEST_F(AdminTest, AViewThatTheBrokerDoesNotKnowIsNotEmpty) {
+  bool known = false;
+  broker_->On<DescribeConfigsRequest, DescribeConfigsResponse>(
+      [&](const DescribeConfigsRequest& request, int16_t) {
+        DescribeConfigsResponse response;
+        response.results.emplace_back().resource_name = request.resources[0].resource_name;
+        response.results[0].known_view = known;
+        return response;
+      });
+  SecurityAdmin admin(*client_);
+  EXPECT_TRUE(absl::IsUnimplemented(Run(admin.DescribeRegistry("losses", {})).status()));
+  EXPECT_TRUE(Run(admin.DescribeAttachments()).ok());
+  known = true;
+  EXPECT_TRUE(Run(admin.DescribeRegistry("losses", {})).ok());
 }
 
 TEST_F(AdminTest, DescribeTopicConfigsReturnsOnlyTopicOverrides) {

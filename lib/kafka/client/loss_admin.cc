@@ -15,8 +15,6 @@ env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client, Rou
   SecurityAdmin admin(client, std::move(route));
   std::vector<std::string> all_keys;
   const auto entries = co_await admin.DescribeRegistry(std::string(kLossesResourceName), std::move(all_keys));
-  if (KafkaError(entries.status()) == ErrorCode::kInvalidRequest)
-    co_return MakeStatus(StatusCode::kUnimplemented, "the broker does not record losses");
   if (!entries.ok()) co_return entries.status();
   std::vector<Loss> losses;
   for (const auto& [id, text] : *entries) losses.push_back(ParseLoss(text, id));
@@ -30,14 +28,17 @@ env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client, Rou
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client) {
   Route route = Route::Any();
   StatusOr<std::vector<Loss>> losses = co_await DescribeLosses(client, route);
-  if (!absl::IsUnimplemented(losses.status())) co_return losses;
+  const auto is_apache = [](const Status& status) {
+    return KafkaError(status) == ErrorCode::kInvalidRequest;
+  };
+  if (!is_apache(losses.status()) && !absl::IsUnimplemented(losses.status())) co_return losses;
   DOHLE_CO_ASSIGN_OR_RETURN(const ClusterView view, co_await client.View());
   Status failure;
   for (const BrokerAddress& broker : view.brokers) {
     route = Route::Broker(broker.id);
     losses = co_await DescribeLosses(client, route);
     if (losses.ok()) co_return losses;
-    if (!absl::IsUnimplemented(losses.status())) failure.Update(losses.status());
+    if (!is_apache(losses.status())) failure.Update(losses.status());
   }
   if (!failure.ok()) co_return failure;
   co_return std::vector<Loss>();

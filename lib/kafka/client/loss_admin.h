@@ -11,11 +11,11 @@
 namespace dohle::kafka::client {
 
 // Returns the losses that the broker of `route` knows, including the acknowledged ones. Those of internal topics come
-// last, and the order is otherwise that of the partitions. Returns kUnimplemented if that broker runs Apache Kafka.
+// last, and the order is otherwise that of the partitions. It fails like SecurityAdmin::DescribeRegistry().
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client, Route route);
 
-// Does the same with any broker. If that one runs Apache Kafka, it asks the others. A cluster of Apache Kafka has no
-// losses.
+// Does the same with any broker. If that one runs Apache Kafka or an earlier Dohle, it asks the others. A cluster of
+// Apache Kafka has no losses, whereas those of an earlier Dohle are unknown.
 env::Task<StatusOr<std::vector<Loss>>> DescribeLosses(ClusterClient& client);
 
 // Acknowledges all losses with these ids, or none of them. It is safe to repeat.

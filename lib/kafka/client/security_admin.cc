@@ -223,12 +223,18 @@ env::Task<StatusOr<std::map<std::string, std::string>>> SecurityAdmin::DescribeR
     std::string resource, std::vector<std::string> keys) {
   ConfigQuery query{source_, kUserRegistryResourceType, {resource}, std::move(keys)};
   std::map<std::string, std::string> values;
+  // An earlier version knows only these two resources, and describes every other name as empty.
+  bool known = resource == kUserRegistryResourceName || resource == kAttachmentsResourceName;
   ConfigVisitor visit = [&](size_t, const DescribedConfigs& described) {
+    known |= described.known_view;
     for (const auto& config : described.configs) values.emplace(config.name.view(), View(config.value));
   };
   const std::vector<Status> statuses =
       co_await DescribeResourceConfigs(client_, std::move(query), std::move(visit));
   DOHLE_CO_RETURN_IF_ERROR(statuses.front());
+  if (!known)
+    co_return MakeStatus(StatusCode::kUnimplemented,
+                         "the broker runs a version of Dohle that is too old to report '{}'", resource);
   co_return values;
 }
 

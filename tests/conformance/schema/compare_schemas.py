@@ -26,6 +26,7 @@ EXTENSIONS = {
     ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("DescribeLogDirsResponse", "unverified_copies"),
+    ("DescribeConfigsResponse", "known_view"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
     ("ListOffsetsRequest", "history_format"),
