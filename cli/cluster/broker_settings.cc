@@ -10,15 +10,12 @@
 #include "cli/configs/settings.h"
 #include "cli/managed/managed_changes.h"
 #include "lib/base/java_text.h"
-#include "lib/kafka/messages/api_versions_request.h"
-#include "lib/kafka/messages/api_versions_response.h"
 
 namespace dohle::cli {
 namespace {
 
 using kafka::client::ClusterAdmin;
 using kafka::client::ClusterClient;
-using kafka::client::Route;
 
 Status RunConfigList(const Invocation& invocation, Session& session) {
   Table table{{"broker", "name", "value", "source"}};
@@ -108,11 +105,9 @@ Status RunFeatures(const Invocation&, Session& session) {
 }
 
 StatusOr<bool> HasFeatureLevel(Session& session, NodeId broker, std::string_view name, int32_t level) {
-  const kafka::ApiVersionsRequest request{.client_software_name = "dohle", .client_software_version = "1"};
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::ApiVersionsResponse>(Route::Broker(broker), request));
-  for (const auto& feature : response.message.finalized_features) {
-    if (feature.name.view() == name) return feature.max_version_level == level;
+  DOHLE_ASSIGN_OR_RETURN(const auto features, QueryBroker(session, broker, &ClusterAdmin::DescribeFeatures));
+  for (const kafka::client::FeatureDescription& feature : features) {
+    if (feature.name == name) return feature.finalized == level;
   }
   return level == 0;
 }

@@ -4,29 +4,20 @@
 
 #include "cli/configs/admin_calls.h"
 #include "lib/base/java_text.h"
+#include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/health/observer.h"
-#include "lib/kafka/messages/describe_cluster_request.h"
-#include "lib/kafka/messages/describe_cluster_response.h"
-#include "lib/kafka/messages/describe_log_dirs_request.h"
-#include "lib/kafka/messages/describe_log_dirs_response.h"
 
 namespace dohle::cli {
 
 using kafka::client::ClusterAdmin;
 using kafka::client::ClusterClient;
-using kafka::client::Route;
 using kafka::client::TopicAdmin;
 
 StatusOr<BrokerRegistry> ReadBrokerRegistry(Session& session) {
-  const kafka::DescribeClusterRequest request{.include_fenced_brokers = true};
-  DOHLE_ASSIGN_OR_RETURN(const auto response, CallChecked<kafka::DescribeClusterResponse>(
-                                                  session, "list the brokers", Route::Any(), request));
-  BrokerRegistry registry{std::string(response.message.cluster_id), {}};
-  for (const auto& broker : response.message.brokers) {
-    const env::Endpoint endpoint{std::string(broker.host), static_cast<uint16_t>(broker.port)};
-    registry.brokers[NodeId(broker.broker_id)] = {env::ToString(endpoint),
-                                                  std::optional<std::string>(broker.rack), broker.is_fenced};
-  }
+  DOHLE_ASSIGN_OR_RETURN(const auto cluster,
+                         QueryAdmin(session, "list the brokers", &ClusterAdmin::DescribeCluster));
+  BrokerRegistry registry{cluster.cluster_id, {}};
+  for (const kafka::client::BrokerDescription& broker : cluster.brokers) registry.brokers[broker.id] = broker;
   return registry;
 }
 
@@ -97,20 +88,18 @@ bool FollowsQuorumLeader(const kafka::client::QuorumDescription& quorum,
 }
 
 StatusOr<std::vector<BrokerDirectory>> ReadBrokerDirectories(Session& session, NodeId broker) {
-  const auto response = session.Call<kafka::DescribeLogDirsResponse>(
-      Route::Broker(broker), kafka::DescribeLogDirsRequest{.topics = std::nullopt});
-  DOHLE_RETURN_IF_ERROR(WithAction(fmt::format("read the log directories of broker {}", broker.value()),
-                                   response.ok() ? StatusIn(response->message) : response.status()));
+  DOHLE_ASSIGN_OR_RETURN(ClusterClient * client, session.Connect());
+  const kafka::client::LogDirs found =
+      session.Wait(kafka::client::LogAdmin(*client).DescribeLogDirsOf(broker));
+  DOHLE_RETURN_IF_ERROR(
+      WithAction(fmt::format("read the log directories of broker {}", broker.value()), found.status));
   std::vector<BrokerDirectory> directories;
-  for (const auto& result : response->message.results) {
-    directories.push_back({broker, std::string(result.log_dir), StatusIn(result).ok(), result.is_cordoned,
-                           result.total_bytes, result.usable_bytes});
-    for (const auto& topic : result.topics) {
-      for (const auto& partition : topic.partitions) {
-        directories.back().replicas.push_back({{std::string(topic.name), partition.partition_index},
-                                               partition.partition_size,
-                                               partition.is_future_key});
-      }
+  for (const kafka::client::LogDirDescription& dir : found.dirs) {
+    directories.push_back(
+        {broker, dir.path, dir.status.ok(), dir.cordoned, dir.total_bytes, dir.usable_bytes});
+    for (const bool future : {false, true}) {
+      for (const kafka::client::ReplicaSize& replica : future ? dir.future_replicas : dir.replicas)
+        directories.back().replicas.push_back({{replica.topic, replica.partition}, replica.bytes, future});
     }
   }
   return directories;

@@ -15,14 +15,9 @@
 
 namespace dohle::cli {
 
-struct RegisteredBroker {
-  std::string address;
-  std::optional<std::string> rack;
-  bool fenced = false;
-};
 struct BrokerRegistry {
   std::string cluster_id;
-  std::map<NodeId, RegisteredBroker> brokers;  // Kafka before 4.0 omits the fenced brokers.
+  std::map<NodeId, kafka::client::BrokerDescription> brokers;  // Kafka before 4.0 omits the fenced brokers.
 };
 StatusOr<BrokerRegistry> ReadBrokerRegistry(Session& session);
 
@@ -63,7 +58,7 @@ struct BrokerDirectory {
   int64_t usable_bytes = -1;
   std::vector<StoredReplica> replicas = {};
 };
-// Returns the log directories of a broker, including the future replicas that LogAdmin omits. It does not retry.
+// Returns the log directories of a broker, including the future replicas. It does not retry.
 StatusOr<std::vector<BrokerDirectory>> ReadBrokerDirectories(Session& session, NodeId broker);
 
 }  // namespace dohle::cli

@@ -1,64 +1,30 @@
 #include "cli/cluster/elections.h"
 
-#include <algorithm>
-#include <span>
-
 #include "cli/cluster/cluster_state.h"
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
-#include "lib/kafka/messages/elect_leaders_request.h"
-#include "lib/kafka/messages/elect_leaders_response.h"
-#include "lib/kafka/messages/metadata_request.h"
-#include "lib/kafka/messages/metadata_response.h"
 
 namespace dohle::cli {
 namespace {
 
-using kafka::client::Route;
-using ElectionResults = std::map<PartitionName, Status>;
-
-// Sends one request for the sorted `names`, and stores a result for each of them.
-void RequestElections(Session& session, bool unclean, std::span<const PartitionName> names,
-                      ElectionResults& results) {
-  kafka::ElectLeadersRequest request;
-  request.election_type = unclean ? 1 : 0;
-  auto& topics = *request.topic_partitions;
-  for (const auto& [topic, index] : names) {
-    if (topics.empty() || topics.back().topic.view() != topic) topics.push_back({topic, {}});
-    topics.back().partitions.push_back(index);
-  }
-  const auto response =
-      CallChecked<kafka::ElectLeadersResponse>(session, "request the election", Route::Controller(), request);
-  for (const PartitionName& name : names)
-    results[name] = response.ok() ? absl::UnavailableError("the response has no result") : response.status();
-  if (!response.ok()) return;
-  for (const auto& topic : response->message.replica_election_results) {
-    for (const auto& partition : topic.partition_result) {
-      const bool needless = partition.error_code == ToCode(kafka::ErrorCode::kElectionNotNeeded);
-      results[{std::string(topic.topic), partition.partition_id}] =
-          needless ? OkStatus() : StatusIn(partition);
-    }
-  }
-}
+using kafka::client::ElectionResults;
 
 // Returns whether `broker` knows a new leader for each partition whose election has succeeded.
 StatusOr<bool> KnowsNewLeaders(Session& session, NodeId broker, const PartitionStates& before,
                                const ElectionResults& results) {
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::MetadataResponse>(
-                             Route::Broker(broker), kafka::MetadataRequest{.topics = std::nullopt}));
-  for (const auto& topic : response.message.topics) {
+  DOHLE_ASSIGN_OR_RETURN(const auto topics,
+                         QueryBroker(session, broker, &kafka::client::TopicAdmin::ListTopics));
+  for (const auto& topic : topics) {
     for (const auto& partition : topic.partitions) {
-      const PartitionName name(topic.name.value_or("").view(), partition.partition_index);
+      const PartitionName name(topic.name, partition.index);
       const bool elected = before.contains(name) && results.contains(name) && results.at(name).ok();
-      if (elected && before.at(name).leader == NodeId(partition.leader_id)) return false;
+      if (elected && before.at(name).leader == partition.leader) return false;
     }
   }
   return true;
 }
 
 Status RunElect(const Invocation& invocation, Session& session) {
-  constexpr size_t kMaxElectionsPerRequest = 1000;
   const bool unclean = invocation.Has("--unclean");
   DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> indexes, invocation.Ids("--partition"));
   std::optional<std::string> topic;
@@ -85,11 +51,11 @@ Status RunElect(const Invocation& invocation, Session& session) {
         effect,
         "These partitions will permanently lose the records that their new leaders lack. Elect leaders?"));
   ElectionResults results;
-  for (size_t begin = 0; begin < names.size(); begin += kMaxElectionsPerRequest) {
-    RequestElections(session, unclean,
-                     std::span(names).subspan(begin, std::min(kMaxElectionsPerRequest, names.size() - begin)),
-                     results);
-  }
+  Status omitted = RetryAction(session, "request the election", [&](kafka::client::ClusterClient& client) {
+    return session.Wait(kafka::client::ClusterAdmin(client).ElectLeaders(names, unclean, &results));
+  });
+  omitted.Update(absl::UnavailableError("the response has no result"));
+  for (const PartitionName& name : names) results.try_emplace(name, omitted);
   AwaitOnBrokers(session, [&](NodeId broker) { return KnowsNewLeaders(session, broker, before, results); });
   DOHLE_ASSIGN_OR_RETURN(PartitionStates after, ReadPartitionStates(session, topic, indexes));
   Status first;

@@ -6,12 +6,6 @@
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
 #include "cli/managed/managed_changes.h"
-#include "lib/kafka/messages/api_versions_request.h"
-#include "lib/kafka/messages/api_versions_response.h"
-#include "lib/kafka/messages/describe_cluster_request.h"
-#include "lib/kafka/messages/describe_cluster_response.h"
-#include "lib/kafka/messages/unregister_broker_request.h"
-#include "lib/kafka/messages/unregister_broker_response.h"
 
 namespace dohle::cli {
 namespace {
@@ -20,7 +14,6 @@ using kafka::client::ClusterAdmin;
 using kafka::client::ClusterClient;
 using kafka::client::QuorumDescription;
 using kafka::client::QuorumReplica;
-using kafka::client::Route;
 
 Status RunBrokers(const Invocation&, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const kafka::health::Observation observed, session.Observe());
@@ -54,17 +47,15 @@ Status RunClusterId(const Invocation&, Session& session) {
 Status RunApiVersions(const Invocation&, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
   Table brokers{{"broker", "address", "rack", "error"}}, apis{{"broker", "api", "key", "min", "max"}};
-  const kafka::ApiVersionsRequest request{.client_software_name = "dohle", .client_software_version = "1"};
   for (const auto& [id, broker] : registry.brokers) {
     if (broker.fenced) continue;
-    const auto response = session.Call<kafka::ApiVersionsResponse>(Route::Broker(id), request);
-    const Status status = response.ok() ? StatusIn(response->message) : response.status();
-    brokers.rows.push_back({id, broker.address, broker.rack ? Cell(*broker.rack) : Cell(),
-                            status.ok() ? Cell() : Cell(Message(status))});
-    if (!status.ok()) continue;
-    for (const auto& api : response->message.api_keys)
-      apis.rows.push_back({id, ApiName(static_cast<kafka::ApiKey>(api.api_key)), api.api_key, api.min_version,
-                           api.max_version});
+    const auto described = QueryBroker(session, id, &ClusterAdmin::DescribeVersions);
+    brokers.rows.push_back({id, env::ToString(broker.endpoint),
+                            broker.rack.empty() ? Cell() : Cell(broker.rack),
+                            described.ok() ? Cell() : Cell(Message(described.status()))});
+    if (!described.ok()) continue;
+    for (const auto& [key, versions] : described->apis)
+      apis.rows.push_back({id, ApiName(static_cast<kafka::ApiKey>(key)), key, versions.min, versions.max});
   }
   return session.Print(Report{{}, {{"brokers", brokers}, {"apis", apis}}});
 }
@@ -89,16 +80,12 @@ Status RunUnregister(const Invocation& invocation, Session& session) {
   if (offline > 0) session.Note("The offline partitions may lose the records that only this broker has.");
   DOHLE_RETURN_IF_ERROR(session.Confirm(
       {{"broker", "replicas", "offline_partitions"}, {{id, replicas, offline}}}, "Unregister this broker?"));
-  // ClusterAdmin would report success for an id that was never registered.
-  const kafka::UnregisterBrokerRequest request{.broker_id = id.value()};
-  DOHLE_RETURN_IF_ERROR(
-      CallChecked<kafka::UnregisterBrokerResponse>(session, action, Route::Controller(), request).status());
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, action, [&](ClusterClient& client) {
+    return session.Wait(ClusterAdmin(client).UnregisterBroker(id, /*must_exist=*/true));
+  }));
   AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
-    const kafka::DescribeClusterRequest probe{.include_fenced_brokers = true};
-    DOHLE_ASSIGN_OR_RETURN(const auto response,
-                           session.Call<kafka::DescribeClusterResponse>(Route::Broker(broker), probe));
-    return std::ranges::none_of(response.message.brokers,
-                                [&](const auto& listed) { return listed.broker_id == id.value(); });
+    DOHLE_ASSIGN_OR_RETURN(const auto cluster, QueryBroker(session, broker, &ClusterAdmin::DescribeCluster));
+    return std::ranges::count(cluster.brokers, id, &kafka::client::BrokerDescription::id) == 0;
   });
   return session.Done(fmt::format("Unregistered broker {}.", id.value()), {{{"broker", id}}});
 }

@@ -41,6 +41,14 @@ StatusOr<kafka::client::DecodedResponse<Response>> CallChecked(Session& session,
   return response;
 }
 
+// Calls a method of an admin class once, and lets `broker` serve it.
+template <typename Admin, typename Result>
+StatusOr<Result> QueryBroker(Session& session, NodeId broker,
+                             env::Task<StatusOr<Result>> (Admin::*method)()) {
+  DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, session.Connect());
+  return session.Wait((Admin(*client, kafka::client::Route::Broker(broker)).*method)());
+}
+
 // Calls a method of an admin class, such as &ClusterAdmin::DescribeQuorum.
 template <typename Admin, typename Result>
 StatusOr<Result> QueryAdmin(Session& session, std::string_view action,

@@ -9,8 +9,6 @@
 #include "cli/managed/managed_changes.h"
 #include "cli/security/acl_selection.h"
 #include "lib/kafka/client/security_admin.h"
-#include "lib/kafka/messages/describe_acls_request.h"
-#include "lib/kafka/messages/describe_acls_response.h"
 
 namespace dohle::cli {
 namespace {
@@ -52,20 +50,10 @@ Status ChangeAcls(Session& session, const std::vector<Acl>& acls, bool create) {
         return first;
       }));
   AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
-    for (const Acl& acl : acls) {
-      const kafka::DescribeAclsRequest request{static_cast<int8_t>(acl.resource_type),
-                                               acl.resource_name,
-                                               static_cast<int8_t>(acl.pattern_type),
-                                               acl.principal,
-                                               acl.host,
-                                               static_cast<int8_t>(acl.operation),
-                                               static_cast<int8_t>(acl.permission)};
-      DOHLE_ASSIGN_OR_RETURN(const auto response, session.Call<kafka::DescribeAclsResponse>(
-                                                      kafka::client::Route::Broker(broker), request));
-      DOHLE_RETURN_IF_ERROR(StatusIn(response.message));
-      if (response.message.resources.empty() == create) return false;
-    }
-    return true;
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<Acl> known,
+                           QueryBroker(session, broker, &SecurityAdmin::DescribeAcls));
+    return std::ranges::all_of(
+        acls, [&](const Acl& acl) { return (std::ranges::count(known, acl) > 0) == create; });
   });
   if (create) return session.Print(Report{{}, {{"created", AclTable(acls)}}});
   return session.Done(fmt::format("Deleted {} ACL{}.", acls.size(), acls.size() == 1 ? "" : "s"),

@@ -8,21 +8,16 @@
 #include "cli/configs/settings.h"
 #include "cli/managed/managed_changes.h"
 #include "lib/base/java_text.h"
-#include "lib/kafka/messages/alter_client_quotas_request.h"
-#include "lib/kafka/messages/alter_client_quotas_response.h"
-#include "lib/kafka/messages/describe_client_quotas_request.h"
-#include "lib/kafka/messages/describe_client_quotas_response.h"
+#include "lib/kafka/client/security_admin.h"
 
 namespace dohle::cli {
 namespace {
 
 using kafka::client::ClusterClient;
-using kafka::client::Route;
-
-// Maps each type of an entity to its name. A missing name stands for the default of that type.
-using QuotaOwner = std::map<std::string, std::optional<std::string>>;
-using QuotaValues = std::map<std::string, double>;
-using QuotasByOwner = std::map<QuotaOwner, QuotaValues>;
+using kafka::client::QuotaOwner;
+using kafka::client::QuotasByOwner;
+using kafka::client::SecurityAdmin;
+using QuotaValues = kafka::client::UserQuotas;
 
 constexpr const char* kQuotaOwnerTypes[] = {"user", "client-id", "ip"};
 
@@ -44,31 +39,10 @@ StatusOr<QuotaOwner> SelectedQuotaOwner(const Invocation& invocation, bool requi
 }
 
 // Returns the quotas of all owners that include the parts of `owner`.
-StatusOr<QuotasByOwner> FetchQuotas(Session& session, const Route& route, const QuotaOwner& owner) {
-  constexpr int8_t kMatchName = 0, kMatchDefault = 1;
-  kafka::DescribeClientQuotasRequest request;
-  for (const auto& [type, name] : owner)
-    request.components.push_back({type, name ? kMatchName : kMatchDefault, name});
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::DescribeClientQuotasResponse>(route, request));
-  DOHLE_RETURN_IF_ERROR(StatusIn(response.message));
-  QuotasByOwner quotas;
-  if (!response.message.entries) return quotas;
-  for (const auto& entry : *response.message.entries) {
-    QuotaOwner found;
-    for (const auto& part : entry.entity)
-      found[std::string(part.entity_type)] = std::optional<std::string>(part.entity_name);
-    for (const auto& value : entry.values) quotas[found][std::string(value.key)] = value.value;
-  }
-  return quotas;
-}
-
 StatusOr<QuotasByOwner> ReadQuotas(Session& session, const QuotaOwner& owner) {
-  StatusOr<QuotasByOwner> quotas;
-  DOHLE_RETURN_IF_ERROR(RetryAction(session, "list the quotas", [&](ClusterClient&) {
-    quotas = FetchQuotas(session, Route::Any(), owner);
-    return quotas.status();
-  }));
+  DOHLE_ASSIGN_OR_RETURN(QuotasByOwner quotas,
+                         QueryAdmin(session, "list the quotas", &SecurityAdmin::DescribeQuotas));
+  std::erase_if(quotas, [&](const auto& entry) { return !std::ranges::includes(entry.first, owner); });
   return quotas;
 }
 
@@ -94,18 +68,15 @@ Status CheckQuotaOwner(Session& session, const QuotaOwner& owner, const QuotaVal
 }
 
 Status ChangeQuotas(Session& session, const QuotaOwner& owner, const QuotaValues& values, bool remove) {
-  kafka::AlterClientQuotasRequest request;
-  auto& entry = request.entries.emplace_back();
-  for (const auto& [type, name] : owner) entry.entity.push_back({type, name});
-  for (const auto& [key, value] : values) entry.ops.push_back({key, value, remove});
-  DOHLE_RETURN_IF_ERROR(RetryAction(session, "change the quotas", [&](ClusterClient&) -> Status {
-    DOHLE_ASSIGN_OR_RETURN(const auto response,
-                           session.Call<kafka::AlterClientQuotasResponse>(Route::Controller(), request));
-    if (response.message.entries.size() != 1) return absl::UnavailableError("the response has no result");
-    return StatusIn(response.message.entries[0]);
+  kafka::client::QuotaOwnerChange change{owner, {}};
+  for (const auto& [key, value] : values)
+    change.values[key] = remove ? std::nullopt : std::optional<double>(value);
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, "change the quotas", [&](ClusterClient& client) -> Status {
+    return session.Wait(SecurityAdmin(client).AlterQuotas({change})).front();
   }));
   AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
-    DOHLE_ASSIGN_OR_RETURN(QuotasByOwner quotas, FetchQuotas(session, Route::Broker(broker), owner));
+    DOHLE_ASSIGN_OR_RETURN(QuotasByOwner quotas,
+                           QueryBroker(session, broker, &SecurityAdmin::DescribeQuotas));
     return std::ranges::includes(quotas[owner], values) != remove;
   });
   return OkStatus();

@@ -8,8 +8,6 @@
 #include "cli/managed/managed_changes.h"
 #include "cli/security/token_commands.h"
 #include "lib/kafka/client/security_admin.h"
-#include "lib/kafka/messages/describe_user_scram_credentials_request.h"
-#include "lib/kafka/messages/describe_user_scram_credentials_response.h"
 #include "lib/kafka/scram.h"
 #include "lib/sasl/scram_messages.h"
 
@@ -62,16 +60,9 @@ Status ChangeCredential(Session& session, const ScramChange& change) {
 void AwaitCredential(Session& session, const std::string& user, ScramMechanism mechanism,
                      int32_t iterations) {
   AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
-    kafka::DescribeUserScramCredentialsRequest request;
-    request.users->push_back({user});
-    DOHLE_ASSIGN_OR_RETURN(const auto response, session.Call<kafka::DescribeUserScramCredentialsResponse>(
-                                                    kafka::client::Route::Broker(broker), request));
-    for (const auto& result : response.message.results) {
-      for (const auto& info : result.credential_infos) {
-        if (info.mechanism == static_cast<int8_t>(mechanism)) return info.iterations == iterations;
-      }
-    }
-    return iterations == 0;
+    DOHLE_ASSIGN_OR_RETURN(ScramUsers users,
+                           QueryBroker(session, broker, &SecurityAdmin::DescribeScramUsers));
+    return users[user][mechanism] == iterations;
   });
 }
 

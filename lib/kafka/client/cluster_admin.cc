@@ -85,7 +85,7 @@ env::Task<StatusOr<std::map<std::string, std::string>>> DescribeBrokerResource(C
 env::Task<StatusOr<ClusterDescription>> ClusterAdmin::DescribeCluster() {
   DescribeClusterRequest request;
   request.include_fenced_brokers = true;
-  auto response = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request));
+  auto response = co_await client_.Call<DescribeClusterResponse>(source_, std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   ClusterDescription description;
@@ -200,15 +200,15 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
   co_return first;
 }
 
-env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
-    std::vector<std::pair<std::string, int32_t>> partitions) {
+env::Task<Status> ClusterAdmin::ElectLeaders(std::vector<std::pair<std::string, int32_t>> partitions,
+                                             bool unclean, ElectionResults* results) {
   // A controller rejects a request that would change more than 10,000 partitions.
   std::vector<Slice> slices = SplitByCount(partitions.size(), kMaxRecordsPerAdminRequest);
   if (partitions.empty()) slices.push_back({0, 0});
   Status first;
   for (const Slice slice : slices) {
     ElectLeadersRequest request;
-    request.election_type = 0;  // ElectionType.PREFERRED
+    request.election_type = unclean ? 1 : 0;
     request.timeout_ms = kControllerTimeoutMs;
     request.topic_partitions.reset();
     if (!partitions.empty()) request.topic_partitions.emplace();
@@ -226,11 +226,20 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
     first.Update(StatusFromKafka(response->message.error_code));
     for (const auto& topic : response->message.replica_election_results) {
       for (const auto& partition : topic.partition_result) {
-        first.Update(Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded,
-                              ErrorCode::kPreferredLeaderNotAvailable));
+        (*results)[{std::string(topic.topic), partition.partition_id}] =
+            Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded);
       }
     }
   }
+  co_return first;
+}
+
+env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
+    std::vector<std::pair<std::string, int32_t>> partitions) {
+  ElectionResults results;
+  Status first = co_await ElectLeaders(std::move(partitions), /*unclean=*/false, &results);
+  for (const auto& [partition, result] : results)
+    first.Update(Ignoring(result, ErrorCode::kPreferredLeaderNotAvailable));
   co_return first;
 }
 
@@ -282,12 +291,13 @@ env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
   co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kVoterNotFound);
 }
 
-env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id) {
+env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id, bool must_exist) {
   UnregisterBrokerRequest request;
   request.broker_id = id.value();
   auto response = co_await client_.Call<UnregisterBrokerResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
-  co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kBrokerIdNotRegistered);
+  const Status status = StatusOfEntry(response->message);
+  co_return must_exist ? status : Ignoring(status, ErrorCode::kBrokerIdNotRegistered);
 }
 
 env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level) {
@@ -323,12 +333,17 @@ env::Task<Status> ClusterAdmin::SendFeatures(UpdateFeaturesRequest request) {
 }
 
 env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatures() {
+  DOHLE_CO_ASSIGN_OR_RETURN(BrokerVersions described, co_await DescribeVersions());
+  co_return std::move(described.features);
+}
+
+env::Task<StatusOr<BrokerVersions>> ClusterAdmin::DescribeVersions() {
   ApiVersionsRequest request;
   request.client_software_name = "dohle";
   request.client_software_version = "1";
   // Before version 4, brokers omit features whose minimum level is 0 (KAFKA-17011).
   const VersionRange versions{3, 4};
-  auto response = co_await client_.Call<ApiVersionsResponse>(Route::Any(), std::move(request), versions);
+  auto response = co_await client_.Call<ApiVersionsResponse>(source_, std::move(request), versions);
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(response->message.error_code));
   std::map<std::string, FeatureDescription> features;
@@ -339,11 +354,13 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
   for (const auto& feature : response->message.finalized_features) {
     features[std::string(feature.name)].finalized = feature.max_version_level;
   }
-  std::vector<FeatureDescription> described;
+  BrokerVersions described;
+  for (const auto& api : response->message.api_keys)
+    described.apis.push_back({api.api_key, {api.min_version, api.max_version}});
   for (auto& [name, feature] : features) {
     feature.name = name;
     feature.epoch = response->message.finalized_features_epoch;
-    described.push_back(std::move(feature));
+    described.features.push_back(std::move(feature));
   }
   co_return described;
 }

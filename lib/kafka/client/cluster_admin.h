@@ -83,10 +83,24 @@ struct FeatureDescription {
   int64_t epoch = -1;  // It grows when a level changes, and is the same for all features.
 };
 
+struct SupportedApi {
+  int16_t key = 0;
+  VersionRange versions;
+};
+struct BrokerVersions {
+  std::vector<SupportedApi> apis;
+  std::vector<FeatureDescription> features;  // They are sorted by name.
+};
+
+// Maps a topic and the index of a partition to the result of its election.
+using ElectionResults = std::map<std::pair<std::string, int32_t>, Status>;
+
 class ClusterAdmin {
  public:
   // `client` must outlive this object, and this object must outlive all calls in progress.
-  explicit ClusterAdmin(ClusterClient& client) : client_(client) {}
+  // `source` serves DescribeCluster(), DescribeVersions() and DescribeFeatures().
+  explicit ClusterAdmin(ClusterClient& client, Route source = {})
+      : client_(client), source_(std::move(source)) {}
 
   env::Task<StatusOr<ClusterDescription>> DescribeCluster();
   env::Task<StatusOr<QuorumDescription>> DescribeQuorum();
@@ -97,7 +111,8 @@ class ClusterAdmin {
   env::Task<std::vector<StatusOr<std::string>>> DescribeTopicConfig(std::vector<std::string> topics,
                                                                     std::string key);
 
-  // Returns the features (KIP-584) as an arbitrary broker reports them, sorted by name.
+  env::Task<StatusOr<BrokerVersions>> DescribeVersions();
+  // Returns the features (KIP-584), sorted by name.
   env::Task<StatusOr<std::vector<FeatureDescription>>> DescribeFeatures();
 
   // Returns the dynamic cluster-wide broker defaults by key. Sensitive values are omitted.
@@ -114,6 +129,11 @@ class ClusterAdmin {
   // returned instead, and the remaining requests are not sent. Cancelling a reassignment that is not in
   // progress is not an error.
   env::Task<Status> AlterReassignments(std::vector<Reassignment> reassignments);
+  // Requests preferred or unclean elections for `partitions`, or for all partitions if the list is empty. Returns the
+  // first error of a whole request, and stores the results that the controller has sent in `*results`, which must
+  // outlive the task. An election that is not needed succeeds.
+  env::Task<Status> ElectLeaders(std::vector<std::pair<std::string, int32_t>> partitions, bool unclean,
+                                 ElectionResults* results);
   // Moves the leadership of `partitions` to their preferred replicas. An empty list means all partitions. It
   // is not an error if the preferred replica is already the leader, or is unavailable so that the current
   // leader stays.
@@ -125,8 +145,8 @@ class ClusterAdmin {
   // Removes a voter from the metadata quorum. Succeeds without a change if no voter has both this node id and
   // this directory id.
   env::Task<Status> RemoveVoter(NodeId id, DirectoryId directory);
-  // Removes a broker's registration. Succeeds if the broker is not registered.
-  env::Task<Status> UnregisterBroker(NodeId id);
+  // Removes a broker's registration. Unless `must_exist` is true, it succeeds if the broker is not registered.
+  env::Task<Status> UnregisterBroker(NodeId id, bool must_exist = false);
   // Upgrades a feature to `level`, or downgrades it if that loses no metadata. The change is validated first.
   // If it is valid in neither direction, the error for the upgrade is returned.
   env::Task<Status> UpdateFeature(std::string feature, int16_t level);
@@ -135,6 +155,7 @@ class ClusterAdmin {
   env::Task<Status> SendFeatures(UpdateFeaturesRequest request);
 
   ClusterClient& client_;
+  Route source_;
 };
 
 }  // namespace dohle::kafka::client

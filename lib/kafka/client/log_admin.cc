@@ -54,8 +54,8 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.unverified_copies = result.unverified_copies;
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
-      if (partition.is_future_key) continue;
-      dir.replicas.push_back({std::string(topic.name), partition.partition_index, partition.partition_size});
+      (partition.is_future_key ? dir.future_replicas : dir.replicas)
+          .push_back({std::string(topic.name), partition.partition_index, partition.partition_size});
     }
   }
   return dir;

@@ -34,6 +34,7 @@ struct LogDirDescription {
   bool cordoned = false;
   // The replicas in this directory, excluding future replicas that are still being moved into it.
   std::vector<ReplicaSize> replicas;
+  std::vector<ReplicaSize> future_replicas = {};
   // The number of former replicas that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
   // reports it, and only for a cordoned directory.
   int32_t unverified_copies = -1;

@@ -62,19 +62,28 @@ struct AclDeletionApi {
   }
 };
 
-struct UserQuotaApi {
+template <typename Parts>
+QuotaOwner OwnerOfEntity(const Parts& entity) {
+  QuotaOwner owner;
+  for (const auto& part : entity)
+    owner[std::string(part.entity_type)] = std::optional<std::string>(part.entity_name);
+  return owner;
+}
+
+struct QuotaApi {
   using Request = AlterClientQuotasRequest;
   using Response = AlterClientQuotasResponse;
 
-  static void Add(const UserQuotaChange& change, Request& request) {
+  static void Add(const QuotaOwnerChange& change, Request& request) {
     auto& entry = request.entries.emplace_back();
-    entry.entity.push_back({kUserEntityType, Text(change.user)});
+    for (const auto& [type, name] : change.owner) entry.entity.push_back({type, name});
     for (const auto& [key, value] : change.values) entry.ops.push_back({key, value.value_or(0), !value});
   }
-  static Status StatusOf(const Response& response, const UserQuotaChange& change, size_t) {
-    for (const auto& entry : response.entries) {
-      if (entry.entity.size() == 1 && View(entry.entity[0].entity_name) == change.user)
-        return StatusOfEntry(entry);
+  static Status StatusOf(const Response& response, const QuotaOwnerChange& change, size_t index) {
+    // The results are usually in the order of the request.
+    for (size_t i = 0; i < response.entries.size(); ++i) {
+      const auto& entry = response.entries[(index + i) % response.entries.size()];
+      if (OwnerOfEntity(entry.entity) == change.owner) return StatusOfEntry(entry);
     }
     return MissingSecurityResult();
   }
@@ -152,26 +161,41 @@ env::Task<std::vector<Status>> SecurityAdmin::DeleteAcls(std::vector<Acl> acls) 
   return AlterInSlices<AclDeletionApi>(&client_, std::move(acls));
 }
 
-env::Task<StatusOr<std::map<std::string, UserQuotas>>> SecurityAdmin::DescribeUserQuotas() {
-  constexpr int8_t kMatchAnyName = 2;
+env::Task<StatusOr<QuotasByOwner>> SecurityAdmin::DescribeQuotas() {
   DescribeClientQuotasRequest request;
-  request.components.push_back({kUserEntityType, kMatchAnyName, std::nullopt});
-  request.strict = true;
   auto response = co_await client_.Call<DescribeClientQuotasResponse>(source_, std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
-  std::map<std::string, UserQuotas> quotas;
+  QuotasByOwner quotas;
   if (!response->message.entries) co_return quotas;
   for (const auto& entry : *response->message.entries) {
-    if (entry.entity.size() != 1 || !entry.entity[0].entity_name) continue;
-    UserQuotas& values = quotas[std::string(View(entry.entity[0].entity_name))];
-    for (const auto& value : entry.values) values[std::string(value.key.view())] = value.value;
+    for (const auto& value : entry.values)
+      quotas[OwnerOfEntity(entry.entity)][std::string(value.key)] = value.value;
+  }
+  co_return quotas;
+}
+
+env::Task<std::vector<Status>> SecurityAdmin::AlterQuotas(std::vector<QuotaOwnerChange> changes) {
+  return AlterInSlices<QuotaApi>(&client_, std::move(changes));
+}
+
+env::Task<StatusOr<std::map<std::string, UserQuotas>>> SecurityAdmin::DescribeUserQuotas() {
+  DOHLE_CO_ASSIGN_OR_RETURN(const QuotasByOwner all, co_await DescribeQuotas());
+  std::map<std::string, UserQuotas> quotas;
+  for (const auto& [owner, values] : all) {
+    if (owner.size() == 1 && owner.begin()->first == kUserEntityType && owner.begin()->second)
+      quotas[*owner.begin()->second] = values;
   }
   co_return quotas;
 }
 
 env::Task<std::vector<Status>> SecurityAdmin::AlterUserQuotas(std::vector<UserQuotaChange> changes) {
-  return AlterInSlices<UserQuotaApi>(&client_, std::move(changes));
+  std::vector<QuotaOwnerChange> converted(changes.size());
+  for (size_t i = 0; i < changes.size(); ++i) {
+    converted[i].owner.emplace(kUserEntityType, std::move(changes[i].user));
+    converted[i].values = std::move(changes[i].values);
+  }
+  return AlterQuotas(std::move(converted));
 }
 
 env::Task<StatusOr<std::map<std::string, ScramIterations>>> SecurityAdmin::DescribeScramUsers() {

@@ -1,4 +1,4 @@
-// SecurityAdmin provides batched admin operations for ACLs (KIP-140), the quotas of users (KIP-546), SCRAM
+// SecurityAdmin provides batched admin operations for ACLs (KIP-140), quotas (KIP-546), SCRAM
 // credentials (KIP-554), and Dohle's user registry and attachments. The class is not thread-safe, and must be used on the
 // executor of its ClusterClient.
 //
@@ -22,10 +22,18 @@
 
 namespace dohle::kafka::client {
 
-// The quotas of one user by Kafka's key, such as "producer_byte_rate".
+// The quotas of one user or another owner by Kafka's key, such as "producer_byte_rate".
 using UserQuotas = std::map<std::string, double>;
+// Maps each type of an entity, such as "client-id", to its name. A missing name stands for the default of that type.
+using QuotaOwner = std::map<std::string, std::optional<std::string>>;
+using QuotasByOwner = std::map<QuotaOwner, UserQuotas>;
 // The number of iterations of each SCRAM credential of one user.
 using ScramIterations = std::map<ScramMechanism, int32_t>;
+
+struct QuotaOwnerChange {
+  QuotaOwner owner;
+  std::map<std::string, std::optional<double>> values;  // A missing value removes the quota.
+};
 
 struct UserQuotaChange {
   std::string user;
@@ -63,6 +71,9 @@ class SecurityAdmin {
   env::Task<std::vector<Status>> CreateAcls(std::vector<Acl> acls);
   env::Task<std::vector<Status>> DeleteAcls(std::vector<Acl> acls);
 
+  env::Task<StatusOr<QuotasByOwner>> DescribeQuotas();
+  // The owners must be distinct.
+  env::Task<std::vector<Status>> AlterQuotas(std::vector<QuotaOwnerChange> changes);
   // Returns the quotas by user name. It omits the default user and the quotas that also name a client id.
   env::Task<StatusOr<std::map<std::string, UserQuotas>>> DescribeUserQuotas();
   // The users in `changes` must be distinct. The same applies to AlterScramUsers() and AlterUserRecords().

@@ -48,8 +48,7 @@ env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
   MetadataRequest request;
   request.topics.reset();
   request.allow_auto_topic_creation = false;
-  auto response =
-      co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
+  auto response = co_await client_.Call<MetadataResponse>(source_, std::move(request), kMetadataVersions);
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(response->message.error_code));
   std::vector<TopicDescription> topics;
@@ -70,8 +69,7 @@ env::Task<std::vector<StatusOr<TopicDescription>>> TopicAdmin::DescribeTopics(
       request.topics->emplace_back().name = names[i];
       results.Expect(names[i], i);
     }
-    auto response =
-        co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
+    auto response = co_await client_.Call<MetadataResponse>(source_, std::move(request), kMetadataVersions);
     if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& topic : response->message.topics) {
       const Status status = StatusFromKafka(topic.error_code);

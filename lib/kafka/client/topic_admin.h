@@ -54,7 +54,9 @@ struct TopicConfigChange {
 class TopicAdmin {
  public:
   // `client` must outlive this object, and this object must outlive all calls in progress.
-  explicit TopicAdmin(ClusterClient& client) : client_(client) {}
+  // `source` serves ListTopics() and DescribeTopics().
+  explicit TopicAdmin(ClusterClient& client, Route source = {})
+      : client_(client), source_(std::move(source)) {}
 
   // Returns all topics in the order of the broker's response. It sends a single Metadata request.
   env::Task<StatusOr<std::vector<TopicDescription>>> ListTopics();
@@ -72,6 +74,7 @@ class TopicAdmin {
 
  private:
   ClusterClient& client_;
+  Route source_;
 };
 
 }  // namespace dohle::kafka::client
