@@ -1,5 +1,5 @@
 // Describes a group of any kind. All types are plain values.
-// A new kind of group needs a function in group_requests.cc that fills these types.
+// A new kind of group needs a function in lib/kafka/client/group_admin.cc that describes its members.
 #pragma once
 
 #include <map>
@@ -16,16 +16,7 @@ namespace dohle::cli {
 
 using GroupOffsets = std::map<TopicPartition, int64_t>;
 
-struct GroupMember {
-  std::string id;
-  std::optional<std::string> instance_id;
-  std::string client_id;
-  std::string host;
-  std::string protocol;  // It names a kind of group, or is empty if the broker does not report it.
-  int32_t epoch = -1;    // Classic groups have no epochs and no target assignments.
-  std::set<TopicPartition> assignment;
-  std::optional<std::set<TopicPartition>> target_assignment;
-};
+using GroupMember = kafka::client::GroupMember;
 
 struct Group {
   std::string id;

@@ -8,25 +8,14 @@
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/alter_share_group_offsets_request.h"
 #include "lib/kafka/messages/alter_share_group_offsets_response.h"
-#include "lib/kafka/messages/consumer_group_describe_request.h"
-#include "lib/kafka/messages/consumer_group_describe_response.h"
-#include "lib/kafka/messages/consumer_protocol_assignment.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
 #include "lib/kafka/messages/delete_share_group_offsets_request.h"
 #include "lib/kafka/messages/delete_share_group_offsets_response.h"
-#include "lib/kafka/messages/describe_groups_request.h"
-#include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
 #include "lib/kafka/messages/offset_delete_request.h"
 #include "lib/kafka/messages/offset_delete_response.h"
-#include "lib/kafka/messages/share_group_describe_request.h"
-#include "lib/kafka/messages/share_group_describe_response.h"
-#include "lib/kafka/messages/streams_group_describe_request.h"
-#include "lib/kafka/messages/streams_group_describe_response.h"
-#include "lib/kafka/reader.h"
-#include "lib/kafka/subscribed_topics.h"
 
 namespace dohle::cli {
 namespace {
@@ -42,155 +31,18 @@ Status GroupFailure(std::string_view action, std::string_view id, const Status& 
 
 Status NoResultForGroup() { return absl::UnavailableError("the coordinator's response omits the group"); }
 
-template <typename Member>
-GroupMember& AddMember(const Member& described, const std::optional<kafka::Text>& instance_id, Group& group) {
-  GroupMember& member = group.members.emplace_back();
-  member.id = described.member_id.view();
-  if (instance_id) member.instance_id = instance_id->view();
-  member.client_id = described.client_id.view();
-  member.host = described.client_host.view();
-  if (member.host.starts_with('/')) member.host.erase(0, 1);  // Java formats an address in this way.
-  return member;
-}
-
-template <typename Assignment>
-std::set<TopicPartition> PartitionsOfTopics(const Assignment& assignment) {
-  std::set<TopicPartition> partitions;
-  for (const auto& topic : assignment.topic_partitions) {
-    for (const int32_t index : topic.partitions)
-      partitions.insert({std::string(topic.topic_name), PartitionIndex(index)});
-  }
-  return partitions;
-}
-
-std::set<TopicPartition> AssignedPartitions(std::string_view bytes) {
-  kafka::Reader reader(bytes);
-  reader.Int16();  // Every version starts with the fields of version 0.
-  kafka::ConsumerProtocolAssignment assignment;
-  if (!Decode(reader, 0, &assignment).ok()) return {};
-  std::set<TopicPartition> partitions;
-  for (const auto& topic : assignment.assigned_partitions) {
-    for (const int32_t index : topic.partitions)
-      partitions.insert({std::string(topic.topic), PartitionIndex(index)});
-  }
-  return partitions;
-}
-
-// Maps each subtopology of a streams group to the topics that its tasks read.
-using SubtopologySources = std::map<std::string_view, std::vector<std::string_view>>;
-
-std::set<TopicPartition> PartitionsOfActiveTasks(
-    const kafka::StreamsGroupDescribeResponse::Assignment& assignment, SubtopologySources& sources) {
-  std::set<TopicPartition> partitions;
-  for (const auto& tasks : assignment.active_tasks) {
-    for (const std::string_view topic : sources[tasks.subtopology_id.view()]) {
-      for (const int32_t index : tasks.partitions)
-        partitions.insert({std::string(topic), PartitionIndex(index)});
-    }
-  }
-  return partitions;
-}
-
-// Sends the describe request of a kind whose coordinator computes the assignment, and fills the common fields.
-template <typename Request, typename Response>
-auto DescribeAssignedKind(Session& session, std::string_view kind, Group& group)
-    -> decltype(session.Call<Response>(Route::Coordinator(group.id), Request())) {
-  DOHLE_ASSIGN_OR_RETURN(auto response,
-                         session.Call<Response>(Route::Coordinator(group.id), Request{{group.id}}));
-  if (response.message.groups.empty()) return NoResultForGroup();
-  const auto& described = response.message.groups[0];
-  DOHLE_RETURN_IF_ERROR(StatusFromKafka(described.error_code));
+// Fills a group of `kind`, and returns kNotFound for any other group.
+Status DescribeKind(Session& session, ClusterClient& client, const char* kind, Group& group) {
+  DOHLE_ASSIGN_OR_RETURN(kafka::client::GroupDescription described,
+                         session.Wait(GroupAdmin(client).DescribeMembers(group.id, kind)));
+  if (described.state == "Dead") return absl::NotFoundError("");
   group.kind = kind;
-  group.state = described.group_state.view();
-  group.target_epoch = described.assignment_epoch;
-  group.member_count = std::ssize(described.members);
-  return response;
-}
-
-// Each of these functions fills a group of one kind, and returns kNotFound for any other group.
-Status DescribeShareKind(Session& session, Group& group) {
-  const auto response =
-      DescribeAssignedKind<kafka::ShareGroupDescribeRequest, kafka::ShareGroupDescribeResponse>(
-          session, "share", group);
-  DOHLE_RETURN_IF_ERROR(response.status());
-  const auto& described = response->message.groups[0];
-  group.assignor = described.assignor_name.view();
-  for (const auto& entry : described.members) {
-    GroupMember& member = AddMember(entry, std::nullopt, group);
-    member.protocol = "share";
-    member.epoch = entry.member_epoch;
-    member.assignment = PartitionsOfTopics(entry.assignment);
-    for (const kafka::Text& topic : entry.subscribed_topic_names) group.topics.emplace(topic.view());
-  }
-  return OkStatus();
-}
-
-Status DescribeStreamsKind(Session& session, Group& group) {
-  const auto response =
-      DescribeAssignedKind<kafka::StreamsGroupDescribeRequest, kafka::StreamsGroupDescribeResponse>(
-          session, "streams", group);
-  DOHLE_RETURN_IF_ERROR(response.status());
-  const auto& described = response->message.groups[0];
-  SubtopologySources sources;
-  if (!described.members.empty() && described.topology && described.topology->subtopologies) {
-    for (const auto& subtopology : *described.topology->subtopologies) {
-      std::vector<std::string_view>& topics = sources[subtopology.subtopology_id.view()];
-      for (const kafka::Text& topic : subtopology.source_topics) topics.push_back(topic.view());
-      for (const auto& topic : subtopology.repartition_source_topics) topics.push_back(topic.name.view());
-      for (const std::string_view topic : topics) group.topics.emplace(topic);
-    }
-  }
-  for (const auto& entry : described.members) {
-    GroupMember& member = AddMember(entry, entry.instance_id, group);
-    member.protocol = entry.is_classic ? "classic" : "streams";
-    member.epoch = entry.member_epoch;
-    member.assignment = PartitionsOfActiveTasks(entry.assignment, sources);
-    member.target_assignment = PartitionsOfActiveTasks(entry.target_assignment, sources);
-  }
-  return OkStatus();
-}
-
-Status DescribeConsumerKind(Session& session, Group& group) {
-  const auto response =
-      DescribeAssignedKind<kafka::ConsumerGroupDescribeRequest, kafka::ConsumerGroupDescribeResponse>(
-          session, "consumer", group);
-  DOHLE_RETURN_IF_ERROR(response.status());
-  const auto& described = response->message.groups[0];
-  group.assignor = described.assignor_name.view();
-  for (const auto& entry : described.members) {
-    GroupMember& member = AddMember(entry, entry.instance_id, group);
-    if (entry.member_type >= 0) member.protocol = entry.member_type == 0 ? "classic" : "consumer";
-    member.epoch = entry.member_epoch;
-    member.assignment = PartitionsOfTopics(entry.assignment);
-    member.target_assignment = PartitionsOfTopics(entry.target_assignment);
-    for (const kafka::Text& topic : entry.subscribed_topic_names) group.topics.emplace(topic.view());
-    for (const TopicPartition& partition : *member.target_assignment) group.topics.insert(partition.topic);
-  }
-  return OkStatus();
-}
-
-Status DescribeClassicKind(Session& session, Group& group) {
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::DescribeGroupsResponse>(
-                             Route::Coordinator(group.id), kafka::DescribeGroupsRequest{{group.id}}));
-  if (response.message.groups.empty()) return NoResultForGroup();
-  const auto& described = response.message.groups[0];
-  DOHLE_RETURN_IF_ERROR(StatusFromKafka(described.error_code));
-  if (described.group_state.view() == "Dead") return absl::NotFoundError("");
-  group.kind = "classic";
-  group.state = described.group_state.view();
-  group.assignor = described.protocol_data.view();
-  group.member_count = std::ssize(described.members);
-  kafka::SubscriptionParser subscriptions;
-  for (const auto& entry : described.members) {
-    GroupMember& member = AddMember(entry, entry.group_instance_id, group);
-    member.protocol = "classic";
-    if (described.protocol_type.view() != "consumer")
-      continue;  // Kafka Connect, for example, has its own format.
-    member.assignment = AssignedPartitions(entry.member_assignment.view());
-    subscriptions.AddSubscription(entry.member_metadata);
-  }
-  for (const std::string_view topic : subscriptions.TakeTopics()) group.topics.emplace(topic);
+  group.state = described.state;
+  group.assignor = described.assignor;
+  group.target_epoch = described.target_epoch;
+  group.member_count = described.members;
+  group.members = std::move(described.member_details);
+  group.topics.insert(described.topics.begin(), described.topics.end());
   return OkStatus();
 }
 
@@ -374,11 +226,14 @@ StatusOr<Group> ReadGroup(Session& session, const std::string& id) {
     group = {};
     group.id = id;
     Status status;
-    for (const auto describe : {DescribeConsumerKind, DescribeClassicKind, DescribeShareKind,
-                                DescribeStreamsKind, DescribeOtherKind}) {
-      status = describe(session, group);
-      if (!absl::IsNotFound(status) && !absl::IsUnimplemented(status)) break;
+    const auto is_other_kind = [&status] {
+      return absl::IsNotFound(status) || absl::IsUnimplemented(status);
+    };
+    for (const char* kind : {"consumer", "classic", "share", "streams"}) {
+      status = DescribeKind(session, *client, kind, group);
+      if (!is_other_kind()) break;
     }
+    if (is_other_kind()) status = DescribeOtherKind(session, group);
     if (absl::IsNotFound(status))
       return MakeStatus(StatusCode::kNotFound,
                         "The group {} does not exist. `{} group list` shows the groups.", id,

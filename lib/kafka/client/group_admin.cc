@@ -1,6 +1,7 @@
 #include "lib/kafka/client/group_admin.h"
 
 #include <map>
+#include <type_traits>
 
 #include "absl/strings/match.h"
 #include "lib/kafka/client/admin_requests.h"
@@ -8,6 +9,7 @@
 #include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
+#include "lib/kafka/messages/consumer_protocol_assignment.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/describe_share_group_offsets_request.h"
@@ -20,6 +22,7 @@
 #include "lib/kafka/messages/share_group_describe_response.h"
 #include "lib/kafka/messages/streams_group_describe_request.h"
 #include "lib/kafka/messages/streams_group_describe_response.h"
+#include "lib/kafka/reader.h"
 #include "lib/kafka/subscribed_topics.h"
 
 namespace dohle::kafka::client {
@@ -166,12 +169,117 @@ StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
   return offsets;
 }
 
+template <typename Member>
+GroupMember& AddMember(const Member& described, const std::optional<Text>& instance_id,
+                       GroupDescription& group) {
+  GroupMember& member = group.member_details.emplace_back();
+  member.id = described.member_id.view();
+  if (instance_id) member.instance_id = instance_id->view();
+  member.client_id = described.client_id.view();
+  member.host = described.client_host.view();
+  if (member.host.starts_with('/')) member.host.erase(0, 1);  // Java formats an address in this way.
+  return member;
+}
+
+template <typename Assignment>
+std::set<TopicPartition> PartitionsOfTopics(const Assignment& assignment) {
+  std::set<TopicPartition> partitions;
+  for (const auto& topic : assignment.topic_partitions) {
+    for (const int32_t index : topic.partitions)
+      partitions.insert({std::string(topic.topic_name), PartitionIndex(index)});
+  }
+  return partitions;
+}
+
+std::set<TopicPartition> AssignedPartitions(std::string_view bytes) {
+  Reader reader(bytes);
+  reader.Int16();  // Every version starts with the fields of version 0.
+  ConsumerProtocolAssignment assignment;
+  if (!Decode(reader, 0, &assignment).ok()) return {};
+  std::set<TopicPartition> partitions;
+  for (const auto& topic : assignment.assigned_partitions) {
+    for (const int32_t index : topic.partitions)
+      partitions.insert({std::string(topic.topic), PartitionIndex(index)});
+  }
+  return partitions;
+}
+
+// Maps each subtopology of a streams group to the topics that its tasks read.
+using SubtopologySources = std::map<std::string_view, std::vector<std::string_view>>;
+
+std::set<TopicPartition> PartitionsOfActiveTasks(const StreamsGroupDescribeResponse::Assignment& assignment,
+                                                 SubtopologySources& sources) {
+  std::set<TopicPartition> partitions;
+  for (const auto& tasks : assignment.active_tasks) {
+    for (const std::string_view topic : sources[tasks.subtopology_id.view()]) {
+      for (const int32_t index : tasks.partitions)
+        partitions.insert({std::string(topic), PartitionIndex(index)});
+    }
+  }
+  return partitions;
+}
+
+// These functions set the fields that only GroupAdmin::DescribeMembers() returns.
+void AddMembers(const DescribeGroupsResponse::DescribedGroup& described, GroupDescription& group) {
+  group.assignor = described.protocol_data.view();
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, entry.group_instance_id, group);
+    member.protocol = "classic";
+    // Kafka Connect, for example, has its own format.
+    if (described.protocol_type.view() == "consumer")
+      member.assignment = AssignedPartitions(entry.member_assignment.view());
+  }
+}
+
+void AddMembers(const ConsumerGroupDescribeResponse::DescribedGroup& described, GroupDescription& group) {
+  group.assignor = described.assignor_name.view();
+  group.target_epoch = described.assignment_epoch;
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, entry.instance_id, group);
+    if (entry.member_type >= 0) member.protocol = entry.member_type == 0 ? "classic" : "consumer";
+    member.epoch = entry.member_epoch;
+    member.assignment = PartitionsOfTopics(entry.assignment);
+    member.target_assignment = PartitionsOfTopics(entry.target_assignment);
+  }
+}
+
+void AddMembers(const ShareGroupDescribeResponse::DescribedGroup& described, GroupDescription& group) {
+  group.assignor = described.assignor_name.view();
+  group.target_epoch = described.assignment_epoch;
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, std::nullopt, group);
+    member.protocol = "share";
+    member.epoch = entry.member_epoch;
+    member.assignment = PartitionsOfTopics(entry.assignment);
+  }
+}
+
+void AddMembers(const StreamsGroupDescribeResponse::DescribedGroup& described, GroupDescription& group) {
+  group.target_epoch = described.assignment_epoch;
+  SubtopologySources sources;
+  if (described.topology && described.topology->subtopologies) {
+    for (const auto& subtopology : *described.topology->subtopologies) {
+      std::vector<std::string_view>& topics = sources[subtopology.subtopology_id.view()];
+      for (const Text& topic : subtopology.source_topics) topics.push_back(topic.view());
+      for (const auto& topic : subtopology.repartition_source_topics) topics.push_back(topic.name.view());
+    }
+  }
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, entry.instance_id, group);
+    member.protocol = entry.is_classic ? "classic" : "streams";
+    member.epoch = entry.member_epoch;
+    member.assignment = PartitionsOfActiveTasks(entry.assignment, sources);
+    member.target_assignment = PartitionsOfActiveTasks(entry.target_assignment, sources);
+  }
+}
+
 // Asks the coordinator of each group, and returns the results in the order of `groups`. Evicts the cached
 // coordinator of a group if its error suggests that the coordinator has moved.
 template <typename Value, typename Request, typename Response>
 env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
                                                         std::vector<std::string> groups,
-                                                        VersionRange versions = Request::kVersions) {
+                                                        VersionRange versions = Request::kVersions,
+                                                        [[maybe_unused]] bool with_members = false) {
   const std::vector<StatusOr<NodeId>> coordinators = co_await client.FindCoordinators(groups);
   ItemResults<StatusOr<Value>> collected(groups.size());
   for (size_t i = 0; i < groups.size(); ++i) {
@@ -184,8 +292,13 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
     auto response =
         co_await client.Call<Response>(Route::Broker(batch.coordinator), std::move(request), versions);
     if (response.ok()) {
-      for (const auto& group : response->message.groups)
-        collected.Set(group.group_id.view(), ResultOfGroup(group));
+      for (const auto& group : response->message.groups) {
+        StatusOr<Value> result = ResultOfGroup(group);
+        if constexpr (std::is_same_v<Value, GroupDescription>) {
+          if (with_members && result.ok()) AddMembers(group, *result);
+        }
+        collected.Set(group.group_id.view(), std::move(result));
+      }
     } else {
       for (const size_t index : batch.indexes) collected.Set(groups[index], response.status());
     }
@@ -201,7 +314,7 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
 struct DescribeApi {
   const char* type;
   env::Task<std::vector<StatusOr<GroupDescription>>> (*describe)(ClusterClient&, std::vector<std::string>,
-                                                                 VersionRange);
+                                                                 VersionRange, bool with_members);
   VersionRange versions;
 };
 
@@ -217,9 +330,9 @@ constexpr DescribeApi kDescribeApis[] = {
     DescribeApiFor<ShareGroupDescribeRequest, ShareGroupDescribeResponse>("share"),
     DescribeApiFor<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>("streams")};
 
-const DescribeApi& DescribeApiOf(const GroupListing& group) {
+const DescribeApi& DescribeApiOf(const std::string& type) {
   for (const DescribeApi& api : kDescribeApis) {
-    if (absl::EqualsIgnoreCase(group.type, api.type)) return api;
+    if (absl::EqualsIgnoreCase(type, api.type)) return api;
   }
   return kDescribeApis[0];
 }
@@ -268,15 +381,22 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeListedGro
     std::vector<size_t> indexes;
     std::vector<std::string> ids;
     for (size_t i = 0; i < groups.size(); ++i) {
-      if (&DescribeApiOf(groups[i]) != &api) continue;
+      if (&DescribeApiOf(groups[i].type) != &api) continue;
       indexes.push_back(i);
       ids.push_back(groups[i].id);
     }
     if (ids.empty()) continue;
-    auto described = co_await api.describe(client_, std::move(ids), api.versions);
+    auto described = co_await api.describe(client_, std::move(ids), api.versions, /*with_members=*/false);
     for (size_t i = 0; i < indexes.size(); ++i) results[indexes[i]] = std::move(described[i]);
   }
   co_return results;
+}
+
+env::Task<StatusOr<GroupDescription>> GroupAdmin::DescribeMembers(std::string group, std::string type) {
+  const DescribeApi& api = DescribeApiOf(type);
+  std::vector<std::string> ids = {std::move(group)};
+  auto described = co_await api.describe(client_, std::move(ids), api.versions, /*with_members=*/true);
+  co_return std::move(described.front());
 }
 
 env::Task<std::vector<StatusOr<std::vector<ShareOffset>>>> GroupAdmin::FetchShareOffsets(

@@ -23,6 +23,17 @@ struct GroupListings {
   std::vector<GroupListing> groups;
   Status status;  // The first error. The groups of brokers that failed are missing from `groups`.
 };
+struct GroupMember {
+  std::string id;
+  std::optional<std::string> instance_id;
+  std::string client_id;
+  std::string host;
+  std::string protocol;  // It names a kind of group, or is empty if the broker does not report it.
+  int32_t epoch = -1;    // Classic groups have no epochs and no target assignments.
+  std::set<TopicPartition> assignment;
+  std::optional<std::set<TopicPartition>> target_assignment;
+};
+
 struct GroupDescription {
   std::string id;
   std::string state;
@@ -31,6 +42,10 @@ struct GroupDescription {
   std::set<std::string, std::less<>> topics = {};
   // The members that have no partition and wait for none. A classic group reports 0 while it rebalances.
   int idle_members = 0;
+  // Only DescribeMembers() sets the following fields.
+  std::string assignor = {};
+  int32_t target_epoch = -1;
+  std::vector<GroupMember> member_details = {};
 };
 
 struct CommittedOffset {
@@ -64,6 +79,9 @@ class GroupAdmin {
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeConsumerGroups(std::vector<std::string> groups);
   // Describes each group with the API for its type. Only GroupListing::id and GroupListing::type are used.
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeListedGroups(std::vector<GroupListing> groups);
+  // Describes one group with all its members. Returns kNotFound unless it has `type`, such as "consumer", except
+  // that Kafka before 4.0 describes an unknown classic group as "Dead".
+  env::Task<StatusOr<GroupDescription>> DescribeMembers(std::string group, std::string type);
   // Returns the progress of each share group in all of its partitions. A group that does not exist has none.
   env::Task<std::vector<StatusOr<std::vector<ShareOffset>>>> FetchShareOffsets(
       std::vector<std::string> groups);
