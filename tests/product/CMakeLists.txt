@@ -1,0 +1,18 @@
+set(DOHLE_PROFILE operator)
+
+dohle_library(product_world PROFILE operator_unoptimised
+  SRCS api_server.cc checks.cc commands.cc control_plane.cc faults.cc machines.cc network.cc operator_process.cc runner.cc
+    sandbox.cc script.cc tool.cc world.cc
+  DEPS broker_process cli_subjects operator operator_api_fixture object_store_sim absl::failure_signal_handler
+    absl::symbolize OpenSSL::Crypto)
+
+dohle_library(product_promises PROFILE operator_unoptimised
+  SRCS promises/administrator.cc promises/application.cc promises/checker.cc promises/commands.cc promises/copies.cc
+    promises/reader.cc
+  DEPS product_world kafka_loss_admin sim_shares)
+
+dohle_test(product_test
+  SRCS extensions.cc promises/checker_test.cc scenario_test.cc script_test.cc
+  DEPS product_promises product_world sim_allocator
+  LABELS sim
+  TIMEOUT 3600)

@@ -1,0 +1,10 @@
+// Implements AllExtensions() of script.h.
+
+#include "tests/product/promises/commands.h"
+#include "tests/product/script.h"
+
+namespace dohle::product {
+
+std::vector<Extension> AllExtensions() { return {&promises::AddPromises}; }
+
+}  // namespace dohle::product
