@@ -289,10 +289,17 @@ def differences(theirs, ours):
                     yield f"{name}.{path}: {fact} is {value} in Kafka, {our.fields[path].get(fact)} here"
 
 
+def undocumented_extensions():
+    page = (pathlib.Path(__file__).parents[3] / "docs/reference/protocol-extensions.md").read_text()
+    for message, field in sorted(EXTENSIONS):
+        if not field.startswith("private_") and f"`{field}`" not in page:
+            yield f"{message}.{field}: add this extension to docs/reference/protocol-extensions.md"
+
+
 def main():
     theirs = read_kafka(pathlib.Path(sys.argv[1]))
     ours = read_ours(pathlib.Path(sys.argv[2]))
-    found = list(differences(theirs, ours))
+    found = [*differences(theirs, ours), *undocumented_extensions()]
     for difference in found:
         print(difference)
     fields = sum(len(message.fields) for message in theirs.values())
