@@ -21,7 +21,7 @@ from conformance.wire.streams_member import StreamsMember, subtopology, topology
 from conformance.wire.test_wire import EXPECTED, compare
 from conformance.wire.transactional_producer import TransactionalProducer
 from conformance.wire.transcript import Transcript
-from harness import acls
+from harness import acls, wire
 from harness.acls import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter
 from harness.broker import KINDS
 from harness.scenario import equal, eventually
@@ -402,6 +402,54 @@ def test_every_api_is_guarded(session, listener, record):
                 )
                 lines += [f"{case.api} {version}: {case.name}", *_responses(senders, case, version)]
     _check(f"permissions_of_{listener}_apis", lines, record)
+
+
+def test_private_requests_need_their_permissions(session, broker_kind):
+    """Sends each request of lib/kafka/schema/private_requests.inc through both carriers, as each client."""
+    if broker_kind != "dohle":
+        pytest.skip("Apache Kafka has no private requests.")
+    permission_denied, unimplemented = 7, 12  # These are values of absl::StatusCode.
+
+    def outcomes(api, version, port, frame):
+        found = collections.defaultdict(set)
+        body = {"topics": [], "tag 10000": bytes([len(frame) + 1]) + frame}
+        for name in ("none", *_PERMISSIONS):
+            with contextlib.closing(
+                wire.Connection(port, host="127.0.0.1", source=_ADDRESSES[name])
+            ) as client:
+                client.send(session.protocol.request(api, version, body))
+                response = session.protocol.response(api, version, client.receive())[1]
+            if response["errorCode"] != 0:
+                assert not any(key.startswith("tag ") for key in response), response
+            elif "tag 10001" in response:
+                found[response["tag 10001"][0]].add(name)
+            elif f'"error_code":{permission_denied},'.encode() not in response["tag 10000"]:
+                found["served"].add(name)
+        return found
+
+    def from_node(frame):
+        return outcomes("AlterPartition", 3, session.broker.controller_port, frame)
+
+    def from_client(frame):
+        return outcomes("ListPartitionReassignments", 0, session.broker.port, frame)
+
+    nodes, readers = {"cluster:CLUSTER_ACTION"}, {"cluster:DESCRIBE", "cluster:ALTER"}
+    # This broker has no object storage, so it serves neither the catalog nor the rounds.
+    for frame, outcome in (
+        (b"\0", unimplemented),
+        (b"\1", unimplemented),
+        (b"\2{}", "served"),
+        (b"\3", "served"),
+        (b"\x63", unimplemented),
+        (b"", unimplemented),
+    ):
+        equal({outcome: nodes}, from_node(frame), f"the outcomes of {frame} from a node")
+        equal({unimplemented: readers}, from_client(frame), f"the outcomes of {frame} from a client")
+    for operation in (0, 1, 2, 3, 4, 103, 104):
+        frame = json.dumps({"operation": operation}).encode()
+        allowed = readers if operation < 2 else {"cluster:ALTER"}
+        equal({"served": allowed}, from_client(frame), f"the outcomes of {frame} from a client")
+        equal({unimplemented: nodes}, from_node(frame), f"the outcomes of {frame} from a node")
 
 
 def test_acknowledgement_needs_permission_for_the_topic(session, record):

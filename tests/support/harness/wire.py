@@ -198,10 +198,11 @@ class Struct:
         self._flexible = flexible
 
     def write(self, value, version):
-        unknown = set(value) - {f.name for f in self.fields}
+        """Like read(), it represents a tagged field outside the schema as bytes under the key "tag N"."""
+        unknown = {name for name in value if not name.startswith("tag ")} - {f.name for f in self.fields}
         if unknown:
             raise ValueError(f"unknown fields {unknown}")
-        out, tags = b"", []
+        out, tags = b"", [(int(name[4:]), data) for name, data in value.items() if name.startswith("tag ")]
         for field in self.fields:
             if not field.present(version):
                 continue
