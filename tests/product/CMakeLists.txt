@@ -8,11 +8,11 @@ dohle_library(product_world PROFILE operator_unoptimised
 
 dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/checker.cc promises/commands.cc promises/copies.cc
-    promises/reader.cc
+    promises/generator.cc promises/reader.cc
   DEPS product_world kafka_loss_admin sim_shares)
 
 dohle_test(product_test
-  SRCS extensions.cc promises/checker_test.cc scenario_test.cc script_test.cc
+  SRCS extensions.cc promises/checker_test.cc promises/random_test.cc scenario_test.cc script_test.cc
   DEPS product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 3600)

@@ -1,0 +1,22 @@
+// Draws the text of a scenario from a seed. The function is pure.
+//
+// A scenario begins with a Cluster and its Topics, which combine the features at random, and with clients for each
+// topic. It continues with a few episodes of edits, mistakes, changes of the load, restarts of the operator and faults.
+// After each episode, the administrator recovers the Cluster. A part of the seeds has no fault.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+namespace dohle::product::promises {
+
+struct DrawnScenario {
+  std::string text;
+  // The names of the features, edits and mistakes in the text. The run itself reports which faults have taken effect.
+  std::set<std::string> features;
+};
+
+DrawnScenario DrawScenario(uint64_t seed);
+
+}  // namespace dohle::product::promises
