@@ -11,8 +11,12 @@ dohle_library(product_promises PROFILE operator_unoptimised
     promises/generator.cc promises/reader.cc
   DEPS product_world kafka_loss_admin sim_shares)
 
+dohle_library(product_cluster PROFILE operator_unoptimised
+  SRCS cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc
+  DEPS product_world)
+
 dohle_test(product_test
   SRCS extensions.cc promises/checker_test.cc promises/random_test.cc scenario_test.cc script_test.cc
-  DEPS product_promises product_world sim_allocator
+  DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 3600)

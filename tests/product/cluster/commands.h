@@ -1,0 +1,25 @@
+// The commands and checks with which scenarios follow the operator's decisions about the Cluster "main". README.md
+// lists them. Each function is an Extension.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <set>
+#include <string>
+
+#include "lib/base/ids.h"
+#include "tests/product/script.h"
+
+namespace dohle::product {
+
+// Adds the commands and checks for topics, replicas, voters and settings, and the Guard.
+void AddKafkaCommands(Script& script);
+
+// Returns a list such as "0,1,2", or "none".
+inline std::string IdList(const std::set<NodeId>& ids) {
+  std::string text;
+  for (const NodeId id : ids) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value());
+  return text.empty() ? "none" : text;
+}
+
+}  // namespace dohle::product
