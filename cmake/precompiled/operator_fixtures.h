@@ -1,4 +1,7 @@
-// The part of the precompiled header that the operator's tests add: the simulated API server and cluster.
+// The part of the precompiled header that the operator's tests add: the simulated API server and the controller.
 #pragma once
 
-#include "tests/operator/cluster_fixture.h"
+#include <nlohmann/json.hpp>
+
+#include "operator/reconcile/cluster/cluster_controller.h"
+#include "tests/operator/api_fixture.h"

@@ -100,6 +100,7 @@ env::Task<T> FaultyClient::WithFaults(bool write, env::Task<T> call) {
 }
 
 env::Task<StatusOr<k8s::Json>> FaultyClient::Get(k8s::Resource resource, k8s::ObjectName name) {
+  if (!faults_.leases && resource == k8s::kLeases) return inner_.Get(resource, std::move(name));
   return WithFaults(false, inner_.Get(resource, std::move(name)));
 }
 env::Task<StatusOr<k8s::ListPage>> FaultyClient::List(k8s::Resource resource, k8s::ListOptions options) {
@@ -117,6 +118,8 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::Create(k8s::Resource resource, k8s:
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::Replace(k8s::Resource resource, k8s::Json object,
                                                      k8s::Subresource subresource) {
+  if (!faults_.leases && resource == k8s::kLeases)
+    return inner_.Replace(resource, std::move(object), subresource);
   return WithFaults(true, inner_.Replace(resource, std::move(object), subresource));
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::Apply(k8s::Resource resource, k8s::Json object,

@@ -23,6 +23,7 @@ class FaultyClient : public k8s::Client {
     double timeout_probability = 0;  // A call has no effect and times out after 30 seconds.
     double watch = 0;                // At each event, the watch stalls or ends.
     bool reads = true;               // If false, reads are neither failed nor delayed.
+    bool leases = true;              // If false, the leader election is neither failed nor delayed.
     // The longest random delay of a call.
     absl::Duration max_delay = absl::ZeroDuration();
   };

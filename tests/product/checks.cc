@@ -142,7 +142,8 @@ void AddObjectChecks(Script& script) {
   const auto first_event = std::make_shared<size_t>(0);
   script.AddCheck("event", 1,
                   [&world, first_event](const Step& step) { return CheckEvent(world, *first_event, step); });
-  script.AddCommand("mark", 0, [&world, first_event](const Step&) {
+  script.AddCommand("mark", 0, [&script, &world, first_event](const Step&) {
+    script.Mark();
     *first_event = world.events().size();
     return OkStatus();
   });

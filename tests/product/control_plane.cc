@@ -139,6 +139,8 @@ void ControlPlane::UpdateNode(const Machine& machine) {
 void ControlPlane::WatchOver(const Json& pod, const Machine* machine) {
   const k8s::ObjectName name = k8s::NameOf(pod);
   const Object node = machine == nullptr ? nullptr : api_.Get(k8s::kNodes, {"", machine->name});
+  // With this annotation, a scenario tests what the operator does if Kubernetes does not remove the Pod.
+  if (node == nullptr && local::MapEntry(pod, "metadata.annotations", "simulation/keep") == "true") return;
   if (node == nullptr) return MustSucceed(api_.Delete(k8s::kPods, name, /*force=*/true));
   if (SilenceOf(*machine) < kNodeMonitorGracePeriod) return;
   if (IsOutOfService(*node)) return MustSucceed(api_.Delete(k8s::kPods, name, /*force=*/true));

@@ -6,6 +6,8 @@
 
 namespace dohle::product {
 
-std::vector<Extension> AllExtensions() { return {&promises::AddPromises, &AddKafkaCommands}; }
+std::vector<Extension> AllExtensions() {
+  return {&promises::AddPromises, &AddKafkaCommands, &AddKubernetesCommands, &AddLoopCommands};
+}
 
 }  // namespace dohle::product

@@ -65,6 +65,10 @@ class Script {
   // Replaces each known `$name`. A command receives its words in that form, but not its block.
   std::string Expand(std::string text) const;
 
+  // The time of the last command `mark`. Checks that count changes start there.
+  void Mark() { marked_ = world_.now(); }
+  absl::Duration marked() const { return marked_; }
+
   // Runs steps, and returns the first error or World::failure(). A command may call these methods too.
   Status Run(std::string_view text);
   Status Run(const Step& step);
@@ -86,6 +90,7 @@ class Script {
   World world_;
   Rows commands_;
   Rows checks_;
+  absl::Duration marked_;
   std::map<std::string, std::string> values_;
   std::vector<std::function<Status()>> at_end_;
   std::vector<std::shared_ptr<void>> kept_;

@@ -12,6 +12,10 @@
 
 namespace dohle::product {
 
+// Adds the commands that repeat, choose and time other steps, and that keep a check in force.
+void AddLoopCommands(Script& script);
+// Adds the commands and checks for Pods, claims, events and the operator's requests.
+void AddKubernetesCommands(Script& script);
 // Adds the commands and checks for topics, replicas, voters and settings, and the Guard.
 void AddKafkaCommands(Script& script);
 
