@@ -20,8 +20,8 @@ dohle_test(operator_feature_levels_test
 # Tests of the operator's components against the in-memory API server, in simulated time. They take minutes
 # with the sanitizers.
 dohle_test(operator_runtime_faults_test
-  SRCS runtime_test.cc
-  DEPS operator_api_fixture
+  SRCS broker_count_writer_test.cc runtime_test.cc
+  DEPS operator_api_fixture reconcile_cluster
   LABELS sim)
 
 dohle_test(operator_stop_test

@@ -9,9 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
-#include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/resources/pod_parts.h"
 #include "tests/operator/cluster_fixture.h"
 #include "tests/support/test_scale.h"
@@ -395,37 +393,6 @@ TEST_P(ClusterControllerTest, ForgetsFailureOfStepThatIsNoLongerNeeded) {
   world_.RunFor(absl::Minutes(1));
   select("another");
   EXPECT_FALSE(reports_failure());
-}
-
-// Rejects every merge patch with a conflict. Like a real API server, and unlike the in-memory one, it lists the field
-// manager of the last apply in the objects that it returns.
-class ConflictingClient : public FaultyClient {
- public:
-  using FaultyClient::FaultyClient;
-  env::Task<StatusOr<Json>> MergePatch(k8s::Resource, k8s::ObjectName, Json, k8s::Subresource) override {
-    co_return MakeStatus(StatusCode::kAborted, "the object has been modified");
-  }
-  env::Task<StatusOr<Json>> Apply(k8s::Resource, Json object, k8s::ApplyOptions options) override {
-    applied_ = std::move(object);
-    applied_["metadata"]["managedFields"][0]["manager"] = options.field_manager;
-    co_return applied_;
-  }
-  env::Task<StatusOr<Json>> Get(k8s::Resource, k8s::ObjectName) override { co_return applied_; }
-
- private:
-  Json applied_;
-};
-
-TEST_P(ClusterControllerTest, WriteBrokerCountFailsIfItsFieldManagerRemains) {
-  Do(ClusterFixture::ApplyCluster({{"paused", true}}));
-  world_.RunFor(absl::Seconds(1));
-  const auto cluster = std::make_shared<reconcile::ClusterResource>();
-  cluster->meta = k8s::ReadMeta(Cluster()).value();
-  cluster->spec.brokers = 3;
-  ConflictingClient client(*store_, node_.env().random);
-  const Status written =
-      env::RunInWorld(world_, executor_, reconcile::WriteBrokerCount(&client, cluster)).value();
-  EXPECT_TRUE(absl::IsUnavailable(written)) << written;
 }
 
 // This happens, for example, if the CRDs of an earlier version are installed.
