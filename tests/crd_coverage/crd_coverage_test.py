@@ -27,6 +27,11 @@ def scenarios_of(suite):
     return {f"{suite}:{name.removeprefix('test_')}" for name in functions if name.startswith("test_")}
 
 
+def simulated_scenarios():
+    """Returns "product:NAME" for every file NAME.txt of the simulated product."""
+    return {f"product:{file.stem}" for file in (ROOT / "tests/product/scenarios").rglob("*.txt")}
+
+
 def read_entries():
     """Returns a list of (kind, field, scenarios) from fields.txt."""
     entries, kind = [], None
@@ -68,7 +73,7 @@ class CrdCoverageTest(unittest.TestCase):
         )
 
     def test_every_named_scenario_exists(self):
-        existing = scenarios_of("local") | scenarios_of("e2e")
+        existing = scenarios_of("local") | scenarios_of("e2e") | simulated_scenarios()
         named = {name for _, _, scenarios in self.entries for name in scenarios}
         self.assertEqual(
             [],
