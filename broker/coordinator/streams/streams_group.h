@@ -70,7 +70,8 @@ struct StreamsRuntime {
 class StreamsGroup final : public MemberGroup<StreamsMember> {
  public:
   static constexpr GroupType kType = GroupType::kStreams;
-  static constexpr MemberRecordTypes kRecordTypes{17, 20, 19, 21, 22};
+  static constexpr MemberRecordTypes kRecordTypes{
+      .epoch = 17, .target_epoch = 20, .member = 19, .target = 21, .current = 22};
   static constexpr int16_t kTopologyRecordType = 23;
   static constexpr size_t kBytesPerUnit = 384;  // An estimate of the memory of one task.
 

@@ -23,7 +23,10 @@ std::vector<SubtopologySpec> AssignableSubtopologies(const StreamsGroup& group) 
 }  // namespace
 
 StreamsMembership::StreamsMembership(ShardCore& core, const ConsumerMetadata* metadata)
-    : Membership(core, metadata, {22, 21, 20, 19, 17, StreamsGroup::kTopologyRecordType}) {}
+    : Membership(core, metadata,
+                 {StreamsGroup::kRecordTypes.current, StreamsGroup::kRecordTypes.target,
+                  StreamsGroup::kRecordTypes.target_epoch, StreamsGroup::kRecordTypes.member,
+                  StreamsGroup::kRecordTypes.epoch, StreamsGroup::kTopologyRecordType}) {}
 
 void StreamsMembership::Configure(StreamsGroup& group) const {
   StreamsRuntime& runtime = group.runtime;
