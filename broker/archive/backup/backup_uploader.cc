@@ -3,6 +3,7 @@
 #include <map>
 
 #include "broker/archive/backup/leader_backup.h"
+#include "lib/base/check.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/internal_topics.h"
@@ -163,6 +164,8 @@ class BackupUploader::Driver {
         bytes += last->job->records.bytes();
         if (bytes > context_.options.pack_bytes) break;
       }
+      // Only a job that is not large waits for a shared pack.
+      DOHLE_CHECK(last != first);
       env::Spawn(context_.executor(), WriteSharedPack({first, last}, context_.running.Take()));
     }
   }

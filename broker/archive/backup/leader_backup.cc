@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -86,6 +87,7 @@ void LeaderBackup::Report(const Catalog& catalog, UploadedCut& cut) {
 
 env::Task<void> LeaderBackup::Append(UploadRequest request, std::shared_ptr<RoundUploads> round,
                                      std::shared_ptr<LeaderBackup>, Hold) {
+  DOHLE_CHECK(!appending_ && request.kind == UploadRequest::Kind::kAppend);
   appending_ = true;
   round->exporting.Add();
   round->uploading.Add();
@@ -124,6 +126,7 @@ env::Task<bool> LeaderBackup::ContinueAppend(const RoundUploads* round) {
 }
 
 env::Task<void> LeaderBackup::Rewrite(UploadRequest request, std::shared_ptr<LeaderBackup>, Hold) {
+  DOHLE_CHECK(!rewriting_ && request.kind != UploadRequest::Kind::kAppend);
   const bool merges = request.kind == UploadRequest::Kind::kMerge;
   const int optional = !merges && request.end != kNoOffset ? 1 : 0;
   if (context_.optional_snapshots + optional > kMaxOptionalSnapshots) co_return;
@@ -132,6 +135,7 @@ env::Task<void> LeaderBackup::Rewrite(UploadRequest request, std::shared_ptr<Lea
   TransferSlots& slots = merges ? context_.merges : context_.snapshots;
   const bool rewritten = co_await slots.Run(RewriteInSlot(request), &was_covered_);
   context_.optional_snapshots -= optional;
+  DOHLE_CHECK(context_.optional_snapshots >= 0);
   if (rewritten) {
     rewrite_failures_ = 0;
   } else {

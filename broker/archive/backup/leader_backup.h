@@ -7,6 +7,7 @@
 #include "broker/archive/backup/pack_writer.h"
 #include "broker/archive/catalog/cut_source.h"
 #include "broker/archive/tiering/upload_probe.h"
+#include "lib/base/check.h"
 #include "lib/env/running_tasks.h"
 
 namespace dohle::archive {
@@ -16,6 +17,7 @@ class Countdown {
  public:
   void Add() { ++count_; }
   void Done() {
+    DOHLE_CHECK(count_ > 0);
     if (--count_ == 0) zero_->Set(true);
   }
   bool finished() const { return count_ == 0; }

@@ -5,6 +5,7 @@
 #include "broker/archive/chunk/chunk_writer.h"
 #include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/memory_file.h"
 
@@ -86,10 +87,12 @@ StatusOr<LogExport> LogExport::Open(replica::Partition& partition, LeaderEpoch l
     result.end_offset_ = part.end_offset;
     result.segments_.push_back(std::move(part));
   }
+  DOHLE_CHECK(!result.segments_.empty() && result.end_offset_ <= result.high_watermark_);
   return result;
 }
 
 StatusOr<Extent> LogExport::ReadPart(uint64_t max_bytes, env::FileSlice& content) {
+  DOHLE_CHECK(!segments_.empty() && max_bytes > 0);
   const uint64_t parts = std::max<uint64_t>((bytes_ + max_bytes - 1) / max_bytes, 1);
   const uint64_t target_bytes = (bytes_ + parts - 1) / parts;
   content = segments_.front().records;
@@ -122,6 +125,7 @@ StatusOr<Extent> LogExport::Read(uint64_t target_bytes, uint64_t max_bytes, std:
     storage::SegmentExport& segment = segments_.front();
     const uint32_t before = range.bytes;
     DOHLE_RETURN_IF_ERROR(VisitVerifiedBatches(segment, take));
+    DOHLE_CHECK(range.bytes - before <= segment.records.length);
     segment.records.position += range.bytes - before;
     segment.records.length -= range.bytes - before;
     if (segment.records.length > 0) {
@@ -130,6 +134,7 @@ StatusOr<Extent> LogExport::Read(uint64_t target_bytes, uint64_t max_bytes, std:
     }
     extent.end_offset = segment.end_offset;
   }
+  DOHLE_CHECK(range.bytes <= bytes_);
   bytes_ -= range.bytes;
   extent.dense = records == extent.end_offset - extent.base_offset;
   return extent;

@@ -2,6 +2,7 @@
 
 #include "broker/replica/tiered/tiered_log.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
@@ -84,11 +85,13 @@ bool PackWriter::Accept(PackJob& job, const StatusOr<Extent>& extent) const {
 }
 
 env::Task<void> PackWriter::WriteOwn(PackJob& job) {
+  DOHLE_CHECK(job.result.extents.empty());
   OwnPacks packs{job};
   const size_t parallel = std::min<size_t>(job.records.bytes() / options_.pack_bytes + 1, kMaxParallelParts);
   const auto write = [&](size_t) { return WriteParts(packs); };
   co_await env::ForEachBounded(parallel, parallel, write);
   if (packs.first_unstored == SIZE_MAX) co_return;
+  DOHLE_CHECK(packs.first_unstored < job.result.extents.size());
   job.result.extents.resize(packs.first_unstored);
   job.result.sparse = false;
   job.result.failure = StaleCause::kUploadFailed;
@@ -162,6 +165,7 @@ env::Task<bool> PackWriter::WriteSharedInSlot(const std::vector<PackJob*>& jobs)
     return Crc32c(bytes);
   };
   const uint32_t crc = co_await shared_reads_.Run(replica::OnIoThread(env_.blocking_pool, read));
+  DOHLE_CHECK(extents.size() == jobs.size());
   const uint64_t size = bytes.size();
   const env::FileSlice content{std::make_shared<env::MemoryFile>(std::move(bytes)), 0, size};
   std::optional<PackId> pack = PackId();
@@ -181,6 +185,7 @@ env::Task<bool> PackWriter::WriteSharedInSlot(const std::vector<PackJob*>& jobs)
 }
 
 env::Task<std::optional<PackId>> PackWriter::Store(env::FileSlice content, uint32_t crc, int attempts) {
+  DOHLE_CHECK(attempts > 0 && content.length > 0);
   const PackId pack{catalog_.Current()->sequence, env_.random.Next()};
   // The checksum keeps the store from accepting a file that has changed since its verification.
   const object_store::ObjectContent object{.file = std::move(content), .crc32c = crc};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -62,6 +63,7 @@ BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* a
     log.epochs.clear();
   }
   log.end_offset = log.extents.empty() ? floor : log.extents.back().end_offset;
+  DOHLE_CHECK(floor <= log.end_offset && log.end_offset <= std::max(floor, agreed));
   log.epochs = storage::EpochsBetween(log.epochs, log.start_offset, log.end_offset);
   return log;
 }
@@ -171,6 +173,8 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
       plan.append = UploadRequest{RequestKind::kAppend, draft.end_offset, sample.high_watermark};
     }
   }
+  // A point may call the partition complete only if its backup reaches the cut.
+  DOHLE_CHECK(plan.stale || draft.end_offset >= sample.high_watermark);
   if (has_snapshot || plan.rewrite) return plan;
   plan.rewrite = PlanMerge(draft, sample, now_ms);
   if (!plan.rewrite && !plan.stale && SnapshotIsDue(draft, sample, now_ms))
@@ -180,6 +184,7 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
 
 void BackupPlanner::Apply(Uncommitted& uncommitted, const LogSample& sample, BackupLog& draft) const {
   const std::vector<Extent>& added = uncommitted.upload.extents;
+  DOHLE_CHECK(!added.empty());
   const Offset floor = FloorOf(draft);
   const Offset base = added.front().base_offset;
   const Offset end = added.back().end_offset;
@@ -192,6 +197,7 @@ void BackupPlanner::Apply(Uncommitted& uncommitted, const LogSample& sample, Bac
   std::vector<Extent>& extents = draft.extents;
   const auto first = std::ranges::upper_bound(extents, base, {}, &Extent::end_offset);
   const auto last = std::ranges::upper_bound(extents, end, {}, &Extent::end_offset);
+  DOHLE_CHECK(first <= last);
   if (base > floor && base != (first == extents.end() ? draft.end_offset : first->base_offset)) return;
   if (last != extents.end() && last->base_offset != end) return;
   const bool unmixed = uncommitted.snapshot
@@ -201,6 +207,7 @@ void BackupPlanner::Apply(Uncommitted& uncommitted, const LogSample& sample, Bac
   extents.insert(extents.erase(first, last), std::ranges::upper_bound(added, floor, {}, &Extent::end_offset),
                  added.end());
   draft.end_offset = new_end;
+  DOHLE_CHECK(!extents.empty() && extents.back().end_offset == draft.end_offset);
   if (uncommitted.snapshot) draft.epochs.clear();
 }
 
@@ -220,6 +227,7 @@ std::optional<UploadRequest> BackupPlanner::PlanMerge(const BackupLog& draft, co
     return mergeable(e) && bytes + e.range.bytes <= options_.pack_bytes;
   };
   while (last != extents.end() && fits(*last)) bytes += (last++)->range.bytes;
+  DOHLE_CHECK(last != first);
   // A chunk will soon supersede the extents of a busy tiered log.
   const bool full = last != extents.end() && !sample.tiered;
   const auto shared = static_cast<double>(std::ranges::count_if(first, extents.end(), &Extent::shared));

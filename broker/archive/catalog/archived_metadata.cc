@@ -7,6 +7,7 @@
 #include "broker/metadata/delta.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/topic_name.h"
+#include "lib/base/check.h"
 #include "lib/kafka/metadata_frame.h"
 #include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
@@ -124,6 +125,7 @@ StatusOr<ArchivedMetadata> DecodeArchivedMetadata(std::string_view bytes) {
       return malformed;
   }
   if (!reader.ok() || !reader.empty()) return malformed;
+  DOHLE_CHECK(ids.size() == archived.topics.size());
   archived.image = delta.image();
   return archived;
 }

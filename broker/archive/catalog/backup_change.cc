@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/archive/catalog/stored_objects.h"
+#include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 
 namespace dohle::archive {
@@ -97,12 +98,14 @@ Status ApplyBackupChange(Catalog& catalog, const BackupChange& change, OwnBackup
   std::shared_ptr<BackupLog>& result = own == nullptr ? unowned : (*own)[change.partition];
   if (expired == 0 && result == before) {
     log.extents = std::move(result->extents);
+    DOHLE_CHECK(kept.size() <= log.extents.size());
     log.extents.resize(kept.size());
   } else {
     log.extents.reserve(kept.size() + tail.size());
     log.extents.assign(kept.begin(), kept.end());
   }
   log.extents.insert(log.extents.end(), tail.begin(), tail.end());
+  DOHLE_CHECK(log.extents.empty() || log.extents.back().end_offset == log.end_offset);
   result = std::make_shared<BackupLog>(std::move(log));
   BackupSlot(catalog, change.partition) = result;
   return OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/catalog/log_change.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 
@@ -13,7 +14,9 @@ std::string ChunkKey(const PartitionId& partition, const Chunk& chunk) {
 
 const Chunk* ArchivedLog::Find(Offset offset) const {
   if (offset < start_offset || offset >= end_offset()) return nullptr;
-  return &*std::ranges::upper_bound(chunks, offset, {}, &Chunk::end_offset);
+  const auto chunk = std::ranges::upper_bound(chunks, offset, {}, &Chunk::end_offset);
+  DOHLE_CHECK(chunk != chunks.end() && chunk->end_offset > offset);
+  return &*chunk;
 }
 
 std::shared_ptr<const ArchivedLog> Catalog::Find(const PartitionId& partition) const {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 
 namespace dohle::archive {
@@ -36,7 +37,9 @@ void TruncateLog(ArchivedLog& log, Offset end, bool set_aside) {
     log.chunks.clear();
   }
   std::erase_if(log.chunks, [&](const Chunk& chunk) { return chunk.base_offset >= end; });
+  DOHLE_CHECK(log.end_offset() <= end || !log.chunks.empty());
   if (log.end_offset() > end) log.chunks.back().end_offset = end;
+  DOHLE_CHECK(log.start_offset <= log.end_offset() && log.end_offset() <= end);
 }
 
 // Replicas roll their segments at different offsets. A replacement therefore covers the end of the old chunk, which
@@ -96,6 +99,8 @@ bool RefersTo(const Catalog& catalog, const ChunkName& name) {
 
 Status ApplyChange(Catalog& catalog, const LogChange& change) {
   const auto before = catalog.Find(change.partition);
+  // Only SetLog() puts a log into a catalog.
+  DOHLE_CHECK(before == nullptr || IsConsistent(*before));
   ArchivedLog log = before == nullptr ? ArchivedLog() : *before;
   if (change.replaces) {
     if (!change.append) return InvalidArgumentError("The replacement of a chunk has no object.");
@@ -112,6 +117,7 @@ Status ApplyChange(Catalog& catalog, const LogChange& change) {
     log.start_offset = std::max(log.start_offset, *change.advance_start_to);
     std::erase_if(log.chunks, [&](const Chunk& chunk) { return chunk.end_offset <= log.start_offset; });
   }
+  DOHLE_CHECK(log.chunks.empty() || log.chunks.front().end_offset > log.start_offset);
   log.epochs = storage::EpochsBetween(log.epochs, log.start_offset, log.end_offset());
   if (change.append) {
     const Chunk& chunk = *change.append;

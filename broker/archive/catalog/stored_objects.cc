@@ -95,6 +95,7 @@ void RetireUnusableObjects(Catalog& catalog, const std::set<TopicId>& stray_topi
   };
   std::optional<UnusableObjects> changed;
   for (const auto& [id, entry] : *catalog.unusable) {
+    DOHLE_CHECK(id == entry.object.id());
     int64_t end = entry.end;
     if (entry.in_use() || is_reset) end = in_use(entry.object) ? INT64_MAX : std::min(end, catalog.sequence);
     const bool expired = end != INT64_MAX && end <= window_start;

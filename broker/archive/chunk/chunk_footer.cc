@@ -4,6 +4,7 @@
 
 #include "broker/storage/segment/batch_header.h"
 #include "broker/storage/segment/transaction_index_format.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
@@ -96,6 +97,8 @@ StatusOr<ChunkFooter> DecodeFooter(std::string_view bytes, const PartitionId& pa
 
 bool BlockIsIntact(std::string_view bytes, const ChunkBlock& previous, const ChunkBlock& block,
                    bool verify_crc) {
+  // DecodeFooter() refuses other blocks.
+  DOHLE_CHECK(previous.end_position < block.end_position);
   if (bytes.size() != block.end_position - previous.end_position) return false;
   if (verify_crc && Crc32cExtend(previous.crc, bytes) != block.crc) return false;
   Offset next = previous.end_offset;

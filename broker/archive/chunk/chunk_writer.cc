@@ -5,6 +5,7 @@
 #include "broker/archive/chunk/chunk_footer.h"
 #include "broker/storage/segment/batch_checks.h"
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/kafka/record_batch_builder.h"
 #include "lib/kafka/writer.h"
@@ -21,6 +22,7 @@ void AddToBlocks(std::string_view batch, uint32_t block_bytes, ChunkFooter& foot
   ChunkBlock& block = footer.blocks.back();
   block.end_offset = view.next_offset();
   block.end_position = last.end_position + static_cast<uint32_t>(batch.size());
+  DOHLE_CHECK(block.end_position > last.end_position);
   block.max_timestamp_ms = std::max(block.max_timestamp_ms, view.max_timestamp());
   block.crc = Crc32cExtend(last.crc, batch);
 }
@@ -109,6 +111,7 @@ StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage
 
 PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
                                 const std::vector<storage::EpochStart>& epochs) {
+  DOHLE_CHECK(base_offset < end_offset);
   ChunkFooter footer{partition, base_offset, end_offset};
   footer.epochs = storage::EpochsBetween(epochs, base_offset, end_offset);
   object_store::ObjectContent content;
@@ -117,6 +120,7 @@ PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset
     AddToBlocks(batch, kChunkBlockBytes, footer);
     content.bytes += batch;
   }
+  DOHLE_CHECK(footer.blocks.back().end_offset == end_offset);
   return AppendFooter(std::move(content), footer, "");
 }
 

@@ -33,6 +33,7 @@ struct ObjectCheck {
 
   // The ranges are sorted, and neighbors share their requests.
   env::Task<Status> CheckRanges(const std::vector<CheckedRange>& ranges) {
+    DOHLE_CHECK(!ranges.empty());
     std::string piece;
     uint64_t piece_begin = 0;
     for (const CheckedRange& range : ranges) {

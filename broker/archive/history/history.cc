@@ -10,6 +10,7 @@
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
 #include "lib/backup/messages.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/kafka/internal_topics.h"
 
@@ -115,6 +116,7 @@ std::vector<TopicLife> History::Topics() const {
 
 Status History::WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const {
   const NamedTopic named(*this, topic);
+  DOHLE_CHECK(!error.ok());
   int64_t seen_from = -1;
   for (const PointSummary& point : points_) {
     if (point.time_ms <= time_ms) seen_from = point.sequence;
@@ -212,6 +214,7 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
     if (selected.stale.empty()) co_return selected;
     if (!partial) partial = std::move(selected);
   }
+  DOHLE_CHECK(partial.has_value() && !partial->stale.empty());
   if (query.allow_partial) co_return *partial;
   co_return WithNearest(FailedPreconditionError(
                             "The restore point {} lacks the newest records of {} of the selected partitions. "
@@ -235,6 +238,7 @@ env::Task<StatusOr<Catalog>> History::Load(int64_t point) const {
 }
 
 env::Task<Status> History::ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const {
+  DOHLE_CHECK(!error.ok());
   int64_t intact = point - 1;
   for (const std::string& key : keys) {
     if (const std::optional<PackId> pack = ParsePackKey(key)) intact = std::min(intact, pack->sequence);
@@ -250,6 +254,7 @@ env::Task<int64_t> History::EndOfNeed(int64_t point, std::set<std::string> keys)
   if (const auto& resets = state_.window.resets; !resets.empty() && resets.back().sequence > point)
     low = std::ranges::upper_bound(points_, resets.back().sequence, {}, &PointSummary::sequence);
   while (low != high) {
+    DOHLE_CHECK(low < high);
     const auto middle = low + (high - low) / 2;
     const StatusOr<LoadedJournal> loaded = co_await LoadJournalAt(*store_, pool_, middle->sequence);
     if (!loaded.ok() || !loaded->damage.ok() || NeedsAny(loaded->state.catalog, keys)) {

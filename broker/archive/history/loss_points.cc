@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 namespace {
 
@@ -24,6 +26,7 @@ class LossPointSearch {
     DOHLE_CO_ASSIGN_OR_RETURN(const Candidate covering,
                               co_await FindLast(newest.index, newest.end, /*covering=*/true));
     const Candidate& best = covering.index < 0 ? newest : covering;
+    DOHLE_CHECK(best.index <= last && best.end >= newest.end);
     const PointSummary& point = points[static_cast<size_t>(best.index)];
     co_return kafka::Loss::RestorePoint{point.sequence, point.time_ms, best.end.value()};
   }
@@ -36,6 +39,7 @@ class LossPointSearch {
 
   // Returns EndOfLostRecords() for a point. With `covering`, a point that is stale for the partition has no records.
   env::Task<StatusOr<Offset>> EndAt(int64_t index, bool covering) {
+    DOHLE_CHECK(index >= 0 && index < std::ssize(history_.points()));
     if (!catalogs_.contains(index)) {
       StatusOr<Catalog> loaded =
           co_await history_.Load(history_.points()[static_cast<size_t>(index)].sequence);
@@ -46,6 +50,7 @@ class LossPointSearch {
     const Catalog& catalog = catalogs_.at(index);
     const PartitionId partition{loss_.topic_id, PartitionIndex(loss_.partition)};
     const std::shared_ptr<const BackupLog> backup = catalog.FindBackup(partition);
+    DOHLE_CHECK(backup == nullptr || catalog.point != nullptr);
     if (backup == nullptr ||
         (covering && std::ranges::count(catalog.point->stale, partition, &StalePartition::partition) > 0))
       co_return kNoOffset;

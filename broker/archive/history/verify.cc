@@ -7,6 +7,7 @@
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
+#include "lib/base/check.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -23,6 +24,8 @@ std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<To
   const auto add = [&](const PackRange& range) {
     if (range.bytes > 0) packs[range.pack].push_back(range);
   };
+  // History::Load() returns no catalog without a point.
+  DOHLE_CHECK(catalog.point != nullptr);
   add(catalog.point->metadata);
   for (const auto& [id, partitions] : catalog.backups) {
     if (topic && id != *topic) continue;
@@ -80,6 +83,7 @@ env::Task<StatusOr<VerifyProgress>> VerifyPoint(const History& history, Catalog 
   co_await env::ForEachBounded(objects.size(), options.full ? kParallelFullChecks : kParallelQuickChecks,
                                run);
   DOHLE_CO_RETURN_IF_ERROR(check.store_error);
+  DOHLE_CHECK(check.progress.objects == check.progress.total_objects);
   if (options.unusable != nullptr) options.unusable->merge(check.unusable);
   if (check.unusable.empty() || options.unusable != nullptr) co_return check.progress;
   const Status error =

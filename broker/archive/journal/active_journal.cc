@@ -5,6 +5,7 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/record.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::archive {
@@ -44,6 +45,7 @@ CommitHeader ActiveJournal::NextHeader() const {
 }
 
 env::Task<Status> ActiveJournal::StageTakeover() {
+  DOHLE_CHECK(!writer_.has_staged() && !collector_);
   // This needs no store, so that the metadata of a copy cannot grow before the end of the term is recorded.
   if (const ArchiveAnchor ended = WithEndOfWriter(AnchorOf(*image()), period_); ended != AnchorOf(*image())) {
     const Status recorded = co_await ConfirmLeadership(&ended);
@@ -108,6 +110,7 @@ env::Task<Status> ActiveJournal::TakeOver() {
 }
 
 env::Task<Status> ActiveJournal::StageProposals() {
+  DOHLE_CHECK(!writer_.has_staged() && window_ && collector_);
   const Proposals proposals = term_.BeginCommit();
   const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, proposals);
   if (!checks.store_error.ok()) term_.RequestProbe(env_.clock.Now());
@@ -266,6 +269,7 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
     const auto proposal = std::make_shared<Proposal>(Proposal{request.broker, std::move(request.changes)});
     proposal->probe = request.probe;
     const Status decided = co_await Propose(proposal, deadline);
+    DOHLE_CHECK(!decided.ok() || proposal->results.size() == results);
     response->results = decided.ok() ? proposal->results : std::vector(results, decided);
   }
   if (request.fresh) {

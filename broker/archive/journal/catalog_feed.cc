@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 
 void CatalogFeed::Add(JournalObject commit) {
+  DOHLE_CHECK(commits_.empty() || commit.header.sequence == commits_.back().header.sequence + 1);
   commit_bytes_ += commit.bytes.size();
   commits_.push_back(std::move(commit));
   while (commit_bytes_ > kCatalogPageBytes && commits_.size() > 1) {
@@ -21,6 +24,8 @@ bool CatalogFeed::Continues(uint64_t id) const {
 }
 
 bool CatalogFeed::Fill(const CatalogRequest& request, CatalogResponse* response) {
+  // The takeover has added its commit.
+  DOHLE_CHECK(!commits_.empty());
   if (Continues(request.known.id)) {
     for (auto commit = commits_.rbegin(); commit != commits_.rend() && commit->header.id != request.known.id;
          ++commit)
@@ -39,6 +44,7 @@ bool CatalogFeed::Fill(const CatalogRequest& request, CatalogResponse* response)
 }
 
 void CatalogFeed::SetCheckpoint(uint64_t id, std::string bytes) {
+  DOHLE_CHECK(!bytes.empty());
   checkpoint_id_ = id;
   checkpoint_ = std::move(bytes);
 }

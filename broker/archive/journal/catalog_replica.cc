@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/env/run_on.h"
 
 namespace dohle::archive {
@@ -81,6 +82,7 @@ env::Task<Status> CatalogReplica::Submit(std::optional<LogChange> change, std::o
 }
 
 CatalogRequest CatalogReplica::TakeCalls() {
+  DOHLE_CHECK(sent_.empty());
   CatalogRequest request{.broker = broker_, .known = state_.last, .records_missing = records_missing_};
   request.suspects.assign(suspects_.begin(), suspects_.end());
   suspects_.clear();
@@ -92,6 +94,8 @@ CatalogRequest CatalogReplica::TakeCalls() {
     if (call.probe) request.probe = call.probe;
     request.fresh |= !call.change && !call.probe;
   }
+  DOHLE_CHECK(request.expected_results() <= sent_.size() &&
+              request.suspects.size() <= kMaxSuspectsPerRequest);
   return request;
 }
 

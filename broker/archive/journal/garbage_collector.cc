@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "broker/archive/catalog/backup_change.h"
+#include "lib/base/check.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -53,7 +54,9 @@ GarbageCollector::GarbageCollector(const JournalOptions& options, object_store::
       pool_(env.blocking_pool),
       may_delete_(std::move(may_delete)),
       min_sequence_(writer.state().last.sequence),
-      last_pass_(env.clock.Now()) {}
+      last_pass_(env.clock.Now()) {
+  DOHLE_CHECK(min_sequence_ >= 0);
+}
 
 Status GarbageCollector::Admit(const std::string& key, PackId id) {
   const bool collected = id.sequence < min_sequence_ || condemned_.contains(id);
@@ -124,6 +127,7 @@ env::Task<Status> GarbageCollector::FindGarbage() {
         std::min(writer_.checkpoint(), prefix == kCheckpointPrefix ? kEndlessSequence : start);
     DOHLE_CO_ASSIGN_OR_RETURN(const auto sequences, co_await ListSequences(store_, prefix, end));
     for (const int64_t sequence : sequences) {
+      DOHLE_CHECK(sequence < writer_.checkpoint());
       NoteGarbage(JournalKey(prefix, sequence));
       NoteGarbage(JournalKey(prefix, sequence, true));
     }
@@ -156,6 +160,9 @@ bool GarbageCollector::Condemn(const std::string& key) {
   if (age < options_.delete_delay || !may_delete_(nullptr)) return false;
   if (const std::optional<ChunkName> name = ParseChunkKey(key)) {
     const auto log = writer_.state().catalog.Find(name->partition);
+    // Admit() takes a key off the garbage list before a commit can name it.
+    const Chunk* live = log == nullptr ? nullptr : log->Find(std::max(name->base_offset, log->start_offset));
+    DOHLE_CHECK(live == nullptr || ChunkKey(name->partition, *live) != key);
     const bool extends_log = log == nullptr || name->base_offset >= log->end_offset();
     if (extends_log && (age < kMinOrphanAge || !may_delete_(&name->partition))) return false;
     condemned_.insert({name->sequence, name->nonce});
@@ -166,6 +173,7 @@ bool GarbageCollector::Condemn(const std::string& key) {
     min_sequence_ = std::max(min_sequence_, condemned_.begin()->sequence + 1);
     condemned_.erase(condemned_.begin());
   }
+  DOHLE_CHECK(condemned_.size() <= kMaxCondemned);
   return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/archive/catalog/log_change.h"
 #include "broker/archive/journal/field_codec.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/kafka/endian.h"
 
@@ -322,6 +323,7 @@ StatusOr<JournalState> Replay(JournalState state, std::string_view object, OwnBa
       return absl::IsUnimplemented(replayed) ? replayed : DataLossError("{}", Message(replayed));
   }
   replayer.Finish(opened.is_checkpoint);
+  DOHLE_CHECK(state.catalog.sequence == state.last.sequence);
   return state;
 }
 

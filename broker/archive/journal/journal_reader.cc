@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 #include "lib/env/for_each_bounded.h"
 
@@ -60,6 +61,7 @@ env::Task<StatusOr<LoadedJournal>> ReplayCommits(ObjectStore& store, env::Blocki
       StatusOr<JournalState> next = co_await ReplayIn(pool, std::move(loaded.state), commit->bytes, own);
       if (!next.ok()) co_return InObject(next.status(), JournalKey(kCommitPrefix, commit->header.sequence));
       loaded.state = *std::move(next);
+      DOHLE_CHECK(loaded.state.last.sequence == commit->header.sequence);
       if (last - first < 2 * kParallelReads) loaded.last_commits.push_back(*std::move(commit));
     }
   }
@@ -106,6 +108,7 @@ std::string JournalKey(std::string_view prefix, int64_t sequence, bool copy) {
 
 env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, std::string_view directory,
                                                           int64_t end) {
+  DOHLE_CHECK(directory.ends_with('/'));
   const std::string_view prefix = directory.substr(0, directory.find('/') + 1);
   std::multiset<int64_t> sequences;
   object_store::ObjectPage page;

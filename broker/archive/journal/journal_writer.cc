@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/archive/journal/journal_rules.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/log.h"
 
@@ -28,6 +29,8 @@ env::Task<Status> CreateObject(object_store::ObjectStore& store, std::string_vie
 }  // namespace
 
 void JournalWriter::Reset(JournalState state) {
+  // Only a takeover begins again, and it writes no checkpoint.
+  DOHLE_CHECK(checkpoint_ < 0);
   state_ = std::move(state);
   staged_.reset();
 }
@@ -41,6 +44,7 @@ Status JournalWriter::Stage(const JournalCommit& commit) {
   DOHLE_CHECK(!staged_);
   std::string bytes = EncodeCommit(commit);
   DOHLE_ASSIGN_OR_RETURN(JournalState result, Replay(state_, bytes));
+  DOHLE_CHECK(result.last.sequence == state_.last.sequence + 1 && result.last.id == commit.header.id);
   staged_ = Staged{std::move(bytes), std::move(result)};
   return OkStatus();
 }
@@ -53,6 +57,7 @@ env::Task<Status> JournalWriter::CreateOnce(std::string key, const std::string& 
 }
 
 env::Task<StatusOr<JournalObject>> JournalWriter::Flush() {
+  DOHLE_CHECK(staged_.has_value());
   const CommitHeader header = staged_->result.last;
   Status status = co_await CreateOnce(JournalKey(kCommitPrefix, header.sequence), staged_->bytes, header.id);
   // The key may only have been free because a successor has already collected its own commit with that
@@ -63,6 +68,7 @@ env::Task<StatusOr<JournalObject>> JournalWriter::Flush() {
     status = RepairIfDamaged(status, header.sequence);
   }
   if (!status.ok() && rules_.read_back_doubtful_commit) co_return status;
+  DOHLE_CHECK(staged_.has_value() && staged_->result.last.id == header.id);
   Staged flushed = *std::exchange(staged_, std::nullopt);
   state_ = std::move(flushed.result);
   co_return JournalObject{header, std::move(flushed.bytes)};
@@ -115,6 +121,7 @@ bool JournalWriter::needs_checkpoint() const {
 }
 
 env::Task<Status> JournalWriter::WriteState(std::string_view prefix, JournalState state) {
+  DOHLE_CHECK(state.last.sequence >= 0 && state.last.sequence <= state_.last.sequence);
   auto encode = [state] { return EncodeCheckpoint(state); };
   DOHLE_CO_ASSIGN_OR_RETURN(const std::string bytes,
                             co_await env::RunBlocking<StatusOr<std::string>>(pool_, std::move(encode)));
@@ -126,6 +133,7 @@ env::Task<Status> JournalWriter::WriteState(std::string_view prefix, JournalStat
 
 env::Task<Status> JournalWriter::Checkpoint() {
   const CommitHeader last = state_.last;
+  DOHLE_CHECK(last.sequence >= checkpoint_);
   if (last.sequence == checkpoint_) {
     for (int copy = 0; copy < kCopies; ++copy) {
       const auto read =

@@ -4,6 +4,7 @@
 
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/chunk/object_check.h"
+#include "lib/base/check.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -87,6 +88,7 @@ void ObjectChecker::Suspect(const PackId& id) {
   suspects_.insert(id);
   // The newest objects matter most, because the brokers are most likely to still have their records.
   if (suspects_.size() > kMaxSuspects) suspects_.erase(suspects_.begin());
+  DOHLE_CHECK(suspects_.size() <= kMaxSuspects);
 }
 
 void ObjectChecker::Suspect(UnusableObject entry) {

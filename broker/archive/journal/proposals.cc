@@ -6,6 +6,7 @@
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/metadata/leader_recovery.h"
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -73,6 +74,7 @@ struct CommitBuilder {
       DOHLE_RETURN_IF_ERROR(Uploaded(key));
     }
     DOHLE_RETURN_IF_ERROR(ApplyChange(catalog, change));
+    DOHLE_CHECK(catalog.Find(change.partition)->sequence == commit.header.sequence);
     commit.changes.push_back(change);
     return OkStatus();
   }
@@ -102,6 +104,7 @@ struct CommitBuilder {
       if (!AdmitPack(extent.range, before.get())) return StaleCause::kUploadFailed;
     }
     if (!ApplyBackupChange(catalog, change).ok()) return StaleCause::kUploading;
+    DOHLE_CHECK(catalog.FindBackup(change.partition)->sequence == commit.header.sequence);
     commit.backups.push_back(change);
     return std::nullopt;
   }
@@ -175,6 +178,8 @@ struct CommitBuilder {
   }
 
   StatusOr<RestorePoint> AddRound(const RoundCommit& round) {
+    // SettledCatalog() admits no round while another one is in doubt.
+    DOHLE_CHECK(!commit.point && round.image != nullptr);
     DOHLE_RETURN_IF_ERROR(checks.store_error);
     RestorePoint point = round.point;
     if (catalog.IsUnusable(point.metadata.pack) ||
@@ -274,9 +279,11 @@ bool ChangesRefilledPartition(const Proposals& proposals, const metadata::Metada
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,
                      const metadata::MetadataImage& image, const ArchiveRules& rules,
                      GarbageCollector& collector, JournalCommit& commit) {
+  DOHLE_CHECK(commit.header.sequence == state.last.sequence + 1);
   CommitBuilder builder{checks, state, image, rules, collector, commit, state.catalog};
   builder.catalog.sequence = commit.header.sequence;
   for (const auto& proposal : proposals) {
+    DOHLE_CHECK(proposal->results.empty() && !proposal->done);
     for (const LogChange& change : proposal->changes)
       proposal->results.push_back(builder.AddChange(proposal->broker, change));
     if (proposal->probe) proposal->results.push_back(builder.Uploaded(PackKey(*proposal->probe)));

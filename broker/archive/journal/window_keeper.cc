@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 namespace {
 
@@ -21,7 +23,9 @@ WindowKeeper::WindowKeeper(const JournalOptions& options, object_store::ObjectSt
       clock_(clock),
       began_(clock.Now()),
       initial_age_ms_(writer.state().last.age_ms),
-      has_base_(writer.state().window.Restorable().last.sequence >= 0) {}
+      has_base_(writer.state().window.Restorable().last.sequence >= 0) {
+  DOHLE_CHECK(writer.state().last.sequence >= 0);
+}
 
 StatusOr<PointHold> WindowKeeper::Hold(int64_t point) {
   DOHLE_RETURN_IF_ERROR(CheckInWindow(writer_.staged_state().window, point));
@@ -46,6 +50,7 @@ bool WindowKeeper::Prepare(const RestoreDemands& demands, JournalCommit& commit)
   const Window& window = writer_.state().window;
   CommitHeader& header = commit.header;
   header.age_ms = AgeMs();
+  DOHLE_CHECK(header.age_ms >= writer_.state().last.age_ms);
   if (next_start_ > window.start() && std::ranges::binary_search(Starts(demands), next_start_))
     commit.window_start = next_start_;
   if (!options_.backup_retention) {
@@ -56,6 +61,7 @@ bool WindowKeeper::Prepare(const RestoreDemands& demands, JournalCommit& commit)
   header.expiry_age_ms = header.age_ms + retention_ms;
   if (needs_base()) return commit.window_start.has_value();
   if (has_base_) {
+    DOHLE_CHECK(!window.spans.empty());
     const WindowSpan& span = *window.spans.back();
     const bool is_old =
         commit.point && header.age_ms - span.begin_age_ms >= retention_ms / kMinSpansPerRetention;
@@ -77,6 +83,7 @@ void WindowKeeper::OnCommit() {
 env::Task<Status> WindowKeeper::WriteBase() {
   if (!needs_base()) co_return OkStatus();
   const Status written = co_await writer_.WriteState(kBasePrefix, *unwritten_base_);
+  DOHLE_CHECK(needs_base());
   // A damaged object cannot be replaced, so only the next base can help.
   if (written.ok() || absl::IsDataLoss(written)) unwritten_base_.reset();
   has_base_ |= written.ok();

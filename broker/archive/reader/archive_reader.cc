@@ -5,6 +5,7 @@
 #include "broker/archive/chunk/chunk_writer.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/reader/chunk_access.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/memory_file.h"
@@ -49,6 +50,7 @@ class ArchiveReader::Core {
   void CountOpenLogs(TopicId topic, int change) {
     const std::lock_guard lock(mutex_);
     topics_[topic].open_logs += change;
+    DOHLE_CHECK(topics_[topic].open_logs >= 0);
     if (topics_[topic].open_logs == 0) topics_.erase(topic);
   }
 
@@ -231,6 +233,7 @@ class ArchiveReader::Core {
         co_await Download(partition, std::move(plan), /*consume=*/false);
     const std::lock_guard lock(mutex_);
     Cursor& cursor = cursors_.at(position);
+    DOHLE_CHECK(cursor.loading);
     cursor.loading = false;
     cursor.failure = loaded.status();
     cursor.changed_at = clock_.Now();
@@ -242,6 +245,7 @@ class ArchiveReader::Core {
     std::string records;
     records.reserve(located.bytes);
     for (const std::string_view piece : located.pieces) records += piece;
+    DOHLE_CHECK(located.found && records.size() == located.bytes);
     for (const DownloadCache::Part& part : located.parts) cache_.Release(part);
     const Position position{access.partition, access.plan.options.offset};
     ClearError(position, located.end_offset);
@@ -316,6 +320,7 @@ class ArchiveReader::Core {
   // Records a failure, and returns the retriable error for the caller.
   Status Report(const Position& position, const Status& failure) {
     if (stopped_) return StoppedError();
+    DOHLE_CHECK(!failure.ok());
     const std::string message =
         fmt::format("Cannot read the remote records of partition {} of the topic with the id {}. {}",
                     position.first.index.value(), ToString(position.first.topic_id), Message(failure));

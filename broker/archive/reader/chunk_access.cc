@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/storage/tiered/archived_range.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -149,6 +150,7 @@ StatusOr<LocatedBatches> LocateBatches(const ChunkAccess& access, uint64_t max_b
   DOHLE_ASSIGN_OR_RETURN(Offset trusted_end, TrustedEnd(access));
   const Chunk& chunk = *access.log.Find(offset);
   trusted_end = std::min(trusted_end, chunk.end_offset);
+  DOHLE_CHECK(offset < trusted_end);
   const DownloadCache::Part index =
       access.cache.Footer(access.partition, chunk, download_bytes > 0, access.plan.client);
   if (index == nullptr || !index->ready) return LocatedBatches{.missing = index};
@@ -166,6 +168,8 @@ StatusOr<LocatedBatches> LocateBatches(const ChunkAccess& access, uint64_t max_b
     DOHLE_ASSIGN_OR_RETURN(more, AddBatches(access, part->Block(block), trusted_end, max_bytes, located));
     if (first || located.parts.back() != part) located.parts.push_back(std::move(part));
   }
+  // The records above that offset may be those of another leader epoch.
+  DOHLE_CHECK(located.end_offset <= trusted_end);
   if (access.plan.options.aborted_transactions && located.bytes > 0)
     located.aborted = AbortedBetween(footer, offset, located.end_offset);
   return located;

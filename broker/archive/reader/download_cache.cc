@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/chunk/object_check.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -167,6 +168,7 @@ env::Task<void> DownloadCache::Stop() {
     const std::lock_guard lock(mutex_);
     throttle_.Stop();
     while (!entries_.empty()) Move(*entries_.begin()->second, kRemoved);
+    DOHLE_CHECK(used_bytes() == 0);
   }
   changed_.Notify();
   co_await running_.WaitUntilIdle();
@@ -216,6 +218,7 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
   if (IndicatesUnusableObject(status)) catalog_.Suspect({entry->chunk.sequence, entry->chunk.nonce});
   const std::lock_guard lock(mutex_);
   if (entry->stage == kRemoved) co_return;
+  DOHLE_CHECK(entry->stage == kLoading && !entry->ready);
   // The blocks before a damaged one stay readable. The reader that needs the damaged one downloads it again.
   if (intact > 0) entry->blocks.resize(intact + 1);
   if (intact == 0) entry->failure = status;
@@ -239,6 +242,7 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::FindFooter(const PartitionI
 std::shared_ptr<DownloadCache::Entry> DownloadCache::FindBlocks(const Chunk& chunk, const ChunkFooter& footer,
                                                                 size_t index, uint64_t download_bytes,
                                                                 Need need, std::string_view client) {
+  DOHLE_CHECK(index < footer.blocks.size());
   const Key key = Entry::KeyOf(footer.partition, chunk, static_cast<int64_t>(index));
   const auto after = entries_.upper_bound(key);
   if (after != entries_.begin()) {
@@ -249,6 +253,7 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::FindBlocks(const Chunk& chu
   if (need == Need::kIfCached) return nullptr;
   const bool followed = after != entries_.end() && after->first.first == key.first;
   const size_t end = followed ? after->second->first_block : footer.blocks.size();
+  DOHLE_CHECK(index < end);
   auto entry = std::make_shared<Entry>(key, chunk);
   entry->first_block = index;
   entry->blocks = {footer.Before(index), footer.blocks[index]};
@@ -276,6 +281,7 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Ent
     return nullptr;
   if (throttle_.stopped() || !entry->queue_place.TrySet(queue_places_, client, 1))
     return entry;  // Wait() reports the refusal.
+  DOHLE_CHECK(!entries_.contains(entry->key));
   entries_.emplace(entry->key, entry);
   Move(*entry, kQueued);
   // A reader needs a footer and a block at the same time, and must not queue for them alternately.
@@ -288,6 +294,7 @@ std::shared_ptr<DownloadCache::Entry> DownloadCache::Enqueue(std::shared_ptr<Ent
 }
 
 DownloadCache::Entry& DownloadCache::NextInQueue() const {
+  DOHLE_CHECK(!stages_[kQueued].empty());
   for (Entry* entry : stages_[kQueued]) {
     if (entry->queue_place.client() != last_client_) return *entry;
   }
@@ -297,6 +304,8 @@ DownloadCache::Entry& DownloadCache::NextInQueue() const {
 void DownloadCache::Move(Entry& entry, Stage stage) {
   uint64_t& used = entry.is_footer() ? footer_bytes_ : record_bytes_;
   if (entry.stage != kRemoved) {
+    DOHLE_CHECK(stage_bytes_[entry.stage] >= entry.charge());
+    DOHLE_CHECK(entry.stage == kQueued || used >= entry.charge());
     stages_[entry.stage].erase(entry.place);
     stage_bytes_[entry.stage] -= entry.charge();
     if (entry.stage != kQueued) used -= entry.charge();

@@ -7,6 +7,7 @@
 #include "broker/archive/restore/partition_fill.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/tiered/remote_prefix.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/kafka/control_record.h"
 
@@ -37,6 +38,8 @@ struct PartitionRefill {
       if (step.action == RefillStep::Action::kNone) break;
       if (steps == kMaxRefillSteps) co_return absl::AbortedError("The log keeps changing.");
       if (steps == 0) DOHLE_CO_RETURN_IF_ERROR(co_await Begin());
+      // The marker file must precede any change of the log.
+      DOHLE_CHECK(progress.own_end != kNoOffset);
       DOHLE_CO_RETURN_IF_ERROR(co_await Perform(step));
       DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     }

@@ -7,6 +7,7 @@
 #include "broker/metadata/leader_recovery.h"
 #include "broker/replica/metadata_changes.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/with_timeout.h"
@@ -53,6 +54,7 @@ TieringProblem CauseOfFailedRefill(const Status& error, const TieringOptions& op
 void LogRefill(const RefillJob& job) {
   const RefillProgress& progress = job.progress;
   if (progress.own_end == kNoOffset) return;
+  DOHLE_CHECK(progress.recovered_end != kNoOffset);
   log::Warning(
       "refill",
       "The log of the new leader of {} ended at offset {}. It now has the records of the bucket below "
@@ -79,6 +81,7 @@ void ReportLossesOfRefill(const RefillJob& job, const TieringOptions& options) {
 // A skip must be durable before it takes effect, because a later job would continue behind it without noticing it.
 env::Task<Status> RecordSkip(const RefillJob& job, replica::LossRecorder* recorder, Offset first,
                              Offset end) {
+  DOHLE_CHECK(first < end);
   const kafka::Loss loss{.topic = job.name.topic,
                          .topic_id = job.id.topic_id,
                          .partition = job.id.index.value(),
@@ -299,6 +302,7 @@ struct Refiller::Driver {
     const int64_t covered = checkpoint_requests;
     checkpoint_ended = std::make_shared<env::StopSignal>();
     const bool written = co_await options.archive.write_checkpoints();
+    DOHLE_CHECK(covered > checkpointed_requests);
     if (written) checkpointed_requests = covered;
     std::exchange(checkpoint_ended, nullptr)->Stop();
     co_return written;

@@ -132,6 +132,7 @@ env::Task<Status> UploadBounds::Store() {
   };
   const StatusOr<std::string> content =
       co_await env::RunBlocking<StatusOr<std::string>>(env_.blocking_pool, std::move(replace));
+  DOHLE_CHECK(write_ended_ != nullptr);
   stored_ = content.ok() ? *content : "unknown";
   std::exchange(write_ended_, nullptr)->Stop();
   co_return content.status();

@@ -119,6 +119,7 @@ PartitionBackup::PartitionBackup(const Catalog& catalog, const PartitionId& part
 }
 
 std::span<const ProducerId> PartitionBackup::Committing() const {
+  DOHLE_CHECK(point != nullptr);
   // A backup that ends before the cut can hold an earlier transaction of the same producer, or a part of one.
   const auto stale = std::ranges::find(point->stale, id, &StalePartition::partition);
   if (stale != point->stale.end() && stale->cause != StaleCause::kTransactionsUnknown &&
@@ -159,6 +160,7 @@ struct BackupReader::Piece {
     context.budget->used_bytes += charge;
   }
   ~Piece() {
+    DOHLE_CHECK(context.budget->used_bytes >= charge);
     context.budget->used_bytes -= charge;
     if (context.budget->released != nullptr) context.budget->released->Stop();
   }
@@ -205,6 +207,7 @@ struct BackupReader::Piece {
     first_block = block;
     const ChunkBlock last = skip_to(range.position + kChunkPieceBytes);
     end_block = block;
+    DOHLE_CHECK(first_block <= end_block && before.end_position <= last.end_position);
     range = {{}, before.end_position, last.end_position - before.end_position, last.crc};
     initial_crc = before.crc;
     co_return OkStatus();
@@ -250,6 +253,7 @@ BackupReader::BackupReader(DownloadContext context, PartitionBackup backup, Offs
 Status BackupReader::StartDownload() {
   const BackupLog& log = *backup_.log;
   const bool in_chunks = planned_ < log.chunks_end;
+  DOHLE_CHECK(planned_ < end_ && (in_chunks || footer_ == nullptr));
   const Chunk* chunk = backup_.archived->Find(planned_);
   const auto extent = std::ranges::upper_bound(log.extents, planned_, {}, &Extent::end_offset);
   if (in_chunks ? chunk == nullptr : extent == log.extents.end() || extent->base_offset > planned_)
@@ -260,6 +264,7 @@ Status BackupReader::StartDownload() {
       in_chunks ? std::min(kChunkPieceBytes, chunk->record_bytes - chunk_position_) : extent->range.bytes);
   piece->from = planned_;
   piece->end = std::min(in_chunks ? std::min(chunk->end_offset, log.chunks_end) : extent->end_offset, end_);
+  DOHLE_CHECK(piece->from < piece->end);
   if (in_chunks) {
     if (footer_ == nullptr) footer_.reset(new SharedFooter{backup_.id, *chunk});
     piece->key = ChunkKey(backup_.id, *chunk);

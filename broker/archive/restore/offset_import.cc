@@ -4,6 +4,7 @@
 
 #include "broker/coordinator/offset_fold.h"
 #include "broker/coordinator/share_state/share_state_records.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/kafka/group_partition.h"
@@ -86,6 +87,7 @@ struct BackupReplay {
       if (!status.ok()) break;
       log::Warning("restore", "Skipping the unreadable offsets {} to {} of partition {} in {}.",
                    gap->begin.value(), end->value() - 1, source.id.index.value(), name);
+      DOHLE_CHECK(*end > gap->begin);
       on_gap();
       damaged = true;
       next = *end;
@@ -176,6 +178,7 @@ env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Ca
 std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offsets, const Catalog& catalog,
                                                    const RestoredTopic& topic, PartitionIndex shard,
                                                    int32_t shards, const ArchiveRules& rules) {
+  DOHLE_CHECK(shard.value() >= 0 && shard.value() < shards);
   std::vector<kafka::OffsetCommitRequest> commits;
   const auto groups = offsets.committed.find(topic.origin.source_topic);
   if (groups == offsets.committed.end()) return commits;

@@ -22,6 +22,7 @@ constexpr absl::Duration kFollowerPollInterval = absl::Milliseconds(50);
 
 std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
                             LogTail& tail, std::string& buffer, Offset until) {
+  DOHLE_CHECK(!batches.empty() || tail.end < std::min(until, backup.end_offset));
   const Offset base = tail.end;
   std::string_view taken = batches.substr(0, 0);
   buffer.clear();
@@ -49,6 +50,7 @@ std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, 
     tail = {next.next_offset(), next.partition_leader_epoch()};
     if (filler.empty()) batches.remove_prefix(next.size());
   } while (!batches.empty());
+  DOHLE_CHECK(!taken.empty());
   return taken;
 }
 
@@ -102,6 +104,7 @@ struct PartitionFill {
 
   env::Task<Status> AdoptChunks() {
     const Offset end = backup.log->chunks_end;
+    DOHLE_CHECK(start < end);
     const Chunk* last = backup.archived->Find(end - 1);
     if (last == nullptr || backup.archived->Find(start) == nullptr)
       co_return DataLossError("The restore point lacks chunks below offset {}. Restore another point.",
@@ -138,6 +141,7 @@ struct PartitionFill {
   // Copies the intact batches in [from, damaged), and adds an omission that begins at `damaged`.
   env::Task<Status> Omit(Offset from, Offset damaged, Offset until) {
     DOHLE_CO_ASSIGN_OR_RETURN(const Offset end, co_await FindEndOfDamage(downloads, backup, damaged, until));
+    DOHLE_CHECK(damaged < end && end <= until);
     DOHLE_CO_RETURN_IF_ERROR(co_await CopyBatches(std::max(from, tail.end), damaged));
     DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     backup::Omission omission{backup.id.index.value(), damaged.value(), end.value()};
@@ -279,6 +283,7 @@ FillProgress MeasureFill(const PartitionBackup& backup, bool adopts_chunks, Offs
     if (chunk.end_offset > backup.log->start_offset) add(chunk.end_offset, chunk.record_bytes);
   }
   for (const Extent& extent : backup.log->extents) add(extent.end_offset, extent.range.bytes);
+  DOHLE_CHECK(progress.done_bytes <= progress.total_bytes);
   return progress;
 }
 

@@ -9,6 +9,7 @@
 #include "broker/archive/restore/partition_fill.h"
 #include "broker/archive/tiering/transfer_slots.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/internal_topics.h"
@@ -37,6 +38,7 @@ class SharedStep {
       retry_at_ = clock.Now() + kRestoreBackoff.Delay(attempts_++);
       std::exchange(ended_, nullptr)->Stop();
     }
+    DOHLE_CHECK(result_.has_value());
     co_return *result_;
   }
 
@@ -79,6 +81,7 @@ struct RestoreSource {
     const std::optional<std::string> key = UnusableObjectOf(error);
     if (!key) co_return error;
     if (explained.emplace(*key, error).second) {
+      DOHLE_CHECK(history.has_value() && catalog.point != nullptr);
       const std::set<std::string> keys{*key};
       error = co_await history->ExplainDamage(error, catalog.point->sequence, keys);
       explained[*key] = error;
@@ -146,6 +149,7 @@ struct Restorer::Driver {
       if (!origin) continue;
       origin->allow_partial |= origin->with_cluster && options.cluster_allows_partial;
       const metadata::TopicImage* target = image.topics.Find(id);
+      DOHLE_CHECK(target != nullptr);
       const auto topic =
           std::make_shared<const RestoredTopic>(RestoredTopic{name, id, target->partition_count(), *origin});
       const TopicId source_key = origin->with_cluster ? TopicId() : id;
@@ -235,6 +239,7 @@ struct Restorer::Driver {
     const backup::TopicRestore& origin = topic->origin;
     DOHLE_CO_RETURN_IF_ERROR(
         co_await source.loading.Run(source.Load(origin.point, origin.archive_id), env.clock));
+    DOHLE_CHECK(source.downloads.has_value() && source.catalog.point != nullptr);
     if (job.report.offsets) {
       DOHLE_CO_RETURN_IF_ERROR(co_await source.folding.Run(
           ReadArchivedOffsets(*source.downloads, source.catalog, origin, source.offsets), env.clock));
@@ -283,6 +288,7 @@ struct Restorer::Driver {
   }
 
   env::Task<Status> Import(const RestoreJob& job) {
+    DOHLE_CHECK(job.report.offsets);
     const std::shared_ptr<const RestoredTopic> topic = job.topic;  // The requests borrow from it.
     const std::vector<kafka::OffsetCommitRequest> commits =
         PlanImport(job.source->offsets, job.source->catalog, *topic, PartitionIndex(job.report.partition),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "lib/base/check.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/restore_properties.h"
 
@@ -97,6 +98,7 @@ bool Round::Advance(env::MonotonicTime now) {
 
 void Round::EndStep(env::MonotonicTime now) {
   using enum RoundStep;
+  DOHLE_CHECK(deadline_.has_value() && attempt_ < std::size(kPauseLimitsMs));
   const auto missed = [](const auto& entry) { return !entry.second.reported || entry.second.last.failed; };
   const bool is_void =
       command_.step != kPrepare && command_.step != kUpload && std::ranges::any_of(members_, missed);
@@ -134,6 +136,7 @@ void Round::EndStep(env::MonotonicTime now) {
 }
 
 void Round::BeginUpload(metadata::ImagePtr image, int64_t catalog_sequence, env::MonotonicTime now) {
+  DOHLE_CHECK(!deadline_ && command_.step == RoundStep::kResume && image != nullptr);
   image_ = std::move(image);
   ForEachCovered(*image_, [&](NodeId leader, const LedPartition& led) {
     if (const auto found = members_.find(leader); found != members_.end())
@@ -201,6 +204,7 @@ std::map<PartitionId, StaleCause> Round::FindStale() const {
 }
 
 void Round::Finish(RoundCommit& result) {
+  DOHLE_CHECK(!deadline_ && command_.step == RoundStep::kUpload);
   result.point.committing.assign(committing_.begin(), committing_.end());
   std::map<PartitionId, StaleCause> stale = FindStale();
   bool protects_new_records = false;

@@ -6,6 +6,7 @@
 #include "broker/archive/catalog/archived_metadata.h"
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/metadata/record.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/limited_log.h"
 
@@ -78,6 +79,7 @@ env::Task<void> RoundLeader::Loop(env::RunningTasks::Hold) {
       status_.problem = kJournalUnavailable;
     } else {
       next = env_.clock.Now() + options_.interval;
+      DOHLE_CHECK(!round_.has_value());
       round_.emplace(env_.random.Next(), *log_.cache().Current(), pacing_, env_.clock.Now());
       status_.problem = co_await RunRound(*catalog);
       if (status_.problem.empty()) {
@@ -123,6 +125,7 @@ env::Task<std::string_view> RoundLeader::RunRound(const Catalog& catalog) {
   co_await AwaitBrokers();
   if (!active_) co_return kNoController;
   if (status.ok()) {
+    DOHLE_CHECK(stored_.has_value());
     commit.point.metadata = stored_->range;
     round_->Finish(commit);
     status = co_await Commit(std::move(commit), catalog);
@@ -182,6 +185,7 @@ env::Task<Status> RoundLeader::Commit(RoundCommit commit, const Catalog& catalog
   if (repeats && !broken && now < idle_point_due_) co_return OkStatus();
   const metadata::ImagePtr image = commit.image;
   DOHLE_CO_ASSIGN_OR_RETURN(const RestorePoint point, co_await journal_.CommitRound(std::move(commit)));
+  DOHLE_CHECK(point.sequence > catalog.sequence);
   idle_point_due_ = now + (kIdlePointInterval - options_.interval / 2);
   if (last == nullptr || last->stale != point.stale) LogCoverage(point, *image);
   co_return OkStatus();

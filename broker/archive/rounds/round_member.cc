@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::archive {
@@ -58,18 +59,21 @@ env::Task<void> RoundMember::Loop(env::RunningTasks::Hold) {
 env::Task<void> RoundMember::Perform(const RoundCommand& command, RoundReport* report) {
   switch (report->failed ? RoundStep::kIdle : command.step) {
     case RoundStep::kPause:
+      DOHLE_CHECK(!pause_.has_value());
       pause_ = {env_.clock.Now(), absl::Milliseconds(command.limit_ms)};
       if (parts_.rules.pause_coordinators) parts_.gate.CloseUntil(pause_->began + pause_->limit);
       report->shards = co_await parts_.producers(ProducerSelection::kCommitting);
       co_await parts_.source.SampleGroupOffsets();
       break;
     case RoundStep::kSample:
+      DOHLE_CHECK(pause_.has_value());
       co_await parts_.source.SampleTopics();
       break;
     case RoundStep::kResume:
       report->failed = !EndPause();
       break;
     case RoundStep::kUpload:
+      DOHLE_CHECK(!pause_.has_value());
       co_await Upload(command, report);
       break;
     default:
@@ -116,6 +120,7 @@ env::Task<void> RoundMember::Upload(const RoundCommand& command, RoundReport* re
 // The log does not remember where the markers are, so all transactional producers of a changed log count.
 env::Task<void> RoundMember::ListTransactions(const std::vector<LedPartition>& sampled, RoundReport* report) {
   const std::shared_ptr<const Catalog> catalog = parts_.catalog.Current();
+  DOHLE_CHECK(catalog != nullptr);
   std::set<PartitionId> changed;
   for (const BackupChange& change : report->changes) changed.insert(change.partition);
   std::set<PartitionId> stale;

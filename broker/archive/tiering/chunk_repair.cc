@@ -4,6 +4,7 @@
 
 #include "broker/archive/tiering/partition_worker.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -66,6 +67,7 @@ void ChunkRepair::Advance(const replica::ObservedLog& log, const ArchivedLog& ar
 
 env::Task<void> ChunkRepair::Run(absl::Duration delay, std::shared_ptr<ChunkRepair>,
                                  env::RunningTasks::Hold) {
+  DOHLE_CHECK(running_);
   if (delay == absl::ZeroDuration()) {
     const Status replaced = co_await Replace();
     if (!replaced.ok())

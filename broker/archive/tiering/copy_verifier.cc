@@ -6,6 +6,7 @@
 #include "broker/archive/tiering/partition_worker.h"
 #include "broker/storage/files/own_files.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -90,6 +91,7 @@ env::Task<Status> CopyVerifier::VerifySegment(const UnverifiedCopy& copy,
         co_await context_.checks.Run(CheckObject(context_.store, object, /*full=*/true));
     if (verdict.unusable()) context_.catalog.Suspect(object.id());
     if (!verdict.status.ok()) co_return verdict.status;
+    DOHLE_CHECK(chunk->end_offset > next);
     next = chunk->end_offset;
   }
 }
@@ -103,6 +105,7 @@ env::Task<Status> CopyVerifier::Replace(const UnverifiedCopy& copy, const Archiv
     co_return DataLossError("it has only a part of the unusable object {}", ChunkKey(id, unusable));
   const Offset from =
       std::max({unusable.base_offset, archived.start_offset, segment->base_offset, copy.first_offset});
+  DOHLE_CHECK(from < end);
   auto prepare = [&]() -> StatusOr<PreparedChunk> {
     DOHLE_ASSIGN_OR_RETURN(storage::SegmentExport exported,
                            storage::ExportUnverified(context_.env.file_system, copy, *segment, from, end));

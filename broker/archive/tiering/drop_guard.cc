@@ -6,6 +6,7 @@
 #include "broker/archive/tiering/partition_worker.h"
 #include "broker/replica/tiered/local_copies.h"
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -43,6 +44,7 @@ void DropGuard::Settle(Offset wanted) {
 
 env::Task<void> DropGuard::Run(std::shared_ptr<const ArchivedLog> archived, Offset from, Offset wanted,
                                std::shared_ptr<DropGuard>, env::RunningTasks::Hold) {
+  DOHLE_CHECK(running_ && from < wanted);
   Status status;
   while (status.ok() && from < wanted) {
     const Chunk* chunk = archived->Find(from);

@@ -2,6 +2,7 @@
 
 #include "broker/archive/tiering/set_aside_chunks.h"
 #include "broker/archive/tiering/skip_verifier.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -295,6 +296,7 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Perform(TieringStep step, const
     // A trim uses the log start offset of the previous retention pass.
     if (change.advance_start_to && log.log_start == log.local_start)
       co_await PersistLogStarts(context_, passes_.settled_at());
+    DOHLE_CHECK(log.leader);
     context_.metrics.Count(id_.topic_id, &TieringCounts::delete_requests);
     done = co_await context_.catalog.Commit(change);
     context_.metrics.Count(id_.topic_id, &TieringCounts::delete_errors, !done.ok());
@@ -306,12 +308,13 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Perform(TieringStep step, const
   }
   if (!done.ok()) co_return done;
   if (change.set_aside) {
-    const Chunk& first = *archived.Find(std::max(step.offset, archived.start_offset));
+    const Chunk* first = archived.Find(std::max(step.offset, archived.start_offset));
+    DOHLE_CHECK(first != nullptr);
     log::Warning("tiering",
                  "The new leader of {} lacks the archived offsets {} to {}. Their objects in {}, from {} to "
                  "{}, are set aside until their loss is acknowledged and retention.ms has passed.",
                  ToString(report_.name), step.offset.value(), archived.end_offset().value() - 1,
-                 context_.options.url, ChunkKey(id_, first), ChunkKey(id_, archived.chunks.back()));
+                 context_.options.url, ChunkKey(id_, *first), ChunkKey(id_, archived.chunks.back()));
   }
   co_return StepResult::kChanged;
 }

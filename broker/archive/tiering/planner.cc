@@ -4,6 +4,8 @@
 #include <optional>
 #include <span>
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 namespace {
 
@@ -30,6 +32,7 @@ struct RetainedChunks {
   int64_t bytes = 0;
 
   void DropFirst() {
+    DOHLE_CHECK(!chunks.empty());
     bytes -= chunks.front().record_bytes;
     chunks = chunks.subspan(1);
   }
@@ -123,6 +126,7 @@ std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog&
     return TieringStep{Action::kReleaseSetAside};
   if (archived.chunks.empty()) return std::nullopt;
   const Offset start = StartAfterRetention(log, archived, options.now_ms, options.unusable_bytes);
+  DOHLE_CHECK(start <= std::max(log.high_watermark, log.log_start));
   if (start > log.log_start) return TieringStep{Action::kRaiseLogStart, start};
   Offset settled = std::min({options.settled_start, options.backup_start, log.log_start});
   // A commit that frees no object is not worth its requests.
@@ -149,6 +153,7 @@ TieringStep PlanRecall(const ObservedLog& log, const ArchivedLog& archived) {
   if (newest == nullptr || log.log_start < archived.start_offset ||
       CommonEnd(log, archived) < log.local_start)
     return {};
+  DOHLE_CHECK(newest->base_offset < log.local_start);
   return {Action::kRecall, std::max(newest->base_offset, log.log_start), log.local_start};
 }
 
@@ -180,6 +185,10 @@ LogChange ChangeFor(const TieringStep& step, const PartitionId& partition, const
   LogChange change{partition, log.leader_epoch, archived.sequence};
   const bool clear = step.action == Action::kClearArchive;
   change.set_aside = step.action == Action::kTruncateArchive;
+  // These steps take records out of the archive.
+  DOHLE_CHECK(!clear || !log.config->remote_storage_enable);
+  DOHLE_CHECK(!change.set_aside || (log.start_is_certain && step.offset < archived.end_offset()));
+  DOHLE_CHECK(step.action != Action::kTrimArchive || step.offset <= std::max(log.local_start, log.log_start));
   if (change.set_aside) change.truncate_to = step.offset;
   if (clear) change.truncate_to = archived.start_offset;
   if (step.action == Action::kTrimArchive) change.advance_start_to = step.offset;

@@ -1,5 +1,7 @@
 #include "broker/archive/tiering/problem.h"
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 
 std::string_view Name(ProblemKind kind) {
@@ -10,6 +12,7 @@ std::string_view Name(ProblemKind kind) {
 }
 
 TieringProblem JournalProblem(const ArchiveHealth& health, const TieringOptions& options) {
+  DOHLE_CHECK(!health.ok());
   switch (health.problem) {
     case ArchiveProblem::kAccessDenied:
       return {ProblemKind::kAccessDenied, health.message};

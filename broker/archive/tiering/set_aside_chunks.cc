@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace dohle::archive {
 
 SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& topic,
@@ -35,6 +37,7 @@ SetAsideReview ReviewSetAside(const PartitionId& partition, const std::string& t
     review.unreported->end_offset = std::max(review.unreported->end_offset, chunk.end_offset.value());
     review.unreported->time_ms = std::max(review.unreported->time_ms, chunk.upload_time_ms);
   }
+  DOHLE_CHECK(!review.unreported || !review.acknowledged);
   return review;
 }
 

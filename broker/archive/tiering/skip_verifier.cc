@@ -4,6 +4,7 @@
 
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/tiering/partition_worker.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -31,6 +32,7 @@ void SkipVerifier::Poll(WorkerContext& context, const PartitionId& partition) {
 
 env::Task<void> SkipVerifier::Run(WorkerContext& context, PartitionId partition,
                                   std::shared_ptr<SkipVerifier>, env::RunningTasks::Hold) {
+  DOHLE_CHECK(running_ && verified_end_ == 0);
   env::MonotonicTime requested_at = context.env.clock.Now();
   while (!context.stop.stopped()) {
     if (requested_.exchange(false)) requested_at = context.env.clock.Now();
@@ -52,6 +54,7 @@ env::Task<void> SkipVerifier::VerifyChunk(WorkerContext& context, PartitionId pa
   const Chunk* chunk = archived->Find(from);
   failed_ = chunk == nullptr || !context.accepts_uploads;
   if (failed_) co_return;
+  DOHLE_CHECK(chunk->end_offset > from);
   const StoredObject object{partition, *chunk};
   const ObjectVerdict verdict =
       co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true));

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "broker/server/metrics/catalogue.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -132,6 +133,7 @@ void TieringMetrics::Count(const TopicId& topic, int64_t TieringCounts::* counte
 
 bool TieringMetrics::records_missing() const {
   const std::lock_guard lock(mutex_);
+  DOHLE_CHECK(partitions_missing_records_ >= 0);
   return partitions_missing_records_ > 0;
 }
 
@@ -154,6 +156,7 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
   const bool health_known = !health_unknown_since_ || now - *health_unknown_since_ >= kUnknownHealthGrace;
   std::vector<TopicRow> rows = {TopicRow{"", total_, reads}};
   for (const auto& [id, topic] : topics_) {
+    DOHLE_CHECK(!topic.reports.empty());
     rows.push_back({topic.reports.begin()->second->name.topic, topic.counts,
                     reads.topics.contains(id) ? reads.topics.at(id) : ReadCounts()});
     for (const auto& [index, report] : topic.reports) {

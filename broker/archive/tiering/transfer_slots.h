@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 
+#include "lib/base/check.h"
 #include "lib/env/one_shot.h"
 
 namespace dohle::archive {
@@ -19,6 +20,7 @@ class TransferSlots {
   template <typename T>
   env::Task<T> Run(env::Task<T> work, const std::atomic<bool>* urgent = nullptr) {
     if (free_ > 0) {
+      DOHLE_CHECK(waiters_.empty());
       --free_;
     } else {
       const auto turn = std::make_shared<env::OneShot<bool>>();

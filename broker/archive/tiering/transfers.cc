@@ -1,6 +1,7 @@
 #include "broker/archive/tiering/transfers.h"
 
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 
 namespace dohle::archive {
 namespace {
@@ -49,6 +50,7 @@ env::Task<StatusOr<std::string>> DownloadNext(ArchiveReader& reader, PartitionId
 
 env::Task<Status> Transfers::Run(replica::Partition& partition, Transfer& transfer,
                                  const std::atomic<bool>& urgent) {
+  DOHLE_CHECK(transfer.step.offset < transfer.step.end);
   if (transfer.step.action == TieringStep::Action::kRecall) return recalls_.Run(Recall(partition, transfer));
   return uploads_.Run(Upload(partition, transfer), &urgent);
 }
@@ -63,6 +65,7 @@ env::Task<Status> Transfers::Upload(replica::Partition& partition, Transfer& tra
     co_return absl::AbortedError("the upload could not be committed now");
   StatusOr<PreparedChunk> prepared = co_await Prepare(partition, transfer);
   if (!prepared.ok()) co_return prepared.status();
+  DOHLE_CHECK(prepared->chunk.base_offset == transfer.step.offset);
   if (!transfer.chunk || transfer.chunk->footer_crc != prepared->chunk.footer_crc) {
     transfer.chunk = prepared->chunk;
     transfer.chunk->sequence = catalog_.Current()->sequence;

@@ -1,6 +1,7 @@
 #include "broker/archive/tiering/upload_probe.h"
 
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::archive {
@@ -39,6 +40,7 @@ env::Task<void> UploadProbe::Probe(env::RunningTasks::Hold) {
                         Message(status));
     ++failures_;
   }
+  DOHLE_CHECK(next_probe_ == env::MonotonicTime::Max());
   next_probe_ = env_.clock.Now() + kProbeBackoff.Delay(failures_ - 1);
 }
 
