@@ -7,6 +7,7 @@
 #include "broker/archive/history/verify.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/controller/losses.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/internal_topics.h"
@@ -177,6 +178,7 @@ env::Task<backup::Response> BackupService::Poll(backup::Request request) {
 }
 
 env::Task<void> BackupService::RunJob(env::RunningTasks::Hold, std::shared_ptr<Job> job) {
+  DOHLE_CHECK(!job->done.stopped());
   const Status status = co_await Perform(*job);
   if (!status.ok()) job->response = backup::ErrorResponse(status);
   job->expiry = context_.env.clock.Now() + kJobResultLifetime;
@@ -210,6 +212,7 @@ env::Task<Status> BackupService::Perform(Job& job) {
   // This also proves that the archive is this cluster's own.
   PointHold hold;
   if (!request.bucket) {
+    DOHLE_CHECK(context_.journal != nullptr);
     DOHLE_CO_ASSIGN_OR_RETURN(hold, context_.journal->Hold(loaded->point().sequence));
   }
   if (request.operation == Operation::kVerify) co_return co_await Verify(history, *loaded, job);
@@ -253,6 +256,7 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   const backup::Request& request = job.request;
   DOHLE_CO_RETURN_IF_ERROR(
       CheckReplacement(*context_.metadata.Current(), context_.settings, loaded, request));
+  DOHLE_CHECK(!request.target_topic.empty() && loaded.metadata.topics.contains(request.topic));
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request));
   Status refusal;
   // The response is false while the restore waits for the brokers.
@@ -322,6 +326,7 @@ env::Task<StatusOr<std::string>> BackupService::ServeReport(std::string text) {
 
 env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
   const metadata::ImagePtr image = context_.metadata.Current();
+  DOHLE_CHECK(completing_);
   // The decision gets a copy, because it runs in the metadata lane.
   std::vector<std::pair<TopicId, TopicReports>> ready;
   for (const auto& [id, reports] : reports_) {

@@ -10,6 +10,7 @@
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/object_storage_feature.h"
+#include "lib/base/check.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/metadata_frame.h"
 
@@ -72,6 +73,7 @@ RestoreBatches::RestoreBatches(const LoadedPoint& loaded, bool same_archive)
     : loaded_(loaded), same_archive_(same_archive), next_topic_(loaded.metadata.topics.begin()) {}
 
 RecordList RestoreBatches::Begin(const DecisionContext& context) {
+  DOHLE_CHECK(framed_.empty());
   const MetadataImage& archived = loaded_.metadata.image;
   MetadataImage rest = archived;
   rest.features = {};
@@ -112,6 +114,7 @@ StatusOr<RecordList> RestoreBatches::Next(const DecisionContext& context) {
     bytes += framed.size();
   }
   if (!records.empty()) return records;  // The topics depend on the restored defaults.
+  DOHLE_CHECK(next_record_ == framed_.size());
   for (; next_topic_ != loaded_.metadata.topics.end() && bytes < kRestoreBatchBytes; ++next_topic_) {
     const auto& [name, topic] = *next_topic_;
     if (context.image.topics.ids.Contains(name)) continue;

@@ -4,6 +4,7 @@
 
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/restore_control/cluster_decisions.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::archive {
@@ -112,6 +113,7 @@ env::Task<Status> ClusterRestorer::Create(backup::ClusterRestore& state) {
   if (!loaded_ || loaded_->point().sequence != state.point || loaded_->archive_id != state.archive_id)
     status = co_await Reload(state);
   if (!status.ok()) co_return status;
+  DOHLE_CHECK(loaded_ && loaded_->point().sequence == state.point);
   status = CheckRestoreBrokers(*context_.metadata.Current(), context_.settings, loaded_->metadata);
   if (absl::IsUnavailable(status)) {
     state.waiting_for = Message(status);

@@ -9,6 +9,7 @@
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
 #include "broker/archive/restore_control/older_metadata.h"
+#include "lib/base/check.h"
 #include "lib/kafka/attachments.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/restore_properties.h"
@@ -111,6 +112,7 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   loaded.stale = std::move(selected.stale);
   const RestorePoint& point = selected.point;
   DOHLE_CO_ASSIGN_OR_RETURN(loaded.catalog, co_await history.Load(point.sequence));
+  DOHLE_CHECK(loaded.point().sequence == point.sequence);
   StatusOr<std::string> bytes = co_await ReadPersistently(history.store(), point.metadata);
   if (IsUnreadable(bytes.status()) && request.allow_partial) {
     StatusOr<OlderMetadata> older = co_await ReadOlderMetadata(history, point);

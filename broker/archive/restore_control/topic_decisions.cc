@@ -9,6 +9,7 @@
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/object_storage_feature.h"
 #include "broker/storage/producers/producer_state.h"
+#include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/settings/config_def.h"
@@ -58,6 +59,7 @@ StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const Topic
         "The topic with the id {} has no leader epochs left. Choose an earlier point.", ToString(topic));
   // Half of the remaining epochs are always left for later elections.
   epoch += std::clamp<int64_t>(now_ms / 1000 - point_seconds, 0, (INT32_MAX - epoch) / 2);
+  DOHLE_CHECK(epoch >= storage::kRestoreEpochGap && epoch < INT32_MAX);
   return LeaderEpoch(static_cast<int32_t>(epoch));
 }
 
@@ -257,6 +259,7 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
                            backup::TopicRestore origin, RecordList* records) {
   DOHLE_RETURN_IF_ERROR(CheckRestoredName(context.image, name, origin.replacement_id != 0));
   const auto& topics = loaded.metadata.topics;
+  DOHLE_CHECK(topics.contains(origin.source_topic));
   const ArchivedTopic& source = topics.at(origin.source_topic);
   origin.point = loaded.point().sequence;
   origin.time_ms = loaded.point().time_ms;
@@ -363,6 +366,7 @@ RecordList RecordOmissions(const MetadataImage& image, const TopicId& id, const 
   for (const auto& [key, report] : reports) {
     if (!report.omission || report.offsets || report.topic_id != id || !IsFromCurrentLeader(image, report))
       continue;
+    DOHLE_CHECK(topic->Partition(PartitionIndex(report.partition)) != nullptr);
     const backup::Omission& omission = *report.omission;
     const auto overlaps = [&omission](const backup::Omission& other) { return Overlaps(omission, other); };
     if (omission.partition != report.partition || std::ranges::any_of(origin->omissions, overlaps) ||
