@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/streams/streams_task.h"
 #include "fmt/format.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -14,6 +15,7 @@ using TopicPartitionCounts = std::map<std::string_view, int32_t>;
 using TopologyProblem = ConfiguredTopology::Problem;
 
 std::string SummarizeTopics(const std::set<std::string_view>& topics) {
+  DOHLE_CHECK(!topics.empty());
   constexpr size_t kShown = 3;
   const auto end = std::next(topics.begin(), static_cast<ptrdiff_t>(std::min(topics.size(), kShown)));
   std::string text = fmt::format("{}", fmt::join(topics.begin(), end, ", "));
@@ -22,6 +24,7 @@ std::string SummarizeTopics(const std::set<std::string_view>& topics) {
 }
 
 TopologyProblem UnequalPartitionCounts(const TopicPartitionCounts& counts) {
+  DOHLE_CHECK(!counts.empty());
   constexpr size_t kMaxListBytes = 8 * 1024;  // A string in a response must be shorter than 32 KiB.
   std::string list;
   for (const auto& [topic, count] : counts) {
@@ -50,6 +53,7 @@ class PartitionPlanner {
                                        const TopicPartitionCounts& external);
   int32_t CountOf(std::string_view topic) const {
     const std::optional<int32_t> count = existing_(topic);
+    DOHLE_CHECK(count.has_value() || decided_.contains(topic));
     return count ? *count : decided_.at(topic);
   }
 
@@ -76,6 +80,7 @@ int32_t PartitionPlanner::WidestKnownInput(const Topology::Subtopology& part) co
 Status PartitionPlanner::PlanRepartitionTopics() {
   const std::vector<size_t>& order = topology_.visiting_order();
   const std::vector<Topology::Subtopology>& parts = topology_.subtopologies();
+  DOHLE_CHECK(order.size() == parts.size() && decided_.empty());
   std::vector<size_t> position_of(order.size());
   for (size_t position = 0; position < order.size(); ++position) {
     position_of[order[position]] = position;
@@ -181,6 +186,7 @@ StatusOr<ConfiguredTopology> PartitionPlanner::Finish() {
   size_t input_partitions = 0;
   for (const Topology::Source& source : topology_.sources()) {
     const int32_t count = CountOf(source.topic);
+    DOHLE_CHECK(source.subtopology < result.task_counts.size());
     result.task_counts[source.subtopology] = std::max(result.task_counts[source.subtopology], count);
     input_partitions += static_cast<size_t>(count);
   }
@@ -221,6 +227,7 @@ StatusOr<ConfiguredTopology> PartitionPlanner::Finish() {
 StatusOr<ConfiguredTopology> ConfigureTopology(std::shared_ptr<const Topology> topology,
                                                PartitionCounter count_partitions) {
   std::set<std::string_view> missing;
+  DOHLE_CHECK(topology != nullptr);
   for (const Topology::Subtopology& part : topology->subtopologies()) {
     for (const kafka::Text& topic : part.source_topics) {
       if (!count_partitions(topic)) missing.insert(topic);

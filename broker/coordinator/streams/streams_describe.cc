@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/coordinator/membership/epoch_kind.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -41,6 +42,7 @@ StreamsDescription::Topology DescribeTopology(const StreamsGroup& group) {
   described.epoch = group.topology()->epoch();
   const ConfiguredTopology* ready = group.configured();
   if (ready != nullptr && ready->problem) ready = nullptr;
+  DOHLE_CHECK(ready == nullptr || ready->topology == group.topology());
   for (const Topology::Subtopology& part : group.topology()->subtopologies()) {
     described.subtopologies->push_back({Own(part.subtopology_id), OwnSorted(part.source_topics),
                                         OwnSorted(part.repartition_sink_topics),
@@ -77,6 +79,7 @@ struct InputTopic {
 
 // Returns the existing input topics of each subtopology, with the largest topics first.
 std::vector<std::vector<InputTopic>> InputsBySubtopology(const StreamsGroup& group) {
+  DOHLE_CHECK(group.topology() != nullptr);
   std::vector<std::vector<InputTopic>> inputs(group.topology()->subtopologies().size());
   for (const Topology::Source& source : group.topology()->sources()) {
     if (const auto topic = group.cache.topics.find(source.topic); topic != group.cache.topics.end())
@@ -91,6 +94,7 @@ std::vector<std::vector<InputTopic>> InputsBySubtopology(const StreamsGroup& gro
 // ascending order. The time is proportional to the size of the result.
 void AddServedPartitions(std::span<const InputTopic> inputs, std::span<const OwnedUnit<StreamsTask>> tasks,
                          ServedPartitions& served) {
+  DOHLE_CHECK(!tasks.empty() && tasks.front().id.subtopology == tasks.back().id.subtopology);
   for (const InputTopic& topic : inputs) {
     std::vector<int32_t> partitions;
     for (size_t i = 0; i < tasks.size() && tasks[i].id.partition < topic.partition_count; ++i)
@@ -105,6 +109,7 @@ void AddServedPartitions(std::span<const InputTopic> inputs, std::span<const Own
 StreamsDescription::DescribedGroup DescribeStreams(std::string_view group_id, const Group* any) {
   auto described = StartDescription<StreamsDescription::DescribedGroup>(StreamsGroup::kType, group_id, any);
   if (described.error_code != 0) return described;
+  DOHLE_CHECK(any != nullptr && any->type() == StreamsGroup::kType);
   const auto& group = static_cast<const StreamsGroup&>(*any);
   described.topology = DescribeTopology(group);
   for (const StreamsMember* member : group.SortedMembers())

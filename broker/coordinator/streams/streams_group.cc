@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/coordinator/streams/streams_records.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -69,6 +70,7 @@ const StreamsMember* StreamsGroup::BlockerOf(const Member& member, const Streams
   if (owner != nullptr && (IsExclusive(task) ? owner != &member : is_neighbor(owner))) return owner;
   const auto holders = copies_.find(active);
   if (holders == copies_.end()) return nullptr;
+  DOHLE_CHECK(!holders->second.empty());
   const auto found = std::ranges::find_if(holders->second, is_neighbor);
   return found == holders->second.end() ? nullptr : *found;
 }

@@ -4,6 +4,7 @@
 
 #include "broker/coordinator/streams/streams_describe.h"
 #include "broker/coordinator/streams/streams_records.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -14,6 +15,7 @@ using StreamsResponse = kafka::StreamsGroupHeartbeatResponse;
 std::optional<MemberError> CheckReportedTasks(const ConfiguredTopology& configured,
                                               const StreamsMember& member, const StreamsTasks& reported) {
   if (configured.problem) return std::nullopt;
+  DOHLE_CHECK(configured.task_counts.size() == configured.topology->subtopologies().size());
   for (const StreamsTask& task : reported) {
     const std::optional<size_t> index = configured.topology->IndexOf(task.subtopology);
     if (!index) {
@@ -67,6 +69,7 @@ std::optional<MemberError> StreamsHeartbeats::AdmitJoin(const Call& call,
                                                         std::vector<Record>* records) {
   const std::string_view group_id = heartbeat.request->group_id;
   const std::string_view member_id = heartbeat.request->member_id;
+  DOHLE_CHECK(heartbeat.topology != nullptr);
   const Topology& topology = *heartbeat.topology;
   Group* any = core_.FindGroup(group_id);
   auto* group = GroupAs<StreamsGroup>(any);
@@ -113,6 +116,7 @@ std::optional<MemberError> StreamsHeartbeats::Join(const Call& call,
     writer.Change().SetTopology(heartbeat.topology);
     writer.Add(StreamsTopologyRecord(group.id(), *heartbeat.topology));
   }
+  DOHLE_CHECK(member != nullptr && group.topology() != nullptr);
   membership_.CompleteJoin(writer,
                            {.member = member, .subscription_changed = changed, .needs_new_epoch = changed},
                            call.client_host);
@@ -137,6 +141,7 @@ std::optional<MemberError> StreamsHeartbeats::ServeMember(const Call& call,
     member = nullptr;
   }
   if (member == nullptr) return NoSuchMemberError(group.id(), request.member_id);
+  DOHLE_CHECK(request.member_epoch != kJoinEpoch && request.member_epoch != kLeaveEpoch);
   const StreamsTasks* owned = heartbeat.owned ? &*heartbeat.owned : nullptr;
   if (auto error = StreamsMembership::CheckEpoch(*member, request.member_epoch, owned)) return error;
   membership_.Configure(group);
@@ -180,6 +185,7 @@ void StreamsHeartbeats::Accept(const Call& call, const kafka::StreamsGroupHeartb
                                StreamsGroup& group, const StreamsMember& member,
                                const StreamsMembership::OwnedUnits* tasks) {
   NoteShutdownRequest(request, group);
+  DOHLE_CHECK(group.topology() != nullptr && group.configured() != nullptr);
   StreamsResponse response{.member_id = Own(member.id), .member_epoch = member.current.epoch};
   const int32_t normal_interval_ms = membership_.SettingsOf(group).heartbeat_interval_ms;
   response.heartbeat_interval_ms = membership_.AcceptHeartbeat(group, member);

@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/streams/streams_records.h"
 #include "broker/coordinator/streams/task_assignor.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -13,6 +14,7 @@ namespace {
 std::vector<SubtopologySpec> AssignableSubtopologies(const StreamsGroup& group) {
   const ConfiguredTopology* configured = group.configured();
   if (configured == nullptr || configured->problem) return {};
+  DOHLE_CHECK(configured->topology == group.topology());
   std::vector<SubtopologySpec> specs;
   for (const Topology::Subtopology& part : configured->topology->subtopologies())
     specs.push_back(
@@ -77,6 +79,7 @@ std::optional<TargetChanges<StreamsMember>> StreamsMembership::ComputeTarget(Str
   for (const Member* member : members) specs.push_back({member->metadata.process_id, &member->target});
   std::vector<StreamsTasks> targets =
       AssignTasks(AssignableSubtopologies(group), specs, SettingsOf(group).num_standby_replicas);
+  DOHLE_CHECK(targets.size() == members.size());
   TargetChanges<Member> result{.work = members.size()};
   for (size_t i = 0; i < members.size(); ++i) {
     result.work += targets[i].size();

@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "broker/coordinator/state/responses.h"
+#include "lib/base/check.h"
 #include "lib/kafka/messages/streams_group_current_member_assignment_value.h"
 #include "lib/kafka/messages/streams_group_member_metadata_value.h"
 #include "lib/kafka/messages/streams_group_metadata_value.h"
@@ -29,6 +30,8 @@ auto& RevokedTasksInRole(Value& value, TaskRole role) {
 void ListOwnedTask(const OwnedUnit<StreamsTask>& owned, std::vector<StreamsCurrentValue::TaskIds>& list) {
   StreamsCurrentValue::TaskIds& entry = ListTask(owned.id, list);
   if (owned.id.role == TaskRole::kActive) entry.assignment_epochs->push_back(owned.epoch);
+  DOHLE_CHECK(owned.id.role != TaskRole::kActive ||
+              entry.assignment_epochs->size() == entry.partitions.size());
 }
 
 Status TooManyStoredTasks() {
@@ -45,6 +48,7 @@ Status AppendOwnedTasks(TaskRole role, const std::vector<StreamsCurrentValue::Ta
     for (size_t i = 0; i < ids.partitions.size(); ++i)
       owned.push_back({std::move(*task++), has_epochs ? (*ids.assignment_epochs)[i] : member_epoch});
   }
+  DOHLE_CHECK(task == tasks.end());
   return OkStatus();
 }
 

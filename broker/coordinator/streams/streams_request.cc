@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/membership/epoch_kind.h"
 #include "fmt/format.h"
+#include "lib/base/check.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -81,6 +82,7 @@ std::optional<MemberError> ParseStreamsHeartbeat(const StreamsRequest& request, 
         ErrorCode::kInvalidRequest,
         fmt::format("MemberEpoch is {}, but must be greater than or equal to -2.", request.member_epoch)};
   }
+  DOHLE_CHECK(request.topology.has_value() == (request.member_epoch == kJoinEpoch));
   *parsed = {.request = &request};
   if (request.topology) {
     StatusOr<std::shared_ptr<const Topology>> topology = ParseJoinTopology(*request.topology, *topics.Pin());
@@ -90,6 +92,7 @@ std::optional<MemberError> ParseStreamsHeartbeat(const StreamsRequest& request, 
   if (!request.active_tasks) return std::nullopt;
   StreamsTasks& owned = parsed->owned.emplace();
   for (const TaskRole role : kTaskRoles) {
+    DOHLE_CHECK(TasksInRole(request, role).has_value());
     if (!AppendTasks(role, *TasksInRole(request, role), owned))
       return MemberError{ErrorCode::kInvalidRequest, "The request lists tasks that no topology can have."};
   }

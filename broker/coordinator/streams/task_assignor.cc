@@ -49,7 +49,10 @@ class MemberLoads {
   }
 
   void Add(size_t member) { Set(member, loads_[member] + 1); }
-  void Remove(size_t member) { Set(member, loads_[member] - 1); }
+  void Remove(size_t member) {
+    DOHLE_CHECK(loads_[member] > 0);
+    Set(member, loads_[member] - 1);
+  }
 
  private:
   struct Process {
@@ -69,6 +72,7 @@ class MemberLoads {
     Process& process = processes_[process_of_[member]];
     auto rank = ranking_.extract(RankOf(process_of_[member]));
     auto entry = process.members.extract({loads_[member], member});
+    DOHLE_CHECK(!rank.empty() && !entry.empty());
     process.load = process.load - loads_[member] + load;
     entry.value().first = loads_[member] = load;
     process.members.insert(std::move(entry));
@@ -140,6 +144,7 @@ void PlaceActiveTasks(std::vector<TaskPlacement>& tasks, const std::vector<TaskP
     try_place(task, loads.Lightest());
     DOHLE_CHECK(task.holders.size() == 1);
   }
+  DOHLE_CHECK(extra_tasks == 0);
 }
 
 // Moves the standbys of members with more than `threshold` tasks if that improves the balance. Returns whether it
@@ -176,6 +181,7 @@ void PlaceStandbyTasks(const std::vector<TaskPlacement*>& tasks, size_t replicas
   }
   for (TaskPlacement* task : tasks) {
     while (task->holders.size() <= replicas) try_place(*task, loads.Lightest(task->holders));
+    DOHLE_CHECK(task->holders.size() == replicas + 1);
   }
   // The overloaded members come first, so that the others can usually keep their standbys.
   SpreadStandbyTasks(tasks, quota, loads);

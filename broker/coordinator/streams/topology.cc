@@ -134,7 +134,11 @@ Status Topology::Parse() {
       twin != parts.end())
     return absl::InvalidArgumentError(
         fmt::format("Subtopology {} is listed twice.", twin->subtopology_id.view()));
-  for (const std::string_view id : visited_ids) visiting_order_.push_back(*IndexOf(id));
+  for (const std::string_view id : visited_ids) {
+    const std::optional<size_t> index = IndexOf(id);
+    DOHLE_CHECK(index.has_value());
+    visiting_order_.push_back(*index);
+  }
 
   for (size_t index = 0; index < parts.size(); ++index) {
     for (const std::string_view topic : InputTopicsOf(parts[index])) {
