@@ -7,6 +7,7 @@
 
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"
@@ -60,10 +61,12 @@ env::Task<StatusOr<IsrUpdateResult>> AlterPartitionSender::Propose(IsrProposal p
   PendingProposal waiting{std::move(proposal), outcome};
   env::Spawn(*env_.executors.front(), Add(std::move(waiting)));
   std::optional<StatusOr<IsrUpdateResult>> result = co_await outcome->WaitForever();
+  DOHLE_CHECK(result.has_value());
   co_return std::move(*result);
 }
 
 env::Task<void> AlterPartitionSender::Add(PendingProposal waiting) {
+  DOHLE_CHECK(env::Executor::Current() == env_.executors.front());
   if (stopped_) {
     waiting.outcome->Set(Stopped());
     co_return;
@@ -91,6 +94,7 @@ std::vector<AlterPartitionSender::PendingProposal> AlterPartitionSender::TakeBat
 env::Task<void> AlterPartitionSender::SendAll() {
   while (!waiting_.empty() && !stopped_) {
     std::vector<PendingProposal> batch = TakeBatch();
+    DOHLE_CHECK(sending_ && !batch.empty() && batch.size() <= kMaxProposalsPerRequest);
     AlterPartitionRequest request;
     request.broker_id = node_id_.value();
     request.broker_epoch = epoch_.Get().value();
@@ -121,6 +125,7 @@ env::Task<void> AlterPartitionSender::SendAll() {
                              : Message(result.status()));
     co_await controller_.WaitForChange(kPause);
   }
+  DOHLE_CHECK(waiting_.empty() || stopped_);
   sending_ = false;
   if (stopped_) CancelAll();
 }
@@ -144,6 +149,7 @@ void AlterPartitionSender::CompleteBatch(std::vector<PendingProposal> batch,
 }
 
 void AlterPartitionSender::CancelAll() {
+  DOHLE_CHECK(stopped_);
   for (const PendingProposal& waiting : std::exchange(waiting_, {})) waiting.outcome->Set(Stopped());
 }
 

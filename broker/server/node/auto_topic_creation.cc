@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/server/config/internal_topics.h"
+#include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/create_topics_request.h"
@@ -206,10 +207,12 @@ std::vector<StreamsTopicCreator::Topic> StreamsTopicCreator::Claim(const std::ve
   // A forgotten attempt only causes an early retry. The claim expires because the channel may drop the work.
   while (attempts_.size() + claimed.size() > kMaxRememberedCreations) attempts_.erase(attempts_.begin());
   for (const Topic& topic : claimed) attempts_[std::string(topic.name.view())] = {now + 2 * kCreationTimeout};
+  DOHLE_CHECK(attempts_.size() <= kMaxRememberedCreations);
   return claimed;
 }
 
 env::Task<Status> StreamsTopicCreator::Send(std::shared_ptr<Creation> creation) {
+  DOHLE_CHECK(!creation->topics.empty());
   const bool charges = creation->charge && controller_.is_local();
   CreateTopicsRequest request;
   for (Topic& topic : creation->topics) {

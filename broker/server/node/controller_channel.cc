@@ -7,6 +7,7 @@
 #include "broker/controller/create_topics.h"
 #include "broker/controller/decision_runner.h"
 #include "broker/server/metrics/error_tally.h"
+#include "lib/base/check.h"
 #include "lib/env/run_on.h"
 #include "lib/env/with_timeout.h"
 #include "lib/kafka/error_code.h"
@@ -115,6 +116,7 @@ std::optional<env::Endpoint> ControllerChannel::LeaderEndpoint() const {
 
 env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
                                                                  absl::Duration attempt_timeout) {
+  DOHLE_CHECK(env::Executor::Current() == env_.executors.front());
   std::optional<env::Endpoint> endpoint = LeaderEndpoint();
   if (!endpoint) co_return UnavailableError("no active controller is known");
   kafka::client::NodeClient& link = IsOnBehalfOfClient(request.key()) ? client_link_ : node_link_;
@@ -159,6 +161,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
       co_return result;
     }
     if (result.ok()) reason = UnavailableError("NOT_CONTROLLER");
+    DOHLE_CHECK(!reason.ok());
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
     // If the local controller is still active but cannot serve the request, its metadata log has failed and a
     // retry would not help.
@@ -188,6 +191,7 @@ env::Task<void> ControllerChannel::RunCounted(env::Task<Status> work,
                                               std::shared_ptr<env::OneShot<Status>> done) {
   ++data_path_tasks_;
   Status result = co_await std::move(work);
+  DOHLE_CHECK(data_path_tasks_ > 0);
   --data_path_tasks_;
   done->Set(std::move(result));
 }

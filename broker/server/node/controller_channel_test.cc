@@ -12,9 +12,12 @@
 
 #include "broker/server/node/alter_partition_sender.h"
 #include "broker/server/node/own_broker_epoch.h"
+#include "broker/server/node/producer_id_allocator.h"
 #include "lib/env/sim/sim_world.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/messages/allocate_producer_ids_request.h"
+#include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -120,6 +123,32 @@ TEST_F(ControllerChannelTest, WaitsForALeader) {
   ASSERT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(1)));
   EXPECT_EQ(controllers_[0]->connections, 1);
   EXPECT_EQ(asked_[0], 2);
+}
+
+env::Task<void> AllocateInto(ProducerIdAllocator* allocator, std::optional<StatusOr<ProducerId>>* result) {
+  StatusOr<ProducerId> id = co_await allocator->Next();
+  result->emplace(std::move(id));
+}
+
+TEST_F(ControllerChannelTest, RefusesInvalidBlockOfProducerIds) {
+  kafka::AllocateProducerIdsResponse block;
+  controllers_[0]->On<kafka::AllocateProducerIdsRequest, kafka::AllocateProducerIdsResponse>(
+      [&block](const kafka::AllocateProducerIdsRequest&, int16_t) { return std::optional(block); });
+  Elect(0);
+  const OwnBrokerEpoch epoch;
+  ProducerIdAllocator allocator(NodeId(2), epoch, *channel_);
+  const auto allocate = [&](int64_t start, int32_t length) {
+    block.producer_id_start = start;
+    block.producer_id_len = length;
+    std::optional<StatusOr<ProducerId>> result;
+    env::Spawn(executor(), AllocateInto(&allocator, &result));
+    world_.RunFor(absl::Seconds(1));
+    return result.value();
+  };
+  EXPECT_TRUE(absl::IsUnavailable(allocate(-5, 10).status()));
+  EXPECT_TRUE(absl::IsUnavailable(allocate(5, 0).status()));
+  EXPECT_TRUE(absl::IsUnavailable(allocate(INT64_MAX - 5, 10).status()));
+  EXPECT_EQ(allocate(5, 10).value_or(kNoProducerId), ProducerId(5));
 }
 
 TEST_F(ControllerChannelTest, FailsAfterRetryTimeout) {

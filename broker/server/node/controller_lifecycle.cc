@@ -7,6 +7,7 @@
 #include "broker/server/metrics/server_metrics.h"
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/failure_detector.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/controller_registration_request.h"
@@ -82,6 +83,7 @@ env::Task<void> ControllerLifecycle::RegisterWithActiveController() {
     if (absl::IsCancelled(response.status())) break;
     stopped = co_await stopped_.SleepFor(kControllerRegistrationRetryInterval);
   }
+  DOHLE_CHECK(registering_);
   registering_ = false;
 }
 

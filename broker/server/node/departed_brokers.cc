@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/metadata/delta.h"
+#include "lib/base/check.h"
 
 namespace dohle::server {
 namespace {
@@ -32,6 +33,7 @@ void DepartedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
     const metadata::BrokerRegistration* registered = update.after->cluster.Broker(departed.first);
     return registered == nullptr || !registered->fenced || now - departed.second >= linger_;
   });
+  DOHLE_CHECK(fenced_at->size() <= update.after->cluster.brokers.size());
   fenced_at_.Set(std::move(fenced_at));
 }
 

@@ -1,6 +1,7 @@
 #include "broker/server/node/failure_detector.h"
 
 #include "broker/controller/controller.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/deadline.h"
 #include "lib/env/run_on.h"
@@ -31,6 +32,7 @@ void FailureDetector::WatchConnection(NodeId broker, std::function<void()>& on_e
 }
 
 env::Task<void> FailureDetector::OnConnected(NodeId broker) {
+  DOHLE_CHECK(env::Executor::Current() == env_.executors.front());
   ++connections_[broker];
   lost_.erase(broker);
   co_return;
@@ -48,6 +50,7 @@ env::Task<bool> FailureDetector::FenceIfDisconnected(NodeId broker) {
 }
 
 env::Task<bool> FailureDetector::Fence(NodeId broker) {
+  DOHLE_CHECK(env::Executor::Current() == env_.executors.front());
   const metadata::ImagePtr image = metadata_.Current();
   const metadata::BrokerRegistration* registration = image->cluster.Broker(broker);
   if (registration == nullptr || !lost_.contains(broker)) co_return false;

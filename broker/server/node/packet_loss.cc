@@ -30,6 +30,7 @@ void LinkHistory::Record(env::MonotonicTime now, absl::Duration lateness, absl::
 }
 
 LinkQuality LinkHistory::Rate(env::MonotonicTime now) const {
+  DOHLE_CHECK(((delayed_ | sent_late_) & ~recorded_) == 0);
   const int delayed = std::popcount(delayed_);
   if (delayed <= kMaxExceptionalPings && recorded_ == UINT32_MAX && now - last_ < 4 * kPingInterval)
     return LinkQuality::kClean;
@@ -71,6 +72,7 @@ NodeId LossDetector::FindSuspect() const {
 NodeId LossDetector::Judge(env::MonotonicTime now) {
   std::erase_if(ratings_, [now](const auto& entry) { return now - entry.second.time >= kRatingLifetime; });
   const NodeId suspect = FindSuspect();
+  DOHLE_CHECK(suspect == kNoNode || ratings_.contains(suspect));
   if (std::exchange(suspect_, suspect) != suspect) suspected_since_ = now;
   if (suspect != kNoNode && now - suspected_since_ >= kConfirmation) lossy_ = suspect;
   if (lossy_ == kNoNode) return kNoNode;

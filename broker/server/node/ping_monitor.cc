@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/controller/controller.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
 
@@ -39,6 +40,7 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
     // A broker can be fenced for its silence only after a ping has named its registration.
     if (ping.broker_epoch >= BrokerEpoch(0) && (is_new || peer.ping.broker_epoch != ping.broker_epoch))
       log::LimitedInfo("server", "Broker {} will be fenced if its pings stop.", node.value());
+    DOHLE_CHECK(peer.ping.node == node && peer.ping.process == ping.process);
     peer.ping = ping;
     peer.timer.OnPing(now);
     losses_.OnRatings(node, ping.links, now);
@@ -89,6 +91,7 @@ void PingMonitor::OnConnectionEnd(NodeId node, const void* connection) {
 }
 
 env::Task<void> PingMonitor::Watch(NodeId node, uint64_t watch, Hold) {
+  DOHLE_CHECK(watch != 0);
   env::MonotonicTime due = env_.clock.Now();
   for (bool stopped = false; !stopped;) {
     const env::MonotonicTime now = env_.clock.Now();
@@ -104,6 +107,7 @@ env::Task<void> PingMonitor::Watch(NodeId node, uint64_t watch, Hold) {
           peer.fence_before = now + kVerdictLifetime;
         break;
       }
+      DOHLE_CHECK(*next > now);
       due = *next;
     }
     stopped = co_await stop_.SleepFor(due - now);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/server/node/packet_loss.h"
+#include "lib/base/check.h"
 #include "lib/env/run_on.h"
 #include "lib/kafka/client/node_client.h"
 #include "lib/kafka/messages/api_versions_request.h"
@@ -85,6 +86,7 @@ void PingSender::UpdateLinks() {
     link->endpoint = *endpoint;
     env::Spawn(*options_.executor, RunLink(link));
   }
+  DOHLE_CHECK(!links_.contains(options_.node_id));
   for (const auto& [id, link] : obsolete) link->Close();
 }
 
@@ -92,6 +94,7 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
   const kafka::client::NodeClientOptions options{
       .connection = {options_.cluster_id, kPingConnectTimeout, kPingTimeout},
       .negotiation = kafka::client::Negotiation::kNone};
+  DOHLE_CHECK(!link->client.has_value());
   link->client.emplace(env_.transport, *options_.executor, options,
                        env::Endpoint{link->endpoint.host, link->endpoint.port});
   int rejections = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/storage/registry/disk_diagnosis.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 
 namespace dohle::server {
@@ -48,6 +49,7 @@ env::Task<void> ProgressMonitor::Run(std::shared_ptr<env::StopSignal> stop, IsOf
 
 void ProgressMonitor::Tick(const std::shared_ptr<Probe>& probe) {
   const int seconds = ++probe->seconds;
+  DOHLE_CHECK(seconds > -kDiskProbePauseSeconds);
   if (seconds == kDiskHangSeconds) {
     log::Error("server",
                "A write to {} has not finished for {} seconds. This node is not ready, and leaves its "

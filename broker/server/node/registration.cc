@@ -15,6 +15,7 @@
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/own_broker_epoch.h"
 #include "broker/server/node/progress_monitor.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/env.h"
 #include "lib/kafka/error_code.h"
@@ -48,6 +49,7 @@ constexpr size_t kMaxAssignments = 2250;      // The limit for one request, as i
 // means that the controller does not recognize the registration, and kFailedPrecondition marks a permanent
 // error.
 Status Refused(std::string_view what, int16_t code) {
+  DOHLE_CHECK(code != 0);
   const auto error = static_cast<kafka::ErrorCode>(code);
   StatusCode kind = StatusCode::kFailedPrecondition;
   if (error == kafka::ErrorCode::kDuplicateBrokerRegistration ||
@@ -85,6 +87,7 @@ void Registration::UpdateStaleness() {
 
 env::Task<StatusOr<Registration::HeartbeatResult>> Registration::SendHeartbeat(bool want_shut_down,
                                                                                absl::Duration timeout) {
+  DOHLE_CHECK(!want_shut_down || stopped_);
   kafka::BrokerHeartbeatRequest request;
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
@@ -126,6 +129,7 @@ env::Task<Status> Registration::RegisterOnce() {
   kafka::BrokerRegistrationRequest request;
   request.broker_id = options_.node_id.value();
   request.cluster_id = options_.cluster_id;
+  DOHLE_CHECK(!incarnation_id_.is_zero());
   request.incarnation_id = incarnation_id_;
   for (const metadata::ListenerEndpoint& endpoint : options_.endpoints) {
     request.listeners.push_back({.name = endpoint.name,
@@ -209,6 +213,7 @@ env::Task<Status> Registration::Register() {
 }
 
 void Registration::StartHeartbeats() {
+  DOHLE_CHECK(ended_ == nullptr);
   ended_ = std::make_shared<env::OneShot<bool>>();
   env::Spawn(*env_.executors.front(), HeartbeatLoop());
 }
@@ -310,6 +315,7 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
 
 // A timeout is harmless here, because the next registration shows the controller that this process has ended.
 env::Task<void> Registration::Leave() {
+  DOHLE_CHECK(stopped_);
   // A directory may be lost while the broker is down, so the controller must know where the most recently
   // created replicas are.
   co_await AssignDirectories(kMaxControlledShutdownTime);

@@ -4,11 +4,13 @@
 #include <utility>
 
 #include "broker/metadata/delta.h"
+#include "lib/base/check.h"
 
 namespace dohle::server {
 
 void SuspectedBrokers::OnConnectionLost(NodeId broker) {
   const std::lock_guard<std::mutex> lock(mutex_);
+  DOHLE_CHECK(count_ == suspicions_.size());
   suspicions_.try_emplace(broker, Suspicion{clock_.Now(), {}});
   count_ = suspicions_.size();
 }
@@ -49,6 +51,7 @@ env::Task<void> SuspectedBrokers::WaitWhileSuspected(NodeId broker) {
   {
     const std::lock_guard<std::mutex> lock(mutex_);
     left = RemainingTime(broker);
+    DOHLE_CHECK(left <= absl::ZeroDuration() || suspicions_.contains(broker));
     if (left > absl::ZeroDuration()) suspicions_.find(broker)->second.waiting.push_back(cleared);
   }
   if (left > absl::ZeroDuration()) co_await cleared->WaitFor(left);
