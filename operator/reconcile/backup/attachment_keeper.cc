@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/ownership/attachment.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/secrets.h"
@@ -97,6 +98,7 @@ env::Task<Status> CheckNotTornDown(k8s::Client* client, const ClusterResource* c
 
 AttachmentPlan PlanAttachments(const AttachmentInput& input, const kafka::Attachments& stored) {
   const ClusterResource& cluster = *input.cluster;
+  DOHLE_CHECK(cluster.spec.object_storage.has_value());
   const bool encrypted = cluster.spec.object_storage->encryption.has_value();
   AttachmentPlan plan{stored};
   plan.wanted[kClusterAttachment] = ToString(cluster.meta.name);
@@ -115,6 +117,10 @@ AttachmentPlan PlanAttachments(const AttachmentInput& input, const kafka::Attach
     if ((secret && !encrypted) || (owner.starts_with(kUserAttachments) && !users.contains(owner)))
       plan.wanted.erase(key);
   }
+  // No Secret may reach a backup that is not encrypted.
+  DOHLE_CHECK(encrypted || std::ranges::none_of(plan.wanted, [](const auto& entry) {
+                return entry.first.starts_with(kSecretAttachments);
+              }));
   return plan;
 }
 
@@ -133,6 +139,7 @@ env::Task<Status> AttachmentKeeper::Sync(KafkaClient* client, AttachmentInput in
   AttachmentPlan plan = PlanAttachments(input, stored_);
   if (!plan.unproven.empty()) {
     const auto topics = co_await client->admin.DescribeTopics(plan.unproven);
+    DOHLE_CHECK(topics.size() == plan.unproven.size());
     for (size_t i = 0; i < topics.size(); ++i) {
       if (topics[i].ok()) input.topic_ids[plan.unproven[i]] = ToString(topics[i]->id);
     }
@@ -155,12 +162,14 @@ env::Task<Status> AttachmentKeeper::Sync(KafkaClient* client, AttachmentInput in
 
 env::Task<Status> AttachmentKeeper::SealSecrets(const ClusterResource* cluster, AttachmentPlan* plan) {
   if (plan->secrets.empty()) co_return OkStatus();
+  DOHLE_CHECK(cluster->spec.object_storage->encryption.has_value());
   const std::string& ns = cluster->meta.name.ns;
   DOHLE_CO_ASSIGN_OR_RETURN(
       const object_store::KeyRing keys,
       co_await ReadKeyRing(&context_.client, ns, *cluster->spec.object_storage->encryption));
   DOHLE_CO_ASSIGN_OR_RETURN(const std::string active, keys.ActiveName());
   for (const AttachmentPlan::Secret& secret : plan->secrets) {
+    DOHLE_CHECK(secret.key.starts_with(kSecretAttachments));
     const std::string present = stored_.contains(secret.key) ? stored_.at(secret.key) : "";
     const std::string version = active + " " + secret.version;
     if (!present.empty() && versions_[secret.key] == version) continue;
@@ -179,6 +188,7 @@ env::Task<void> AttachmentKeeper::ReleaseOrphans(KafkaClient* client, std::strin
                                                  AttachmentPlan* plan) {
   if (plan->orphans.empty()) co_return;
   const auto topics = co_await client->admin.DescribeTopics(plan->orphans);
+  DOHLE_CHECK(topics.size() == plan->orphans.size());
   std::map<std::string, bool> torn_down;
   for (size_t i = 0; i < topics.size(); ++i) {
     const std::string key = kTopicAttachments + plan->orphans[i];
@@ -210,6 +220,7 @@ env::Task<Status> AttachmentKeeper::Write(KafkaClient* client, const ClusterReso
     if (!stored_.contains(key) || stored_.at(key) != value) changes.push_back({key, value});
   }
   kafka::client::SecurityAdmin admin(client->client);
+  DOHLE_CHECK(!changes.empty());
   for (size_t i = 0; i < changes.size(); i += kAttachmentsPerRequest) {
     if (!context_.is_leader()) co_return absl::CancelledError("this operator is no longer the leader");
     std::vector slice(changes.data() + i,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/resync_interval.h"
@@ -80,12 +81,14 @@ BackupController::BackupController(ControllerContext context, Dependencies depen
     if (before != nullptr && after != nullptr && before->manifest == after->manifest &&
         before->status.topic_id == after->status.topic_id)
       return;
+    DOHLE_CHECK(before != nullptr || after != nullptr);
     const TopicResource& topic = after != nullptr ? *after : *before;
     for (const auto& [name, state] : states_) {
       if (!topic.spec.cluster || name.ns == topic.meta.name.ns) ClusterChanged(name);
     }
   });
   dependencies_.users.AddHandler([this](const UserRef& before, const UserRef& after) {
+    DOHLE_CHECK(before != nullptr || after != nullptr);
     const UserResource& user = after != nullptr ? *after : *before;
     ClusterChanged({user.meta.name.ns, user.spec.cluster});
   });
@@ -145,6 +148,7 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
 }
 
 env::Task<Status> BackupController::Attach(const LocatedCluster* located, State* state) {
+  DOHLE_CHECK(located->resource != nullptr && located->address.has_value());
   const k8s::ObjectName& name = located->resource->meta.name;
   if (!located->resource->errors.empty())
     co_return FailedPreconditionError("the spec of the Cluster is invalid");

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/numbers.h"
+#include "lib/base/check.h"
 #include "lib/http/http_client.h"
 #include "operator/reconcile/backup/restored_objects.h"
 #include "operator/reconcile/common/api_delay.h"
@@ -87,6 +88,7 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
                                report);
   }
   const backup::ClusterRestore& restore = *observed.cluster_restore;
+  DOHLE_CHECK(report->status.has_value());
   api::RestoreStatus& status = *report->status;
   if (restore.time_ms > 0) status.point_time_ms = restore.time_ms;
   const std::string time = k8s::FormatTime(status.point_time_ms);
@@ -169,6 +171,7 @@ env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjec
 }
 
 env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const LiveObjects* live) {
+  DOHLE_CHECK(report_.status.has_value() && cluster->spec.restore.has_value());
   const resources::ClusterContext subject{
       .meta = cluster->meta, .spec = cluster->spec, .options = options_, .restore_point = -1};
   const DesiredObject wanted = resources::BuildRestorePlanPod(subject);
@@ -215,6 +218,7 @@ env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const 
 }
 
 env::Task<Status> RestoreDriver::AcceptPlan(const ClusterResource* cluster, std::string response) {
+  DOHLE_CHECK(report_.status.has_value() && report_.status->point < 0);
   const StatusOr<backup::Response> parsed = backup::ParseResponse(response);
   if (CauseOf(parsed.status()) == ErrorCause::kTakeoverNeedsConsent) {
     SetRestoreCondition(kReasonTakeoverNeedsConsent, std::string(Message(parsed.status())), &report_);

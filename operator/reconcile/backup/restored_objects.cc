@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/check.h"
 #include "lib/base/text_list.h"
 #include "operator/api/string_formats.h"
 #include "operator/k8s/requests.h"
@@ -59,6 +60,7 @@ class AttachmentReader {
     restored_.omissions.push_back(OmissionOf(object, cause));
   }
   void Add(const k8s::Resource& kind, k8s::Json object) {
+    DOHLE_CHECK(object.is_object());
     restored_.objects.push_back({kind, std::move(object), ""});
   }
 
@@ -121,6 +123,7 @@ class AttachmentReader {
     if (!HasValidName(object) || !topic.ok() || !topic->errors.empty() ||
         foreign == topic->spec.cluster.has_value())
       return Skip(object, "it is invalid");
+    DOHLE_CHECK(!foreign || !clone_);
     if (topic->spec.restore || topic->spec.adoption_policy == api::AdoptionPolicy::kRefuse)
       object["metadata"]["annotations"][std::string(kTopicIdAnnotation)] = attached.mark;
     Add(k8s::kTopics, std::move(object));
@@ -217,6 +220,7 @@ env::Task<Status> CreateRestoredObjects(k8s::Client* client, k8s::ObjectName clu
       outcome.omission = fmt::format("its namespace lacks the annotation {}={}", kRestoreConsentAnnotation,
                                      ToString(cluster));
     }
+    DOHLE_CHECK(outcome.belongs_to_cluster || !outcome.omission.empty());
     has_user = outcome.belongs_to_cluster;
     if (!outcome.omission.empty()) restored->omissions.push_back(OmissionOf(object.body, outcome.omission));
   }
