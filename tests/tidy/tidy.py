@@ -486,6 +486,25 @@ def check_sizes(texts, lines=None):
     return findings, remarks
 
 
+def check_assertions(texts, lines=None):
+    """Reports the listed directories that have too few assertions for their size."""
+    findings = []
+    for line in lines or rule_lines("assertions.txt"):
+        directory, limit = line.split()
+        size = checks = 0
+        for path, text in texts.items():
+            if path.startswith(directory + "/") and path.endswith(CODE) and not is_test(path):
+                size += text.count("\n") if path.endswith(".cc") else 0
+                checks += strip_cc(text).count("DOHLE_CHECK(")
+        if not 0 < size <= checks * int(limit):
+            message = (
+                f"The directory has {checks} assertions in {size} lines, but rules/assertions.txt requires "
+                f"one in {limit}. Assert what its code guarantees, and never what outside input can violate."
+            )
+            findings.append(Finding("assertions", directory, 1, message))
+    return findings
+
+
 def check_all(texts):
     """Applies all rules and returns (findings, remarks)."""
     findings = []
@@ -499,6 +518,7 @@ def check_all(texts):
         check_friends,
         check_patterns,
         check_headers,
+        check_assertions,
     ):
         findings += check(texts)
     too_long, remarks = check_sizes(texts)

@@ -180,6 +180,28 @@ class Friends(unittest.TestCase):
         self.assertEqual(self.check("friend bool operator==(A, A);  // friend class B;"), [])
 
 
+class Assertions(unittest.TestCase):
+    CODE = "F();\n" * 5
+
+    def check(self, texts):
+        return rules_of(tidy.check_assertions(texts, ["a 4"]))
+
+    def test_directory_that_falls_behind_is_found(self):
+        self.assertEqual(self.check({"a/b/c.cc": self.CODE + "DOHLE_CHECK(x);\n"}), ["assertions"])
+
+    def test_assertions_of_headers_and_subdirectories_count(self):
+        texts = {"a/b/c.cc": self.CODE + "DOHLE_CHECK(x);\n", "a/d.h": self.CODE + "DOHLE_CHECK(y);\n"}
+        self.assertEqual(self.check(texts), [])
+
+    def test_tests_comments_and_neighbors_do_not_count(self):
+        many = "DOHLE_CHECK(x); DOHLE_CHECK(y);\n"
+        texts = {"a/c.cc": self.CODE + "// " + many, "a/c_test.cc": many, "ab/c.cc": many}
+        self.assertEqual(self.check(texts), ["assertions"])
+
+    def test_directory_without_code_is_found(self):
+        self.assertEqual(self.check({}), ["assertions"])
+
+
 class Globals(unittest.TestCase):
     def check(self, path, text="std::atomic<int> g_count{0};"):
         return rules_of(tidy.check_patterns({path: text}))
