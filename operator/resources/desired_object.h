@@ -3,6 +3,7 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "operator/k8s/resource.h"
@@ -11,8 +12,8 @@ namespace dohle::resources {
 
 struct DesiredObject {
   k8s::Resource resource;
-  nlohmann::json body;     // The fields that the operator sets with server-side apply.
-  std::string blocked_by;  // A sentence that explains why the object cannot be created yet, or empty.
+  nlohmann::json body;                    // The fields that the operator sets with server-side apply.
+  std::optional<std::string> blocked_by;  // The reason why the object cannot be created yet.
 };
 
 }  // namespace dohle::resources

@@ -21,7 +21,7 @@ using k8s::Json;
 DesiredObject BuildConfigMap(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
   body["data"][std::string(kPropertiesFile)] = ServerProperties(subject);
-  return {k8s::kConfigMaps, std::move(body), ""};
+  return {k8s::kConfigMaps, std::move(body)};
 }
 
 // Pods mount this immutable copy, whose name contains a digest of its content (see pod_parts.h).
@@ -47,7 +47,7 @@ DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role)
   body["spec"] = {{"minAvailable", std::max(0, nodes - spare)},
                   {"unhealthyPodEvictionPolicy", nodes > spare ? "IfHealthyBudget" : "AlwaysAllow"},
                   {"selector", {{"matchLabels", SelectorLabels(subject, component)}}}};
-  return {k8s::kPodDisruptionBudgets, std::move(body), ""};
+  return {k8s::kPodDisruptionBudgets, std::move(body)};
 }
 
 std::string_view TextOf(Removal removal) {
@@ -81,7 +81,7 @@ DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume
                   {"resources", {{"requests", {{"storage", volume.size}}}}}};
   body["metadata"]["annotations"].update(ClaimAnnotations(subject, member));
   if (volume.storage_class_name) body["spec"]["storageClassName"] = *volume.storage_class_name;
-  return {k8s::kPersistentVolumeClaims, std::move(body), ""};
+  return {k8s::kPersistentVolumeClaims, std::move(body)};
 }
 
 }  // namespace
@@ -91,7 +91,7 @@ DesiredObject BuildServiceAccount(const ClusterContext& subject) {
   body["automountServiceAccountToken"] = false;
   if (const api::StringPairs identity = WorkloadIdentityAnnotations(subject); !identity.empty())
     AddPairs(identity, body["metadata"]["annotations"]);
-  return {k8s::kServiceAccounts, std::move(body), ""};
+  return {k8s::kServiceAccounts, std::move(body)};
 }
 
 Removal ReadRemoval(const k8s::ObjectMeta& claim) {

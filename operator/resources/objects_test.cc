@@ -137,7 +137,7 @@ std::string AsText(const std::vector<DesiredObject>& objects) {
   std::string text;
   for (const DesiredObject& object : objects) {
     if (!text.empty()) text += "---\n";
-    if (!object.blocked_by.empty()) text += "# blocked: " + object.blocked_by + "\n";
+    if (object.blocked_by) text += "# blocked: " + *object.blocked_by + "\n";
     text += api::ToYaml(object.body);
   }
   return text;
@@ -162,7 +162,7 @@ TEST(PodTest, WaitsForAddresses) {
   const Built node_port(Cases()[2]);
   EXPECT_EQ(BuildPod(node_port.subject(), {.id = 0}, {}).blocked_by,
             "Service demo-outside-0 has no node port yet");
-  EXPECT_EQ(BuildPod(node_port.subject(), {.id = 0}, Cases()[2].services).blocked_by, "");
+  EXPECT_EQ(BuildPod(node_port.subject(), {.id = 0}, Cases()[2].services).blocked_by, std::nullopt);
   const Built balancer(Cases()[3]);
   EXPECT_EQ(BuildPod(balancer.subject(), {.id = 0}, {}).blocked_by,
             "Service demo-public-0 has no load balancer yet");

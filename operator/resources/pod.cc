@@ -218,7 +218,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   const int32_t id = member.id;
   const std::string name = PodName(subject.name(), id);
   DesiredObject pod{k8s::kPods,
-                    NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, ComponentOf(id)), ""};
+                    NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, ComponentOf(id))};
   const std::string advertised =
       member.role() == Role::kBroker ? AdvertisedListeners(subject, id, services, &pod.blocked_by) : "";
   // The fields hostname and subdomain give the Pod its DNS name in the headless Service.
@@ -273,7 +273,7 @@ DesiredObject BuildRestorePlanPod(const ClusterContext& subject) {
   AddPairs(subject.spec.pod_template.metadata.labels, metadata["labels"]);
   AddPairs(subject.spec.pod_template.metadata.annotations, metadata["annotations"]);
   pod["spec"] = std::move(spec);
-  return {k8s::kPods, std::move(pod), ""};
+  return {k8s::kPods, std::move(pod)};
 }
 
 }  // namespace dohle::resources

@@ -24,7 +24,7 @@ DesiredObject BuildRoute(const ClusterContext& subject, const k8s::Resource& res
                                    {"port", gateway_port}};
   body["spec"]["rules"][0]["backendRefs"][0] = {{"name", service}, {"port", listener.port}};
   AddDesiredStateDigest(&body);
-  return {resource, std::move(body), ""};
+  return {resource, std::move(body)};
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ DesiredObject Service(const ClusterContext& subject, const std::string& name, Js
   }
   body["spec"] = std::move(spec);
   AddDesiredStateDigest(&body);
-  return {k8s::kServices, std::move(body), ""};
+  return {k8s::kServices, std::move(body)};
 }
 
 DesiredObject BootstrapService(const ClusterContext& subject) {
@@ -220,7 +220,8 @@ std::vector<DesiredObject> BuildServices(const ClusterContext& subject) {
 }
 
 std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
-                                const ServiceAddressesByName& services, std::string* blocked_by) {
+                                const ServiceAddressesByName& services,
+                                std::optional<std::string>* blocked_by) {
   std::vector<std::string> texts;
   for (const Listener& listener : subject.spec.listeners) {
     const std::string service = ExternalBrokerName(subject.name(), listener.name, id);

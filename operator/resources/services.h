@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,7 +50,8 @@ std::vector<DesiredObject> BuildServices(const ClusterContext& subject);
 // Returns advertised.listeners for the broker `id`. The result may contain $(POD_NAME), $(POD_IP) and
 // $(NODE_IP), which the kubelet expands. Sets `*blocked_by` if an address is not known yet.
 std::string AdvertisedListeners(const ClusterContext& subject, int32_t id,
-                                const ServiceAddressesByName& services, std::string* blocked_by);
+                                const ServiceAddressesByName& services,
+                                std::optional<std::string>* blocked_by);
 
 // Returns the host that the broker `id` advertises on `listener`, or "" if it is not known yet. `service` belongs
 // to the broker's own Service for that listener. The addresses of its Pod and its Node are empty if unknown.

@@ -44,9 +44,9 @@ TEST_F(ExternalServicesTest, BrokersAdvertiseTheGatewayAndRestartIfTheirAddressC
     return With(R"("type":"Gateway","gateway":{"name":"g","host":"h","tcpRoutes":)" + ports + "}");
   };
   const ClusterContext subject = gateway(R"({"bootstrapPort":10,"firstBrokerPort":20})");
-  std::string blocked_by;
+  std::optional<std::string> blocked_by;
   EXPECT_TRUE(AdvertisedListeners(subject, 1, {}, &blocked_by).ends_with(",EXT://h:21"));
-  EXPECT_EQ(blocked_by, "");
+  EXPECT_EQ(blocked_by, std::nullopt);
   EXPECT_EQ(ListenerAddresses(subject, {}, "").back().bootstrap, "h:10");
   EXPECT_EQ(BuildServices(subject).back().body["spec"]["type"], "ClusterIP");
   const std::string record = k8s::WriteJson(PodSettings(subject, {}, {}));

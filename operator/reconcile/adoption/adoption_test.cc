@@ -97,7 +97,8 @@ TEST_F(AdoptionTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   cluster_.status.cluster_id = Learn(0).quorum.cluster_id;
   Start(0, kOtherId);
   Start(1, kOtherId);
-  EXPECT_EQ(PlanVolumeIdentity(cluster_, Learn(0), live_).at(0).degraded_reason, kReasonForeignVolume);
+  EXPECT_EQ(PlanVolumeIdentity(cluster_, Learn(0), live_).at(0).obstacle.value().reason,
+            kReasonForeignVolume);
   ApplyClaims(Learn(0));
   live_.erase("pods");
   ApplyClaims(Learn(0));

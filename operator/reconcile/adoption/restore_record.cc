@@ -24,9 +24,9 @@ PlannedStep AwaitRestoreStep(const ClusterResource& cluster, const std::vector<s
       "`kubectl -n {} "
       "annotate clusters.dohle.dev {} {}-` to let the operator create new ones",
       fmt::join(missing, ", "), cluster.meta.name.ns, cluster.meta.name.name, kRestoreRecordAnnotation);
-  return {.description = {"AwaitRestore", ObjectText(cluster),
-                          "new objects would take the place of the restored ones", obstacle},
-          .degraded_reason = kReasonAwaitingRestore};
+  return BlockedStep(
+      {"AwaitRestore", ObjectText(cluster), "new objects would take the place of the restored ones"},
+      Obstacle::NeedsUser(obstacle, kReasonAwaitingRestore));
 }
 
 }  // namespace

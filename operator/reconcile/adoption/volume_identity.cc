@@ -162,9 +162,9 @@ PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership
     const OwnedObject* pod = FindPod(cluster, live, member.id);
     if (const std::string unlisted = UnlistedVolumeOf(cluster, live, member.id);
         member.runs && !unlisted.empty()) {
-      steps.push_back({.description = {"StartNode", resources::NodeObjectText(member.id),
-                                       "the node would start without a part of its data", unlisted},
-                       .degraded_reason = "UnlistedVolume"});
+      steps.push_back(BlockedStep({"StartNode", resources::NodeObjectText(member.id),
+                                   "the node would start without a part of its data"},
+                                  Obstacle::NeedsUser(unlisted, "UnlistedVolume")));
     }
     if (pod == nullptr || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster.meta)) continue;
     const std::string id =
@@ -175,9 +175,9 @@ PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership
                      fmt::format("the volumes belong to the existing cluster {}", recorded->cluster_id)));
     } else if (const auto found = ForeignVolumeOf(cluster, membership, live, member.id)) {
       steps.push_back(
-          {.description = {"StartNode", "Pod/" + pod->meta.name.name, "the node refuses its volumes",
-                           ForeignVolumeAdvice(*found, membership.quorum, member.id)},
-           .degraded_reason = kReasonForeignVolume});
+          BlockedStep({"StartNode", "Pod/" + pod->meta.name.name, "the node refuses its volumes"},
+                      Obstacle::NeedsUser(ForeignVolumeAdvice(*found, membership.quorum, member.id),
+                                          kReasonForeignVolume)));
     }
   }
   return steps;
@@ -188,11 +188,10 @@ void KeepForeignVolumes(const LiveObjects& live, PlannedSteps* steps) {
     if (step.deletion() == nullptr) continue;
     const OwnedObject* object = FindLive(live, step.object()->resource, step.object()->name);
     if (object == nullptr || object->meta.deleting() || !HoldsForeignData(object->meta)) continue;
-    step.description.blocked_by =
+    step.obstacle = Obstacle::NeedsUser(
         "the volume may hold the data of another cluster or node; delete the claim yourself if that data is "
-        "not needed";
-    step.waiting = false;
-    step.degraded_reason = kReasonForeignVolume;
+        "not needed",
+        kReasonForeignVolume);
   }
 }
 

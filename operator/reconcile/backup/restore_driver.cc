@@ -63,9 +63,8 @@ ClaimedRestore ReadClaimedRestore(const LiveObjects& live) {
 }
 
 PlannedStep AwaitPlanStep(const ClusterResource& cluster, std::string obstacle) {
-  return {.description = {"PrepareRestore", ObjectText(cluster), "the spec requests a restore",
-                          std::move(obstacle)},
-          .waiting = true};
+  return BlockedStep({"PrepareRestore", ObjectText(cluster), "the spec requests a restore"},
+                     Obstacle::Brief(std::move(obstacle)));
 }
 
 }  // namespace

@@ -61,7 +61,7 @@ class AttachmentReader {
   }
   void Add(const k8s::Resource& kind, k8s::Json object) {
     DOHLE_CHECK(object.is_object());
-    restored_.objects.push_back({kind, std::move(object), ""});
+    restored_.objects.push_back({kind, std::move(object)});
   }
 
   k8s::Json ObjectOf(const k8s::Resource& kind, const std::string& ns, const std::string& manifest) const {

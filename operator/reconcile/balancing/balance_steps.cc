@@ -65,8 +65,7 @@ class Steps {
     }
     for (const BalanceBlock& block : plan.blocks) {
       if (block.reason == MoveReason::kDrain) continue;
-      Add("ReassignPartitions", "some replicas need to be moved or added", std::nullopt)
-          .description.blocked_by = block.message;
+      Wait("some replicas need to be moved or added", block.message);
     }
   }
 
@@ -114,10 +113,12 @@ class Steps {
     }
     const std::string reason = CountText(left, "replica") + " must still move to the remaining brokers";
     if (const BalanceBlock* block = DrainBlock(plan))
-      return steps_.push_back({.description = {"MoveReplicas", object, reason, block->message}});
+      return steps_.push_back(
+          BlockedStep({"MoveReplicas", object, reason}, Obstacle::NeedsUser(block->message)));
     const std::string blocker = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
-    steps_.push_back({.description = {"MoveReplicas", object, reason, blocker},
-                      .waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held});
+    const bool progresses = wave.waiting == 0 || wave.in_progress > 0 || wave.held;
+    steps_.push_back(BlockedStep({"MoveReplicas", object, reason},
+                                 progresses ? Obstacle::Brief(blocker) : Obstacle::NeedsUser(blocker)));
   }
 
   // Drains `broker` before its volumes are replaced, or explains why it cannot stop yet.
@@ -139,16 +140,14 @@ class Steps {
   }
 
   void RequestApproval(const BalancePlan& plan, const std::string& id) {
-    PlannedStep& step =
-        Add("ReassignPartitions", fmt::format("{}; this is plan {}", BalanceSummary(plan), id), std::nullopt);
-    step.description.blocked_by =
-        fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
-                    resources::kApproveAnnotation, id);
+    Wait(fmt::format("{}; this is plan {}", BalanceSummary(plan), id),
+         fmt::format("the plan has not started because it waits for approval; set the annotation {} to {}",
+                     resources::kApproveAnnotation, id));
   }
 
   void AwaitWindow(const std::string& blocker) {
     // The reason has no figures, because they would rewrite the status for as long as the plan waits.
-    Wait("the load of the brokers is uneven", blocker).long_wait = true;
+    Wait("the load of the brokers is uneven", blocker).obstacle->kind = Obstacle::Kind::kLong;
   }
 
   void Throttle(AlterConfigs changes) {
@@ -165,17 +164,15 @@ class Steps {
 
  private:
   PlannedStep& Wait(std::string reason, std::string blocker) {
-    PlannedStep& step = Add("ReassignPartitions", std::move(reason), std::nullopt);
-    step.description.blocked_by = std::move(blocker);
-    step.waiting = true;
-    return step;
+    return steps_.emplace_back(BlockedStep({"ReassignPartitions", ObjectText(cluster_), std::move(reason)},
+                                           Obstacle::Brief(std::move(blocker)), Priority::kBackground));
   }
 
-  PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> request) {
-    PlannedStep step{.description = {std::move(action), ObjectText(cluster_), std::move(reason)},
-                     .background = true};
-    if (request) step.action = *std::move(request);
-    return steps_.emplace_back(std::move(step));
+  void Add(std::string action, std::string reason, KafkaAction request) {
+    steps_.push_back({{std::move(action), ObjectText(cluster_), std::move(reason)},
+                      std::move(request),
+                      std::nullopt,
+                      Priority::kBackground});
   }
 
   const ClusterResource& cluster_;

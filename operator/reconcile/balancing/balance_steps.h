@@ -6,7 +6,7 @@
 // brokers and their racks, the tolerance, and the previously finished plan. It does not depend on sizes or
 // traffic, so an approval stays valid until the plan has finished or a broker is added or removed.
 //
-// Moves are background steps (PlannedStep::background), except for those that drain a broker.
+// Moves are background steps (Priority::kBackground), except for those that drain a broker.
 #pragma once
 
 #include <cstdint>

@@ -62,8 +62,8 @@ TEST_F(BalanceStepsTest, MovesForLoadWaitForTheWindow) {
   window_blocker_ = "the window is closed";
   const BalanceSteps planned = Plan(kUneven);
   ASSERT_EQ(planned.steps.size(), 1U);
-  EXPECT_EQ(planned.steps[0].description.blocked_by, window_blocker_);
-  EXPECT_TRUE(planned.waits_for_window && planned.steps[0].long_wait);
+  EXPECT_EQ(planned.steps[0].Published().blocked_by, window_blocker_);
+  EXPECT_TRUE(planned.waits_for_window && planned.steps[0].long_wait());
   EXPECT_EQ(planned.remaining.partitions, 0);
   EXPECT_FALSE(Plan("broker 0\ntopic a\na-0 0\n").waits_for_window);
 }
@@ -76,9 +76,9 @@ TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
       "orders-1..3 over=0 bytes=1G\n",
       R"({"maxMovesInFlight":1})");
   ASSERT_EQ(next.steps.size(), 1U);
-  EXPECT_EQ(next.steps[0].description.blocked_by,
+  EXPECT_EQ(next.steps[0].Published().blocked_by,
             "the operator is copying 1 partition and will start 1 more move afterwards");
-  EXPECT_TRUE(next.steps[0].waiting);
+  EXPECT_TRUE(next.steps[0].blocked() && !next.steps[0].needs_user());
 }
 
 TEST_F(BalanceStepsTest, WaitsForMovesInProgress) {
@@ -101,7 +101,7 @@ TEST_F(BalanceStepsTest, EachPlanNeedsItsOwnApproval) {
   ASSERT_EQ(unapproved.steps.size(), 1U);
   const std::string id = unapproved.status.plan;
   EXPECT_EQ(
-      unapproved.steps[0].description.blocked_by,
+      unapproved.steps[0].Published().blocked_by,
       "the plan has not started because it waits for approval; set the annotation dohle.dev/approve to " +
           id);
   EXPECT_NE(unapproved.steps[0].description.reason.find("plan " + id), std::string::npos);
@@ -139,10 +139,10 @@ TEST_F(BalanceStepsTest, ReportsBlockedGoals) {
       ToText(drain.steps),
       "MoveReplicas Broker/2: 1 replica must still move to the remaining brokers | blocked: topic a needs 3 "
       "replicas, but only 2 brokers would remain; keep more brokers or lower the replication factor\n");
-  EXPECT_FALSE(drain.steps[0].background || drain.steps[0].waiting) << "the user must intervene";
+  EXPECT_TRUE(!drain.steps[0].background() && drain.steps[0].needs_user()) << "the user must intervene";
   const BalanceSteps racks = Plan("broker 0 rack=a\nbroker 1 rack=b fenced\ntopic a\na-0 0,2\n");
   ASSERT_FALSE(racks.steps.empty());
-  for (const PlannedStep& step : racks.steps) EXPECT_TRUE(step.background);
+  for (const PlannedStep& step : racks.steps) EXPECT_TRUE(step.background());
 }
 
 TEST_F(BalanceStepsTest, DrainsBrokerInEveryMode) {
@@ -151,7 +151,7 @@ TEST_F(BalanceStepsTest, DrainsBrokerInEveryMode) {
     const BalanceSteps planned = Plan(kDrain, balance);
     EXPECT_EQ(ToText(planned.steps),
               "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
-    EXPECT_FALSE(planned.steps[0].background);
+    EXPECT_FALSE(planned.steps[0].background());
   }
   EXPECT_EQ(Text("broker 0\nbroker 1\nbroker 2\ntopic a\na-0 1,2,0 adding=1 removing=2 isr=2,0 leader=2\n"
                  "drain 2\n"),
@@ -190,14 +190,14 @@ TEST_F(BalanceStepsTest, DrainOnSharedDiskWaitsForFreeSpace) {
   EXPECT_EQ(ToText(full.steps),
             "MoveReplicas Broker/1: 1 replica must still move to the remaining brokers | blocked: the disk "
             "of broker 0 does not yet have room for partition a-1 (1.0 GiB)\n");
-  EXPECT_FALSE(full.steps[0].waiting);
+  EXPECT_TRUE(full.steps[0].needs_user());
 }
 
 std::string ConfigsText(const BalanceSteps& planned) {
   std::string text = fmt::format("brokers {}\n", planned.throttle);
   for (const PlannedStep& step : planned.steps) {
     const auto* configs = step.request<AlterConfigs>();
-    if (configs == nullptr) text += step.blocked() ? "wait: " + step.description.blocked_by + "\n" : "move\n";
+    if (configs == nullptr) text += step.blocked() ? "wait: " + step.Published().blocked_by + "\n" : "move\n";
     if (configs == nullptr) continue;
     for (const auto& change : configs->changes)
       text += fmt::format("{} {}={}\n", change.name, change.key, change.value.value_or("unset"));

@@ -82,9 +82,9 @@ void ProtectNodes(const DesiredState& desired, const ProvenRevision& revision, c
                   expected.Pending(k8s::kConfigMaps, revision.key().name), &plan->steps);
   // These causes are certain, so they are reported at once and ahead of their symptoms.
   for (const PlannedStep& step : desired.storage) {
-    if (step.degraded_reason == kReasonClaimDeleted || step.degraded_reason == kReasonClassNotFound)
-      plan->node_problems.push_back(
-          {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
+    if (step.obstacle &&
+        (step.obstacle->reason == kReasonClaimDeleted || step.obstacle->reason == kReasonClassNotFound))
+      plan->node_problems.push_back(ProblemOf(*step.obstacle));
   }
 }
 
@@ -104,10 +104,9 @@ void BlockPodsWithoutCertificates(const CertificateReport& report,
 PlannedSteps AwaitCertificates(const CertificateReport& report) {
   PlannedSteps steps;
   for (const std::string& pod : report.loading_pods) {
-    steps.push_back({.description = {"LoadCertificates", "Pod/" + pod,
-                                     "clients need a certificate that names the broker's address",
-                                     "the node has not confirmed the current certificates yet"},
-                     .waiting = true});
+    steps.push_back(BlockedStep(
+        {"LoadCertificates", "Pod/" + pod, "clients need a certificate that names the broker's address"},
+        Obstacle::Brief("the node has not confirmed the current certificates yet")));
   }
   return steps;
 }
@@ -346,9 +345,7 @@ ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& obser
   PlannedSteps record = RecordWipes(cluster, observed.live, &plan);
   for (PlannedStep& step : PlanVolumeIdentity(cluster, observation.membership, observed.live)) {
     // The cause must outrank the crash loop that results from it.
-    if (step.blocked())
-      plan.node_problems.push_back(
-          {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
+    if (step.blocked()) plan.node_problems.push_back(ProblemOf(*step.obstacle));
     record.push_back(std::move(step));
   }
   return {Concatenate(HealingSteps(plan, cluster, now_ms), std::move(record)), plan.node_problems};

@@ -132,10 +132,9 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
   if (incomplete.value_or(false)) co_return false;
   Status result = incomplete.status();
   if (absl::IsDataLoss(result)) {
-    StateOf(*cluster).awaited = PlannedStep{
-        .description = {"AdoptClaims", ObjectText(*cluster), "a node would start without a part of its data",
-                        std::string(Message(result))},
-        .degraded_reason = "UnlistedVolume"};
+    StateOf(*cluster).awaited =
+        BlockedStep({"AdoptClaims", ObjectText(*cluster), "a node would start without a part of its data"},
+                    Obstacle::NeedsUser(std::string(Message(result)), "UnlistedVolume"));
     co_return true;
   }
   // A new quorum must not form while it is unknown whether prepared claims hold an existing cluster.
@@ -192,8 +191,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
                       status.phase == api::ClusterPhase::kHibernated;
     co_return std::optional(idle || catches_up ? resync : Poll(observation));
   }
-  const bool long_wait = std::all_of(observation.plan.steps.begin(), observation.plan.steps.end(),
-                                     [](const PlannedStep& step) { return step.long_wait; });
+  const bool long_wait = std::ranges::all_of(observation.plan.steps, &PlannedStep::long_wait);
   observation.step_failure =
       co_await executor_.Execute(cluster, observation.bootstrap, &observation.plan.steps);
   if (IsOnlyDelayed(observation)) co_return observation.step_failure;
@@ -238,8 +236,7 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State*
   plan = {.upgrade = cluster->status.upgrade, .quorum_recovery = cluster->status.quorum_recovery};
   if (state->awaited) {
     plan.steps.push_back(*state->awaited);
-    plan.node_problems.push_back(
-        {std::string(state->awaited->degraded_reason), AsSentence(state->awaited->description.blocked_by)});
+    plan.node_problems.push_back(ProblemOf(*state->awaited->obstacle));
   } else if (!restore.preparation.empty()) {
     plan.steps = restore.preparation;
   } else if (cluster->errors.empty()) {

@@ -115,7 +115,7 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
     if (IsRefusedPermit(*next, result)) {
       log::Info("operator", "Cluster {}: The restart of {} is postponed: {}", ToString(cluster->meta.name),
                 next->description.object, Message(result));
-      next->description.blocked_by = Message(result);
+      next->obstacle = Obstacle::Brief(std::string(Message(result)));
     } else {
       // The Degraded condition and its event report the failure if it persists.
       log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
@@ -126,7 +126,7 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
       if (!CanContinueAfter(*next, result)) co_return failure;
       if (refused.ok()) refused = std::move(failure);
     }
-    next->waiting = true;  // Retry it in the next pass.
+    next->Postpone();
   }
 }
 

@@ -130,7 +130,7 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   if (throttles != plan.changes.end()) {
     steps.push_back(Set(cluster, {throttles, plan.changes.end()}));
     // Changes of the throttle do not affect the Cluster's readiness.
-    steps.back().background = true;
+    steps.back().priority = Priority::kBackground;
   }
   return steps;
 }

@@ -76,7 +76,7 @@ TEST(LiveConfigPlanTest, RecordsThrottleUntilItIsRemoved) {
   const auto set = ApplyLiveConfig(cluster, live, ConfigValues(), throttle, &desired);
   ASSERT_EQ(set.size(), 1U);
   EXPECT_EQ(set[0].request<AlterConfigs>()->changes.size(), 2U);
-  EXPECT_TRUE(set[0].background);
+  EXPECT_TRUE(set[0].background());
   for (const DesiredObject& object : desired) {
     if (object.resource == k8s::kConfigMaps) Store(live, k8s::kConfigMaps, object.body);
   }
@@ -98,7 +98,7 @@ TEST(LiveConfigPlanTest, SetsThrottleInSeparateStep) {
   ASSERT_EQ(steps.size(), 2U);
   EXPECT_EQ(steps[0].description.reason,
             "the configuration changes without a restart: log.retention.ms=soon");
-  EXPECT_FALSE(steps[0].background);
+  EXPECT_FALSE(steps[0].background());
   EXPECT_EQ(steps[1].description.reason,
             "the configuration changes without a restart: leader.replication.throttled.rate=1000");
 }

@@ -124,9 +124,9 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
       continue;
     }
     steps.delayed_restarts.push_back(
-        {.description = {"RestartBroker", ObjectText(restart.action.pod.key), restart.reason, wait},
+        {.description = {"RestartBroker", ObjectText(restart.action.pod.key), restart.reason},
          .action = restart.action.pod,
-         .waiting = true});
+         .obstacle = Obstacle::Brief(wait)});
   }
   return steps;
 }

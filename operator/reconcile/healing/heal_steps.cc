@@ -31,9 +31,10 @@ PlannedStep ToStep(const HealStep& heal, const ClusterResource& cluster, int64_t
   const bool claim = heal.kind == HealStep::Kind::kDeleteClaim;
   DeleteObject deletion{
       {claim ? k8s::kPersistentVolumeClaims : k8s::kPods, {cluster.meta.name.ns, heal.object}}, heal.uid};
-  PlannedStep step{.description = {ActionOf(heal), ObjectText(deletion.key), heal.reason, heal.blocked_by},
-                   .waiting = heal.waiting,
+  PlannedStep step{.description = {ActionOf(heal), ObjectText(deletion.key), heal.reason},
                    .discards_data = heal.kind == HealStep::Kind::kReplacePod};
+  if (heal.blocked())
+    step.obstacle = heal.waiting ? Obstacle::Brief(heal.blocked_by) : Obstacle::NeedsUser(heal.blocked_by);
   if (heal.broker_serving) {
     DOHLE_CHECK(heal.kind == HealStep::Kind::kReplacePod);
     step.action = RestartNode{

@@ -18,10 +18,8 @@ PlannedSteps DeferRestarts(const std::string& blocker, std::span<const PodState>
       pending->push_back(std::move(restart));
       continue;
     }
-    api::PlanStep description = RestartStep(std::move(restart)).description;
-    description.blocked_by = blocker;
-    deferred.push_back(
-        {.description = std::move(description), .waiting = true, .background = true, .long_wait = true});
+    deferred.push_back(BlockedStep(RestartStep(std::move(restart)).description, Obstacle::Long(blocker),
+                                   Priority::kBackground));
   }
   return deferred;
 }

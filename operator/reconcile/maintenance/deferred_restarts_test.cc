@@ -20,7 +20,7 @@ TEST(DeferRestartsTest, DefersOnlyHealthyNodesWhileTheWindowIsClosed) {
   const PlannedSteps deferred = DeferRestarts("closed", pods, urgent, &pending);
   ASSERT_EQ(deferred.size(), 1U);
   EXPECT_EQ(deferred[0].description.object, "Pod/broker-0");
-  EXPECT_EQ(deferred[0].description.blocked_by, "closed");
+  EXPECT_EQ(deferred[0].Published().blocked_by, "closed");
   EXPECT_FALSE(HasRestart(deferred)) << "a deferred restart must not pause other work";
   ASSERT_EQ(pending.size(), 2U);
   EXPECT_EQ(pending[0].action.node, NodeId(1));

@@ -40,7 +40,7 @@ void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
   const OwnedObjects& maps = ObjectsOfKind(live, k8s::kConfigMaps);
   for (const std::string& name : names) {
     const auto map = maps.find({cluster.meta.name.ns, name});
-    if (map != maps.end()) desired->push_back({k8s::kConfigMaps, *map->second->body, ""});
+    if (map != maps.end()) desired->push_back({k8s::kConfigMaps, *map->second->body});
   }
 }
 

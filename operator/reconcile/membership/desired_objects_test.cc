@@ -79,7 +79,7 @@ TEST(ClusterPlanTest, ClaimMetadataIsUpdatedInBackground) {
             "quickstart","app.kubernetes.io/name":"another"}}})"));
   const std::vector<PlannedStep> steps = PlanCluster(cluster, DesiredObjects(cluster, live, {}), live);
   ASSERT_EQ(steps.size(), 1U);
-  EXPECT_TRUE(steps[0].background) << steps[0].description.reason;
+  EXPECT_TRUE(steps[0].background()) << steps[0].description.reason;
 }
 
 TEST(ClusterPlanTest, AChangedConfigRestartsTheBrokerWithTheNewFileInPlace) {

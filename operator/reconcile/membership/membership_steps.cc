@@ -113,8 +113,7 @@ class ScalePlanner {
       case VoterChange::Kind::kWait: {
         PlannedStep& wait = Add("ChangeVoters", change.id, "the voters of the metadata quorum have to change",
                                 RemoveVoter{change.id, change.directory});
-        wait.description.blocked_by = change.reason;
-        wait.waiting = true;
+        wait.obstacle = Obstacle::Brief(change.reason);
         return;
       }
     }
@@ -179,10 +178,10 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
       // The controller is still a voter, so the others must form a majority. The active controller makes the
       // final check.
       needs_permit = true;
-      step.description.blocked_by = topology == nullptr
-                                        ? "no broker answers, so the operator cannot check the quorum"
-                                        : RestartBlocker(*topology, id);
-      step.waiting = step.blocked();
+      const std::string blocker = topology == nullptr
+                                      ? "no broker answers, so the operator cannot check the quorum"
+                                      : RestartBlocker(*topology, id);
+      if (!blocker.empty()) step.obstacle = Obstacle::Brief(blocker);
     }
   } else if (cluster.spec.hibernated) {
     reason = "spec.hibernated is set";
@@ -253,12 +252,11 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
     if (!kept && !verifies) continue;
     const char* advice = kept ? "; add the broker again, or delete its claims if their data is not needed"
                               : "; to remove the broker now, set spec.storage.scaleDownPolicy to Retain";
+    const std::string text = std::string(kCopiesNotVerified) + advice;
     steps.push_back(
-        {.description = {"DeleteClaim", resources::NodeObjectText(id),
-                         "spec.storage.scaleDownPolicy is Delete", std::string(kCopiesNotVerified) + advice},
-         .waiting = true,
-         .background = kept,
-         .long_wait = kept});
+        BlockedStep({"DeleteClaim", resources::NodeObjectText(id), "spec.storage.scaleDownPolicy is Delete"},
+                    kept ? Obstacle::Long(text) : Obstacle::Brief(text),
+                    kept ? Priority::kBackground : Priority::kForeground));
   }
   for (const int32_t id : RemovedNodes(cluster, membership, live)) {
     const char* reason = resources::IsDedicated(id)
@@ -283,13 +281,13 @@ PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& me
   if (membership.refusal.empty()) return {};
   const std::string reason = fmt::format("spec.brokers is {}, and the cluster has {}", cluster.spec.brokers,
                                          CountText(membership.brokers().size(), "broker"));
-  return {PlannedStep{.description = {"Scale", ObjectText(cluster), reason, membership.refusal}}};
+  return {BlockedStep({"Scale", ObjectText(cluster), reason}, Obstacle::NeedsUser(membership.refusal))};
 }
 
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership) {
   if (membership.fence_refusal.empty()) return {};
   const std::string reason = fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation);
-  return {PlannedStep{.description = {"Fence", ObjectText(cluster), reason, membership.fence_refusal}}};
+  return {BlockedStep({"Fence", ObjectText(cluster), reason}, Obstacle::NeedsUser(membership.fence_refusal))};
 }
 
 std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps) {

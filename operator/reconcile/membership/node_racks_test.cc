@@ -14,7 +14,7 @@ using k8s::Json;
 using ::testing::HasSubstr;
 
 DesiredObject DesiredPod() {
-  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, {"ns", "demo-broker-0"}), ""};
+  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, {"ns", "demo-broker-0"})};
   pod.body["metadata"]["annotations"][std::string(resources::kRevisionAnnotation)] = "r";
   return pod;
 }

@@ -59,12 +59,12 @@ TEST_F(VolumeStepsTest, GrowsInPlaceAndTracksResize) {
   EXPECT_EQ(Plan(k20),
             "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi, as the "
             "spec requests\n");
-  EXPECT_TRUE(steps_.at(0).background);
+  EXPECT_TRUE(steps_.at(0).background());
   ExecuteSteps(Has("10Gi"));
   EXPECT_EQ(Plan(k20),
             "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi | "
             "blocked: the storage driver has not started the resize yet\n");
-  EXPECT_TRUE(steps_.at(0).waiting);
+  EXPECT_TRUE(steps_.at(0).blocked() && !steps_.at(0).needs_user());
   Store(live_, k8s::kPersistentVolumeClaims, *live_["persistentvolumeclaims"].begin()->second->body,
         {{"status", Has("20Gi")}});
   EXPECT_EQ(Plan(k20), "");
@@ -104,7 +104,7 @@ TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {
             "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume must grow before it fills up | "
             "blocked: the volume is 92 % full (11534336 of 12582912 bytes), above the threshold of 80 %, and "
             "has reached its limit of 12Mi; raise autoGrow.maxSize, or reduce the retention of topics\n");
-  EXPECT_EQ(steps_.at(0).degraded_reason, kReasonVolumeFull);
+  EXPECT_EQ(steps_.at(0).obstacle.value().reason, kReasonVolumeFull);
   EXPECT_EQ(Plan(storage, nullptr), "") << "a grown volume keeps its size";
 }
 

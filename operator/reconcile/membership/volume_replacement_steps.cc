@@ -143,19 +143,17 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
     for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
       PlannedStep& step =
           steps.emplace_back(WaitingReplacement(waiting.node, waiting.reason, waiting.blocked_by));
-      DOHLE_CHECK(step.blocked());
-      step.waiting = waiting.transient;
-      step.background = step.long_wait = !waiting.transient;
-      step.degraded_reason = kReasonBlocked;
+      if (waiting.transient) continue;
+      step.obstacle = Obstacle::NeedsUser(waiting.blocked_by, kReasonBlocked);
+      step.priority = Priority::kBackground;
     }
   }
   return steps;
 }
 
 PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by) {
-  return {.description = {"RenewVolumes", resources::NodeObjectText(node), std::move(reason),
-                          std::move(blocked_by)},
-          .waiting = true};
+  return BlockedStep({"RenewVolumes", resources::NodeObjectText(node), std::move(reason)},
+                     Obstacle::Brief(std::move(blocked_by)));
 }
 
 }  // namespace dohle::reconcile

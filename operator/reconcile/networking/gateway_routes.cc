@@ -90,7 +90,8 @@ std::vector<DesiredObject> WantedRoutes(const ClusterResource& cluster, const Me
 }
 
 // Returns why the new broker `id` must wait for its routes, or "" if it need not wait.
-std::string RouteBlocker(const ClusterResource& cluster, const ObservedRoutes& observed, int32_t id) {
+std::optional<std::string> RouteBlocker(const ClusterResource& cluster, const ObservedRoutes& observed,
+                                        int32_t id) {
   const auto& [ns, name] = cluster.meta.name;
   for (const api::Listener& listener : cluster.spec.listeners) {
     if (!listener.external.gateway) continue;
@@ -99,7 +100,7 @@ std::string RouteBlocker(const ClusterResource& cluster, const ObservedRoutes& o
     if (RouteProblem(observed, {ns, route}))
       return fmt::format("the Gateway has not accepted TCPRoute {} yet", route);
   }
-  return "";
+  return std::nullopt;
 }
 
 }  // namespace
@@ -135,7 +136,7 @@ void AddRoutes(const ClusterResource& cluster, const Membership& membership, con
                const Topology* topology, std::vector<DesiredObject>* desired) {
   if (!observed.status.ok()) return;
   for (DesiredObject& object : *desired) {
-    if (object.resource != k8s::kPods || topology == nullptr || !object.blocked_by.empty()) continue;
+    if (object.resource != k8s::kPods || topology == nullptr || object.blocked_by) continue;
     const int32_t id = NodeOf(object);
     if (resources::IsDedicated(id) || FindBroker(*topology, NodeId(id)) != nullptr) continue;
     object.blocked_by = RouteBlocker(cluster, observed, id);

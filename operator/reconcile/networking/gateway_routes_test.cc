@@ -62,7 +62,7 @@ TEST_F(GatewayRoutesTest, PlansNoRoutesIfTheyCannotBeListed) {
 TEST_F(GatewayRoutesTest, OnlyANewBrokerWaitsForItsRoute) {
   const auto blocked = [&](const Topology* topology) {
     return std::ranges::count_if(Desired(topology),
-                                 [](const DesiredObject& object) { return !object.blocked_by.empty(); });
+                                 [](const DesiredObject& object) { return object.blocked_by.has_value(); });
   };
   Topology topology;
   topology.brokers.emplace_back().id = NodeId(0);

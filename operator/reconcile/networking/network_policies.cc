@@ -105,7 +105,7 @@ class PolicyBuilder {
         {"podSelector", std::move(selector)}, {"policyTypes", Json::array({"Ingress"})}, {"ingress", rules}};
     // The comparison with the stored policy ignores extra fields, so only the digest reveals a removed one.
     resources::AddDesiredStateDigest(&body);
-    return {k8s::kNetworkPolicies, std::move(body), ""};
+    return {k8s::kNetworkPolicies, std::move(body)};
   }
 
  private:

@@ -87,14 +87,13 @@ class ObjectPlanner {
     if (object == nullptr) {
       std::get<ApplyObject>(Apply(desired, "the object does not exist yet").action).creates = true;
     } else if (!BelongsToCluster(object->meta, cluster_.meta)) {
-      Apply(desired, "the Cluster needs the object").description.blocked_by = fmt::format(
+      Apply(desired, "the Cluster needs the object").obstacle = Obstacle::NeedsUser(fmt::format(
           "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
-          desired.resource.kind);
+          desired.resource.kind));
     } else if (object->meta.deleting() && !(key.resource == k8s::kPersistentVolumeClaims &&
                                             IsDeletedUnderPod(cluster_, live_, *object))) {
-      PlannedStep& again = Apply(desired, "the object must be recreated");
-      again.description.blocked_by = "the old object is still being deleted";
-      again.waiting = true;
+      Apply(desired, "the object must be recreated").obstacle =
+          Obstacle::Brief("the old object is still being deleted");
     } else if (desired.resource == k8s::kPods) {
       ChangePod(desired, *object);
     } else {
@@ -123,7 +122,8 @@ class ObjectPlanner {
     const bool metadata_only =
         (desired.resource == k8s::kPersistentVolumeClaims || desired.resource == k8s::kPods) &&
         path->starts_with("metadata.");
-    step.background = metadata_only || desired.resource == k8s::kPodDisruptionBudgets;
+    if (metadata_only || desired.resource == k8s::kPodDisruptionBudgets)
+      step.priority = Priority::kBackground;
   }
 
   void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
@@ -136,7 +136,7 @@ class ObjectPlanner {
     std::string changes = RestartReason(desired.body, pod);
     if (changes.empty()) {
       Change(WithRunningSpec(desired, pod), pod);
-    } else if (!desired.blocked_by.empty()) {
+    } else if (desired.blocked_by) {
       // Keep the old Pod, because its replacement could not be created yet.
       Apply(desired, std::move(changes)).description.action = "RestartBroker";
     } else {
@@ -186,10 +186,10 @@ ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<Desire
 
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
   const ObjectKey key = KeyOf(desired);
-  return {.description = {fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason),
-                          desired.blocked_by},
-          .action = ApplyObject{key, std::make_shared<const Json>(desired.body)},
-          .waiting = !desired.blocked_by.empty()};
+  PlannedStep step{{fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason)},
+                   ApplyObject{key, std::make_shared<const Json>(desired.body)}};
+  if (desired.blocked_by) step.obstacle = Obstacle::Brief(*desired.blocked_by);
+  return step;
 }
 
 RecordData ReadRecord(const ClusterResource& cluster, const LiveObjects& live, const std::string& name) {
@@ -208,7 +208,7 @@ PlannedStep RecordStep(const ClusterResource& cluster, const LiveObjects& live, 
   const resources::Options any_options;  // The metadata does not depend on the options.
   Json body = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps, name);
   body["data"] = data;
-  PlannedStep step = ApplyStep({k8s::kConfigMaps, std::move(body), ""}, std::move(reason));
+  PlannedStep step = ApplyStep({k8s::kConfigMaps, std::move(body)}, std::move(reason));
   std::get<ApplyObject>(step.action).creates = FindRecord(cluster, live, name) == nullptr;
   return step;
 }

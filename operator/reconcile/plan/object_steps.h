@@ -29,7 +29,7 @@ struct ObjectSteps {
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
                         const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons = {});
 
-// Returns the step that applies `desired`. The step is blocked and waiting if `desired.blocked_by` is set.
+// Returns the step that applies `desired`. The step waits if `desired.blocked_by` is set.
 // ApplyObject::creates is false, so the caller must set it if the object does not exist yet.
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason);
 

@@ -66,7 +66,7 @@ PlannedStep RestartStep(PendingRestart restart) {
   DOHLE_CHECK(restart.action.pod.key.resource == k8s::kPods);
   const char* action =
       resources::IsDedicated(restart.action.node.value()) ? "RestartController" : "RestartBroker";
-  api::PlanStep description{action, ObjectText(restart.action.pod.key), std::move(restart.reason)};
+  StepDescription description{action, ObjectText(restart.action.pod.key), std::move(restart.reason)};
   return {std::move(description), std::move(restart.action)};
 }
 

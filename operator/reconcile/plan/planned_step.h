@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -67,25 +68,57 @@ inline constexpr std::string_view kReasonBlocked = "StepBlocked";
 inline constexpr std::string_view kReasonVolumeFull = "VolumeFull";
 inline constexpr std::string_view kReasonResizeFailed = "VolumeResizeFailed";
 
+// The reason why a step is not taken in this pass.
+struct Obstacle {
+  enum class Kind : uint8_t {
+    kInProgress,  // The step, or a write that it depends on, has been sent. The status shows no obstacle.
+    kBrief,       // The operator checks again in a second, and the Cluster is not degraded.
+    kLong,        // The same, but the Cluster need not be reconciled more often than an idle one.
+    kNeedsUser,   // The Cluster is degraded until the user acts.
+  };
+  static Obstacle Brief(std::string text) { return {Kind::kBrief, std::move(text)}; }
+  static Obstacle Long(std::string text) { return {Kind::kLong, std::move(text)}; }
+  static Obstacle NeedsUser(std::string text, std::optional<std::string_view> reason = std::nullopt) {
+    return {Kind::kNeedsUser, std::move(text), reason};
+  }
+
+  Kind kind = Kind::kInProgress;
+  std::string text;  // A lower-case clause. Advice follows after a semicolon.
+  // The reason of the Degraded condition. An obstacle without one ranks last, with the reason kReasonBlocked.
+  std::optional<std::string_view> reason;
+};
+
+// A step in the background may take long, and does not keep the Cluster from being Ready.
+enum class Priority : uint8_t { kForeground, kBackground };
+
+struct StepDescription {
+  std::string action, object, reason;  // See api::PlanStep.
+};
+
 struct PlannedStep {
-  // The description of the step in status.plan.
-  api::PlanStep description;
-  // A step without an action only reports an obstacle, and must not be runnable().
+  StepDescription description;
+  // A step without an action only reports an obstacle, and must have one.
   std::variant<std::monostate, ApplyObject, DeleteObject, RestartNode, KafkaAction> action;
-  // True if the step only has to wait, because it was already taken or its obstacle is temporary.
-  bool waiting = false;
-  // True for a long-running step that does not keep the Cluster from being Ready.
-  bool background = false;
-  // True if the wait is so long that the Cluster need not be reconciled more often than an idle one.
-  bool long_wait = false;
-  // The reason for the Degraded condition if the step is blocked and not `waiting`. If it is empty, the
-  // reason is kReasonBlocked, and a background step does not degrade the Cluster at all.
-  std::string_view degraded_reason;
+  std::optional<Obstacle> obstacle;
+  Priority priority = Priority::kForeground;
   // True if the step deletes a Pod after its planner has checked that the data of the node is not needed.
   bool discards_data = false;
 
-  bool blocked() const { return !description.blocked_by.empty(); }
-  bool runnable() const { return !blocked() && !waiting; }
+  bool runnable() const { return !obstacle; }
+  bool blocked() const { return obstacle && obstacle->kind != Obstacle::Kind::kInProgress; }
+  bool needs_user() const { return obstacle && obstacle->kind == Obstacle::Kind::kNeedsUser; }
+  bool background() const { return priority == Priority::kBackground; }
+  bool long_wait() const {
+    return (obstacle && obstacle->kind == Obstacle::Kind::kLong) || (background() && needs_user());
+  }
+  // Leaves a runnable step for a later pass.
+  void Postpone() {
+    if (!obstacle) obstacle = Obstacle{};
+  }
+  // Returns the entry for status.plan.
+  api::PlanStep Published() const {
+    return {description.action, description.object, description.reason, obstacle ? obstacle->text : ""};
+  }
 
   // These return the action if it is of the given kind, and otherwise null. A restart is also a deletion.
   const ApplyObject* apply() const { return std::get_if<ApplyObject>(&action); }
@@ -101,6 +134,12 @@ struct PlannedStep {
 };
 
 using PlannedSteps = std::vector<PlannedStep>;
+
+// Returns a step without an action, which only shows in status.plan.
+inline PlannedStep BlockedStep(StepDescription description, Obstacle obstacle,
+                               Priority priority = Priority::kForeground) {
+  return {std::move(description), std::monostate(), std::move(obstacle), priority};
+}
 
 // Returns the steps of `first`, followed by those of `second`.
 PlannedSteps Concatenate(PlannedSteps first, PlannedSteps second);

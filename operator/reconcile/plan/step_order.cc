@@ -64,7 +64,7 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
   // for that of another tool, and copy without throttling the topics.
   if (context.write_pending(context.settings_record) &&
       ChangesObject(steps.updates, context.settings_record)) {
-    for (PlannedStep& setting : steps.settings) setting.waiting = true;
+    for (PlannedStep& setting : steps.settings) setting.Postpone();
   }
   for (const PlannedStep& prune : steps.prunes) {
     // A claim holds data, so it is never deleted merely because it is no longer desired.
@@ -95,7 +95,7 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
     DOHLE_CHECK(!step.runnable() || !std::holds_alternative<std::monostate>(step.action));
     // A node that others depend on gets its full grace period for a controlled shutdown.
     DOHLE_CHECK(step.restart() == nullptr || !step.restart()->pod.grace_s);
-    if (step.object() != nullptr && context.write_pending(*step.object())) step.waiting = true;
+    if (step.object() != nullptr && context.write_pending(*step.object())) step.Postpone();
   }
   return plan;
 }

@@ -25,7 +25,8 @@ PlannedStep Request(const std::string& label, KafkaAction request = AlterConfigs
 std::string Order(ConcernSteps steps, const OrderContext& context = {}) {
   std::string text;
   for (const PlannedStep& step : OrderSteps(std::move(steps), context))
-    text += (text.empty() ? "" : " ") + step.description.action + (step.waiting ? "?" : "");
+    text +=
+        (text.empty() ? "" : " ") + step.description.action + (step.runnable() || step.blocked() ? "" : "?");
   return text;
 }
 
@@ -76,7 +77,7 @@ TEST(StepOrderTest, HealingSkipsObjectsThatAnotherStepDeletesNow) {
   const PlannedSteps healing = {Deletion("heal-a", "a"), Deletion("heal-b", "b")};
   PlannedStep restart = Restart("restart", "a");
   EXPECT_EQ(Order({.healing = healing, .restarts = {restart}}), "heal-b restart");
-  restart.description.blocked_by = "it is not the broker's turn";
+  restart.obstacle = Obstacle::Brief("it is not the broker's turn");
   EXPECT_EQ(Order({.healing = healing, .restarts = {restart}}), "heal-a heal-b restart");
 }
 

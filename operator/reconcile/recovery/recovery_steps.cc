@@ -33,23 +33,23 @@ void SetRequest(const std::string& request, DesiredObject* object) {
 }
 
 PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource& cluster) {
-  PlannedStep step{
-      .description = {kRecoverAction, ObjectText(cluster), "the metadata quorum has lost its majority"},
-      .degraded_reason = kReasonQuorumLost};
+  const StepDescription description{kRecoverAction, ObjectText(cluster),
+                                    "the metadata quorum has lost its majority"};
   if (state.status.plan.empty()) {
-    step.description.blocked_by =
-        fmt::format("the recovery is approved, and node {} has yet to restart", state.request->survivor);
-    return step;
+    return BlockedStep(
+        description,
+        Obstacle::NeedsUser(
+            fmt::format("the recovery is approved, and node {} has yet to restart", state.request->survivor),
+            kReasonQuorumLost));
   }
-  step.description.blocked_by = fmt::format(
+  const std::string advice = fmt::format(
       "{}, run `kubectl dohle recover-quorum {} -n {}`, which shows what may be lost and approves plan {}",
       state.may_return ? "too few voters of the metadata quorum respond; if they cannot be started again"
                        : "the metadata quorum has lost its majority and cannot elect a leader; to rebuild it",
       cluster.meta.name.name, cluster.meta.name.ns, state.status.plan);
   // The cause that keeps the voters down is the better advice, because removing it loses nothing.
-  step.background = state.may_return;
-  if (state.may_return) step.degraded_reason = {};
-  return step;
+  if (state.may_return) return BlockedStep(description, Obstacle::Brief(advice), Priority::kBackground);
+  return BlockedStep(description, Obstacle::NeedsUser(advice, kReasonQuorumLost));
 }
 
 // Only a new Cluster resource founds a quorum, so deleting this one is the user's consent to give up its data.
@@ -62,13 +62,13 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
       has_backup
           ? fmt::format("with spec.restore to restore the backup in {}", cluster.spec.object_storage->url)
           : "to start an empty cluster, because it has no backup");
-  return {.description = {"StartCluster", ObjectText(cluster), "no node has the metadata", obstacle},
-          .degraded_reason = kReasonAllVolumesLost};
+  return BlockedStep({"StartCluster", ObjectText(cluster), "no node has the metadata"},
+                     Obstacle::NeedsUser(obstacle, kReasonAllVolumesLost));
 }
 
 // The ordinary update of a Pod waits while that Pod needs a restart, so this step patches only the annotation.
 PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request) {
-  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name), ""};
+  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name)};
   pod.body["metadata"]["uid"] = meta.uid;
   SetRequest(request, &pod);
   PlannedStep step = ApplyStep(pod, "the node must learn of the recovery of the metadata quorum");
@@ -84,10 +84,10 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
   const std::string reason = fmt::format("broker {} must lead the metadata quorum for a while", survivor);
   PlannedStep last = DeleteStep(k8s::kPods, own->meta, kRecoverAction, reason);
   if (HasTerminatingClaim(cluster, live, survivor)) {
-    last.description.blocked_by =
+    last.obstacle = Obstacle::NeedsUser(
         "a claim of this Pod is being deleted, so a new Pod would lose the metadata; set the reclaim policy "
-        "of its PersistentVolume to Retain, and bind that volume to a new claim";
-    last.degraded_reason = kReasonQuorumLost;
+        "of its PersistentVolume to Retain, and bind that volume to a new claim",
+        kReasonQuorumLost);
     return {std::move(last)};
   }
   PlannedSteps steps;

@@ -54,10 +54,9 @@ void ClientReconnects::Hold(PlannedSteps* steps) const {
   }
   if (awaited == kNoNode) return;
   for (PlannedStep* step : stops) {
-    step->waiting = true;
     // The text has no countdown, because that would rewrite the status in each pass.
-    step->description.blocked_by = fmt::format(
-        "clients get time to reconnect to broker {} (spec.roll.clientReconnectSeconds)", awaited.value());
+    step->obstacle = Obstacle::Brief(fmt::format(
+        "clients get time to reconnect to broker {} (spec.roll.clientReconnectSeconds)", awaited.value()));
   }
 }
 

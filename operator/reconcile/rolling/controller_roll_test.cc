@@ -43,11 +43,11 @@ class ControllerRollTest : public testing::Test {
     for (const PlannedStep& step : std::span(roll.restarts).first(roll.restarts.size() - 1)) {
       EXPECT_EQ(step.description.action, "RestartController");
       (step.blocked() ? later : now) += fmt::format("{} ", step.restart()->node.value());
-      if (step.blocked()) why = step.description.blocked_by;
-      EXPECT_EQ(step.blocked(), step.waiting);
+      if (step.blocked()) why = step.Published().blocked_by;
+      EXPECT_FALSE(step.needs_user());
       permits_ += step.restart()->permit ? 1 : 0;
     }
-    return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.restarts.back().description.blocked_by,
+    return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.restarts.back().Published().blocked_by,
                        roll.halted);
   }
   void RemovePod(int32_t id) { live_["pods"].erase({"ns", fmt::format("quickstart-controller-{}", id)}); }

@@ -110,13 +110,11 @@ void ProvenRevision::RestorePod(DesiredObject* pod, std::vector<DesiredObject>* 
     const std::vector<DesiredObject> objects = ProvenObjects(NodeOf(*pod), current_listeners);
     const DesiredObject& old = *std::ranges::find(objects, pod_key, &KeyOf);
     if (old.body == pod->body) return;
-    if (!old.blocked_by.empty() ||
-        resources::BreaksListener(SettingsOf(old), k8s::ReadJson(SettingsOf(*pod))))
+    if (old.blocked_by || resources::BreaksListener(SettingsOf(old), k8s::ReadJson(SettingsOf(*pod))))
       continue;
     const ObjectKey properties{k8s::kConfigMaps, {pod_key.name.ns, resources::PropertiesMapOf(old.body)}};
     maps->push_back(*std::ranges::find(objects, properties, &KeyOf));
-    alternatives_[pod_key.name] =
-        pod->blocked_by.empty() ? std::make_shared<const k8s::Json>(pod->body) : nullptr;
+    alternatives_[pod_key.name] = !pod->blocked_by ? std::make_shared<const k8s::Json>(pod->body) : nullptr;
     *pod = old;
     pod->body["metadata"]["annotations"][kWithheldAnnotation] = resources::Digest(wanted_);
     return;
@@ -127,7 +125,7 @@ void ProvenRevision::RestorePods(std::vector<DesiredObject>* desired) {
   std::vector<DesiredObject> maps;
   // This entry keeps the record from being pruned. Record() changes it.
   if (!record_.empty())
-    maps.push_back({k8s::kConfigMaps, *FindLive(live_, k8s::kConfigMaps, key().name)->body, ""});
+    maps.push_back({k8s::kConfigMaps, *FindLive(live_, k8s::kConfigMaps, key().name)->body});
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPods || NodeOf(object) < 0) continue;
     const k8s::ObjectName name = KeyOf(object).name;
@@ -195,7 +193,7 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
   for (PlannedStep& step : *plan) {
     auto* apply = std::get_if<ApplyObject>(&step.action);
     const bool creates_pod = apply != nullptr && apply->creates && apply->key.resource == k8s::kPods;
-    if (stale && (creates_pod || restarts(step))) step.waiting = true;
+    if (stale && (creates_pod || restarts(step))) step.Postpone();
     if (!creates_pod || !alternatives_.contains(apply->key.name)) continue;
     apply->alternative = alternatives_.at(apply->key.name);
     step.description.reason =
@@ -206,7 +204,7 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
   PlannedStep step = RecordStep(cluster_, live_, key().name.name, next,
                                 "the operator records which revision of the Pods has worked");
   // The Cluster is only reported as up to date once it could return to this revision.
-  step.background = !next.contains(kProvenSpec) || next.at(kProvenSpec) != wanted_;
+  if (!next.contains(kProvenSpec) || next.at(kProvenSpec) != wanted_) step.priority = Priority::kBackground;
   plan->insert(std::ranges::find_if(*plan, restarts), std::move(step));
 }
 

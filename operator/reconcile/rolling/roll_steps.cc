@@ -112,10 +112,9 @@ PlannedSteps PlanRequestedRestarts(const RestartInput& input, const PlannedSteps
     }
     PlannedStep step =
         RestartStep({std::move(restart), fmt::format("the annotation {} requests a restart", annotation)});
-    step.description.blocked_by = std::move(blocker);
-    step.waiting = step.blocked();
+    if (!blocker.empty()) step.obstacle = Obstacle::Brief(std::move(blocker));
     // A waiting restart must not suspend the moves that may remove its obstacle.
-    if (step.waiting) step.action = std::monostate();
+    if (step.blocked()) step.action = std::monostate();
     busy = busy || step.runnable();
     steps.push_back(std::move(step));
   }
@@ -167,8 +166,7 @@ RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>
   for (const PendingRestart& restart : pending) {
     if (!Has(roll.wave, restart.action.node)) {
       PlannedStep& step = steps.restarts.emplace_back(RestartStep(restart));
-      step.waiting = true;
-      step.description.blocked_by = roll.wait_reason;
+      step.obstacle = roll.wait_reason.empty() ? Obstacle{} : Obstacle::Brief(roll.wait_reason);
       continue;
     }
     if (!roll.wave_reason.empty()) next->reason += "; " + roll.wave_reason;

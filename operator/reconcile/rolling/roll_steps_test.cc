@@ -30,7 +30,7 @@ class ClusterRollTest : public testing::Test {
     for (const PlannedStep& step : Concatenate(steps.elections, steps.restarts)) {
       text +=
           fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
-      if (step.blocked()) text += " | " + step.description.blocked_by;
+      if (step.blocked()) text += " | " + step.Published().blocked_by;
       if (step.restart() != nullptr && step.restart()->permit) {
         const AlterConfigs::Change& change = step.restart()->permit->changes.at(0);
         text += fmt::format(" | {} of broker {}: {}", change.key, change.name, change.value.value_or("-"));

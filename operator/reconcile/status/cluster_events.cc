@@ -60,12 +60,12 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
 bool ClusterEventFilter::IsWorthAnEvent(const PlannedStep& step) const {
   const std::string& action = step.description.action;
   // Configuration changes in the background only set and remove replication throttles.
-  if (action.starts_with("AlterConfig")) return !step.background;
+  if (action.starts_with("AlterConfig")) return !step.background();
   const bool routine = std::ranges::any_of(
       kRoutineActions, [&](std::string_view prefix) { return action.starts_with(prefix); });
   // Elections and writes of ConfigMaps only ever follow another change, which has its own event.
   const bool config_map = step.object() != nullptr && step.object()->resource == k8s::kConfigMaps;
-  const bool bookkeeping = step.background || action == "ElectLeaders" || config_map;
+  const bool bookkeeping = step.background() || action == "ElectLeaders" || config_map;
   return !routine || (stages_.empty() && !bookkeeping);
 }
 

@@ -12,6 +12,7 @@
 #include "lib/kafka/loss.h"
 #include "operator/reconcile/balancing/remaining_moves.h"
 #include "operator/reconcile/certificates/certificate_report.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/features.h"
 #include "operator/reconcile/kafka/kafka_address.h"
@@ -29,6 +30,11 @@
 #include "operator/reconcile/tiering/object_storage_report.h"
 
 namespace dohle::reconcile {
+
+// Reports an obstacle at once, and ahead of its symptoms.
+inline NodeProblem ProblemOf(const Obstacle& obstacle) {
+  return {std::string(obstacle.reason.value_or(kReasonBlocked)), AsSentence(obstacle.text)};
+}
 
 // The steps of one reconcile pass, and the other results of planning that appear in the status.
 struct ClusterPlan {

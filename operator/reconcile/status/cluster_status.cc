@@ -100,7 +100,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
     return {true, operation.reason, ProgressMessage(operation)};
   }
   for (const PlannedStep& step : s.plan.steps) {
-    if (step.blocked() && (!step.waiting || step.background)) continue;
+    if (step.blocked() && (step.needs_user() || step.background())) continue;
     if (step.apply() != nullptr && !step.blocked())
       return {true, kReasonPending, fmt::format("The operator is updating {}.", step.description.object)};
     return {true, kReasonPending,
@@ -124,7 +124,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   const auto transient = std::ranges::find(diagnosis.problems, true, &ClusterProblem::transient);
   if (transient != diagnosis.problems.end() && s.in_grace_period)
     return {true, transient->reason, transient->message};
-  if (std::ranges::any_of(s.plan.steps, NeedsAttention))
+  if (std::ranges::any_of(s.plan.steps, &PlannedStep::needs_user))
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
   if (s.plan.deferred.restarts > 0)
@@ -136,7 +136,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
 // Returns true if all brokers serve, and only background work such as balancing is left.
 bool Converged(const ClusterObservation& s) {
   const bool pending =
-      std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) { return !step.background; });
+      std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) { return !step.background(); });
   return s.cluster->errors.empty() && s.all_ready() && s.observe_status.ok() &&
          (!pending || s.cluster->spec.paused);
 }
@@ -254,8 +254,9 @@ std::string OutageMessage(const api::ClusterStatus& status) {
 }
 
 int64_t CountDue(const std::vector<PlannedStep>& steps) {
-  return std::ranges::count_if(
-      steps, [](const PlannedStep& step) { return !step.long_wait && !(step.background && step.blocked()); });
+  return std::ranges::count_if(steps, [](const PlannedStep& step) {
+    return !step.long_wait() && !(step.background() && step.blocked());
+  });
 }
 
 bool IsStarting(const api::ClusterStatus& status) {
@@ -332,7 +333,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   SetPlatformStatus(s, now_ms, &status);
   for (const PlannedStep& step : s.plan.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
-    status.plan.push_back(step.description);
+    status.plan.push_back(step.Published());
   }
   return status;
 }

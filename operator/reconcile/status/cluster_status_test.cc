@@ -122,15 +122,13 @@ TEST_F(ClusterStatusTest, NamesTheMemoryLimitWhileAKilledContainerRunsAgain) {
 }
 
 TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
-  PlannedStep step;
-  step.background = true;
-  step.description = {"ReassignPartitions", "Cluster/quickstart", "disks are to be relieved",
-                      "no other has room"};
-  observation_.plan.steps = {step};
+  observation_.plan.steps = {
+      BlockedStep({"ReassignPartitions", "Cluster/quickstart", "disks are to be relieved"},
+                  Obstacle::Brief("no other has room"), Priority::kBackground)};
   EXPECT_EQ(Conditions(observation_),
             "Ready\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=False Healthy\n");
   EXPECT_EQ(StatusOf(observation_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
-  observation_.plan.steps[0].background = false;
+  observation_.plan.steps[0] = BlockedStep({"A", "B", "c"}, Obstacle::NeedsUser("no other has room"));
   EXPECT_EQ(Conditions(observation_),
             "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
 }

@@ -26,7 +26,7 @@ constexpr int64_t kRecentKillMs = 600'000;
 // Returns true if the operator is in the middle of a change that may take replicas out of sync.
 bool IsChangeInProgress(const ClusterObservation& s) {
   return !s.cluster->spec.paused && std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
-    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
+    return !step.long_wait() && !step.background() && !step.needs_user();
   });
 }
 
@@ -163,13 +163,13 @@ class ProblemFinder {
 
   static std::string BlockedText(const PlannedStep& step) {
     return AsSentence(fmt::format("The step {} on {} is blocked: {}", step.description.action,
-                                  step.description.object, step.description.blocked_by));
+                                  step.description.object, step.obstacle->text));
   }
 
   void AddRootCauseSteps() {
     for (const std::string_view reason : kRootCauseSteps) {
       for (const PlannedStep& step : s_.plan.steps) {
-        if (step.degraded_reason == reason && NeedsAttention(step))
+        if (step.needs_user() && step.obstacle->reason == reason)
           Add({.reason = reason, .message = BlockedText(step), .self_contained = true});
       }
     }
@@ -180,10 +180,10 @@ class ProblemFinder {
     const bool transient = summary_ == nullptr || s_.operation.has_value() || diagnosis_.catches_up;
     for (const bool named : {true, false}) {
       const auto step = std::ranges::find_if(s_.plan.steps, [named](const PlannedStep& candidate) {
-        return NeedsAttention(candidate) && candidate.degraded_reason.empty() != named;
+        return candidate.needs_user() && candidate.obstacle->reason.has_value() == named;
       });
       if (step != s_.plan.steps.end())
-        Add({named ? step->degraded_reason : kReasonBlocked, BlockedText(*step), transient});
+        Add({step->obstacle->reason.value_or(kReasonBlocked), BlockedText(*step), transient});
     }
   }
 
@@ -360,10 +360,6 @@ Diagnosis Diagnose(const ClusterObservation& s, int64_t now_ms) {
                          !s.cluster->spec.paused && OnlyRestartedBrokersLag(s, now_ms);
   ProblemFinder(s, now_ms, &diagnosis).AddAll();
   return diagnosis;
-}
-
-bool NeedsAttention(const PlannedStep& step) {
-  return step.blocked() && !step.waiting && (!step.background || !step.degraded_reason.empty());
 }
 
 std::string ReadyCountText(const ClusterObservation& s) {

@@ -33,9 +33,6 @@ struct Diagnosis {
 // `now_ms` is the wall-clock time. `observation` must outlive the result.
 Diagnosis Diagnose(const ClusterObservation& observation, int64_t now_ms);
 
-// Returns true if `step` is blocked until the user acts. A background step counts only with a degraded_reason.
-bool NeedsAttention(const PlannedStep& step);
-
 // Returns text such as "3 of 3 brokers" or "3 of 3 brokers and 2 of 3 controllers".
 std::string ReadyCountText(const ClusterObservation& observation);
 

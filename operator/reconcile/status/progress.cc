@@ -42,7 +42,7 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
     int64_t replicas = 0;
     for (const int32_t id : s.membership.leaving) replicas += ReplicasOn(s.topology, NodeId(id));
     const bool verifies = std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
-      return step.description.action == "DeleteClaim" && step.blocked() && !step.background;
+      return step.description.action == "DeleteClaim" && step.blocked() && !step.background();
     });
     if (replicas == 0 && verifies)
       return Operation{"DrainingBrokers", "Waiting for the verification of the tiered records on " + brokers};

@@ -53,9 +53,9 @@ TEST_F(ProgressTest, ARestartIsFinishedWhenItsNodeIsReady) {
 
 TEST_F(ProgressTest, BlockedBrokersAreNotReportedAsRestarting) {
   PlanRestarts({1, 2});
-  observed_.plan.steps[1].description.blocked_by = "another broker restarts first";
+  observed_.plan.steps[1].obstacle = Obstacle::Brief("another broker restarts first");
   EXPECT_EQ(CurrentOperation(observed_)->summary, "Restarting broker 1");
-  observed_.plan.steps[0].description.blocked_by = "a replica is not in sync";
+  observed_.plan.steps[0].obstacle = Obstacle::Brief("a replica is not in sync");
   EXPECT_EQ(CurrentOperation(observed_)->summary, "Waiting to restart brokers 1 and 2");
   observed_.pods[0].ready = false;
   EXPECT_EQ(CurrentOperation(observed_)->summary,

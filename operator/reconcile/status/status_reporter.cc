@@ -105,7 +105,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
 }
 
 void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep& step) {
-  const api::PlanStep& description = step.description;
+  const StepDescription& description = step.description;
   log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), description.action,
             description.object, description.reason);
   if (!histories_[cluster.meta.name].event_filter.IsWorthAnEvent(step)) return;

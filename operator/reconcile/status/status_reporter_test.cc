@@ -101,12 +101,12 @@ TEST_F(StatusReporterTest, AClusterWhoseLossesAreUnknownIsNotCalledHealthy) {
 
 TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {
   PlannedStep& step = observed_.plan.steps.emplace_back();
-  step.description = {"AlterConfig", "Cluster/main", "a setting has changed", "the window is closed"};
-  step.waiting = step.long_wait = true;
+  step.description = {"AlterConfig", "Cluster/main", "a setting has changed"};
+  step.obstacle = Obstacle::Long("the window is closed");
   ReportAfter(1);
   ReportAfter(3600);
   EXPECT_EQ(reporter_.ProgressOf(cluster_.meta.name).progressed_ms, std::nullopt);
-  step.long_wait = false;
+  step.obstacle->kind = Obstacle::Kind::kBrief;
   ReportAfter(1);
   EXPECT_EQ(reporter_.ProgressOf(cluster_.meta.name).progressed_ms, now_ms_);
 }
@@ -171,15 +171,15 @@ TEST_F(StatusReporterTest, CausesOutrankTheirSymptoms) {
   observed_.pods[0].problem_reason = "Unschedulable";
   observed_.pods[1].node = "n2";
   observed_.pods[1].kubelet_silent = true;
-  observed_.plan.steps.emplace_back().description = {"RestartBroker", "Pod/p", "a change",
-                                                     "no broker answers"};
+  observed_.plan.steps.push_back(
+      BlockedStep({"RestartBroker", "Pod/p", "a change"}, Obstacle::NeedsUser("no broker answers")));
   ReportAfter(1);
   ReportAfter(10);
   EXPECT_EQ(Condition("Degraded").reason, "NodeDown");
   EXPECT_THAT(Condition("Degraded").message,
               ::testing::ContainsRegex("Node n2 is down.*quorum has no leader"));
   for (const char* reason : {"StorageClassNotFound", "QuorumLost", "ForeignVolume"}) {
-    observed_.plan.steps.push_back({.description = {"A", "B", "c", "d"}, .degraded_reason = reason});
+    observed_.plan.steps.push_back(BlockedStep({"A", "B", "c"}, Obstacle::NeedsUser("d", reason)));
     ReportAfter(1);
     EXPECT_EQ(Condition("Ready").reason, reason);
     // The following reasons are reported for a Cluster that is being created.

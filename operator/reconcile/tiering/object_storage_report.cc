@@ -213,9 +213,8 @@ PlannedSteps PlanObjectStorage(const ClusterResource& cluster, const ObjectStora
     }
   }
   if (!removal_begins) return {};
-  return {PlannedStep{
-      .description = {"RemoveObjectStorage", ObjectText(cluster), "the spec omits objectStorage", undecided},
-      .waiting = true}};
+  return {BlockedStep({"RemoveObjectStorage", ObjectText(cluster), "the spec omits objectStorage"},
+                      Obstacle::Brief(undecided))};
 }
 
 }  // namespace dohle::reconcile

@@ -39,13 +39,12 @@ std::string RequestedImage(const ClusterResource& cluster, const std::vector<Run
 // metadata.version is raised first, because other features depend on it.
 PlannedSteps Raise(const UpgradePlan& plan) {
   PlannedSteps steps;
-  const bool blocked = !plan.blocked_by.empty();
+
   for (const auto& [feature, level] : plan.raise) {
-    PlannedStep step{.description = {"RaiseFeatureLevel", "Feature/" + feature, plan.reason, plan.blocked_by},
+    PlannedStep step{.description = {"RaiseFeatureLevel", "Feature/" + feature, plan.reason},
                      .action = KafkaAction(UpdateFeature{feature, level}),
-                     .waiting = blocked,
-                     .background = true,
-                     .long_wait = blocked};
+                     .priority = Priority::kBackground};
+    if (!plan.blocked_by.empty()) step.obstacle = Obstacle::Long(plan.blocked_by);
     steps.insert(feature == kMetadataVersion ? steps.begin() : steps.end(), std::move(step));
   }
   return steps;
@@ -77,8 +76,8 @@ UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::O
   const std::string wanted = RequestedImage(cluster, input.brokers, options);
   if (std::string blocker = ImageIncompatibility(wanted, cluster.status.upgrade); !blocker.empty()) {
     planned.steps.push_back(
-        {.description = {"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted),
-                         std::move(blocker)}});
+        BlockedStep({"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted)},
+                    Obstacle::NeedsUser(std::move(blocker))));
   }
   return planned;
 }

@@ -91,13 +91,14 @@ PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const OwnedOb
                 cluster, id)
           : "Do not delete the Pod, because that can erase the volume. If the node is down, retain and "
             "reattach the volume by hand, as docs/how-to/recover.md describes";
-  return {
-      .description = {"KeepPod", resources::NodeObjectText(id), "the Pod keeps a deleted claim alive",
-                      fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
-                                  "other nodes and then replaces the volume; see `kubectl dohle plan {}`. "
-                                  "Restarts, evictions and hibernation wait until then. {}",
-                                  claim.meta.name.name, resources::PodName(cluster, id), cluster, advice)},
-      .degraded_reason = kReasonClaimDeleted};
+  return BlockedStep(
+      {"KeepPod", resources::NodeObjectText(id), "the Pod keeps a deleted claim alive"},
+      Obstacle::NeedsUser(
+          fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
+                      "other nodes and then replaces the volume; see `kubectl dohle plan {}`. "
+                      "Restarts, evictions and hibernation wait until then. {}",
+                      claim.meta.name.name, resources::PodName(cluster, id), cluster, advice),
+          kReasonClaimDeleted));
 }
 
 void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredObject>* desired) {
@@ -188,8 +189,8 @@ PlannedStep FinishDeletion(const StorageInput& input, const OwnedObject& claim,
             "volume by hand, as docs/how-to/recover.md describes"
           : "has yet to retain its PersistentVolume");
   const ObjectKey key{k8s::kPersistentVolumeClaims, claim.meta.name};
-  return {.description = {"KeepClaim", ObjectText(key), "the volume may hold a last copy", obstacle},
-          .degraded_reason = kReasonClaimDeleted};
+  return BlockedStep({"KeepClaim", ObjectText(key), "the volume may hold a last copy"},
+                     Obstacle::NeedsUser(obstacle, kReasonClaimDeleted));
 }
 
 // Decides whether the missing `claim` gets a new volume or its retained one.
@@ -279,9 +280,8 @@ void KeepPods(const ClusterResource& cluster, const std::set<int32_t>& nodes, Pl
     const ObjectKey pod{k8s::kPods, {cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)}};
     for (PlannedStep& step : *steps) {
       if (step.deletion() == nullptr || step.deletion()->key != pod || step.discards_data) continue;
-      step.description.blocked_by = "a claim of the Pod was deleted, so its volume must be replaced first";
+      step.obstacle = Obstacle::Brief("a claim of the Pod was deleted, so its volume must be replaced first");
       step.action = std::monostate();
-      step.waiting = true;
     }
   }
 }

@@ -65,9 +65,8 @@ void PlanClaim(const StorageInput& input, int32_t node, const api::StorageVolume
     problem = input.storage.Overdue(volume, waiting, input.now_ms);
   }
   if (problem.empty()) return;
-  steps->push_back(
-      {.description = {"CheckVolume", ObjectText(key), "the claim has no volume", std::move(problem)},
-       .degraded_reason = reason});
+  steps->push_back(BlockedStep({"CheckVolume", ObjectText(key), "the claim has no volume"},
+                               Obstacle::NeedsUser(std::move(problem), reason)));
 }
 
 }  // namespace

@@ -104,10 +104,9 @@ void DecideReplacement(const ClusterResource& cluster, VolumeState* state) {
   }
 }
 
-api::PlanStep GrowthDescription(const VolumeState& state, std::string reason, std::string blocked_by) {
-  DOHLE_CHECK(!blocked_by.empty());
-  return {"GrowVolume", "PersistentVolumeClaim/" + state.claim.name, std::move(reason),
-          std::move(blocked_by)};
+PlannedStep BlockedGrowth(const VolumeState& state, std::string reason, Obstacle obstacle) {
+  return BlockedStep({"GrowVolume", "PersistentVolumeClaim/" + state.claim.name, std::move(reason)},
+                     std::move(obstacle), Priority::kBackground);
 }
 
 }  // namespace
@@ -175,24 +174,20 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
     DOHLE_CHECK(!state->size.shrinks && !state->size.reason.empty());
     PlannedStep& step = steps.emplace_back(ApplyStep(object, state->size.reason));
     step.description.action = "GrowVolume";
-    step.background = true;
+    step.priority = Priority::kBackground;
   }
   for (const VolumeState& state : volumes) {
     if (resources::IsDedicated(state.node)) continue;
     const ResizeProgress& progress = state.progress;
     if (!progress.reason.empty() && !Grows(state)) {
-      steps.push_back({.description = GrowthDescription(state, progress.reason, progress.waiting_for),
-                       .waiting = !progress.failed,
-                       .background = true,
-                       .long_wait = progress.failed,
-                       .degraded_reason = kReasonResizeFailed});
+      steps.push_back(BlockedGrowth(state, progress.reason,
+                                    progress.failed
+                                        ? Obstacle::NeedsUser(progress.waiting_for, kReasonResizeFailed)
+                                        : Obstacle::Brief(progress.waiting_for)));
     }
     if (!state.size.limit.empty()) {
-      steps.push_back({.description = GrowthDescription(state, "the volume must grow before it fills up",
-                                                        state.size.limit),
-                       .background = true,
-                       .long_wait = true,
-                       .degraded_reason = kReasonVolumeFull});
+      steps.push_back(BlockedGrowth(state, "the volume must grow before it fills up",
+                                    Obstacle::NeedsUser(state.size.limit, kReasonVolumeFull)));
     }
   }
   return steps;
@@ -208,11 +203,10 @@ PlannedSteps ReportKeptVolumes(const ClusterResource& cluster) {
                     [&](const Json& one) { return FindString(one, "name") == volume.name; }))
       continue;
     steps.push_back(
-        {.description = {"RemoveVolume", ObjectText(cluster),
-                         fmt::format("spec.storage.volumes does not list volume {}", volume.name),
-                         "the volume may hold data, so it stays in use; add it to the list again"},
-         .background = true,
-         .long_wait = true});
+        BlockedStep({"RemoveVolume", ObjectText(cluster),
+                     fmt::format("spec.storage.volumes does not list volume {}", volume.name)},
+                    Obstacle::Long("the volume may hold data, so it stays in use; add it to the list again"),
+                    Priority::kBackground));
   }
   return steps;
 }

@@ -51,7 +51,7 @@ void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
                 std::vector<DesiredObject>* desired);
 
 // Returns the steps that grow the brokers' claims in `desired`, followed by steps that report resizes in
-// progress, failed resizes and full volumes. All are background steps (PlannedStep::background), which means
+// progress, failed resizes and full volumes. All are background steps (Priority::kBackground), which means
 // that they do not keep the Cluster from being Ready. A failed resize or a full volume still makes the
 // Cluster Degraded. The claim of a dedicated controller grows by an ordinary update instead.
 PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired);

@@ -44,11 +44,9 @@ bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const
 DesiredObject TrialObject(const ClusterResource& cluster, const k8s::Resource& resource,
                           const VolumeState& state) {
   const resources::Options any_options;  // The metadata does not depend on the options.
-  return {resource,
-          resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, resource,
-                                      TrialName(cluster, state).name, resources::Ownership::kOwned,
-                                      kTrialComponent),
-          ""};
+  return {resource, resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, resource,
+                                                TrialName(cluster, state).name, resources::Ownership::kOwned,
+                                                kTrialComponent)};
 }
 
 DesiredObject TrialClaim(const ClusterResource& cluster, const VolumeState& state) {
@@ -130,10 +128,9 @@ PlannedSteps PlanVolumeTrials(const StorageInput& input, std::span<const int32_t
       if (problem.empty() && std::ranges::count(checking, member.id) > 0)
         problem = RunTrial(input, state, desired);
       if (problem.empty()) continue;
-      steps.push_back(
-          {.description = {"CheckVolume", resources::NodeObjectText(member.id),
-                           "the old volume is kept until a new one is available", std::move(problem)},
-           .degraded_reason = reason});
+      steps.push_back(BlockedStep({"CheckVolume", resources::NodeObjectText(member.id),
+                                   "the old volume is kept until a new one is available"},
+                                  Obstacle::NeedsUser(std::move(problem), reason)));
     }
   }
   for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {

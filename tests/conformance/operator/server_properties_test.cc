@@ -46,7 +46,7 @@ StatusOr<server::LoadedConfig> Load(const char* spec, resources::Addressing addr
                          server::ParseProperties(resources::ServerProperties(subject)));
   const resources::Member member{.id = id, .initial_voter = quorum.IsInitialVoter(id)};
   const auto pod = resources::BuildPod(subject, member, {{"demo-outside-0", {.node_port = 31000}}});
-  EXPECT_EQ(pod.blocked_by, "");
+  EXPECT_EQ(pod.blocked_by, std::nullopt);
   const json& arguments = pod.body["spec"]["containers"][0]["args"];
   for (size_t i = 1; i + 1 < arguments.size(); i += 2) {
     EXPECT_EQ(arguments[i], "--override");

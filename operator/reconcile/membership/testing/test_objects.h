@@ -113,7 +113,7 @@ inline std::string ToText(const std::vector<PlannedStep>& steps) {
   for (const PlannedStep& step : steps) {
     text +=
         fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
-    if (step.blocked()) text += fmt::format(" | blocked: {}", step.description.blocked_by);
+    if (step.blocked()) text += fmt::format(" | blocked: {}", step.Published().blocked_by);
     text += '\n';
   }
   return text;
