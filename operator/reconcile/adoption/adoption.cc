@@ -11,8 +11,7 @@
 #include "lib/base/log.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/volumes/volume_trial.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 
@@ -177,7 +176,7 @@ env::Task<StatusOr<bool>> AdoptObjects(k8s::Client* client, const ClusterResourc
       DOHLE_CO_RETURN_IF_ERROR(adopted);
     }
   }
-  if (ReadClaims(*cluster, *live).quorum) co_return false;
+  if (ObserveNodes(*cluster, *live).quorum) co_return false;
   co_return co_await AdoptPreparedClaims(client, cluster, live);
 }
 

@@ -32,12 +32,12 @@ class AdoptionTest : public testing::Test {
   }
   Membership Learn(int64_t now_ms) {
     Membership membership = ComputeMembership(cluster_, live_, nullptr);
-    LearnClusterId(cluster_, live_, now_ms, &membership);
+    LearnClusterId(now_ms, &membership);
     return membership;
   }
   void ApplyClaims(const Membership& membership) {
     std::vector<DesiredObject> desired = DesiredObjects(cluster_, membership, live_, {});
-    ProtectExistingData(cluster_, membership, live_, 0, &desired);
+    ProtectExistingData(membership, 0, &desired);
     for (const DesiredObject& object : desired) {
       if (object.resource == k8s::kPersistentVolumeClaims) Store(live_, object.resource, object.body);
     }
@@ -87,18 +87,16 @@ TEST_F(AdoptionTest, RecordsTheIdOfTheMajorityBeforeItDeletesPods) {
   Start(0, kOtherId);
   Start(1, kOldId);
   Start(2, kOldId);
-  EXPECT_EQ(PlanVolumeIdentity(cluster_, Learn(0), live_).size(), 1u);
+  EXPECT_EQ(PlanVolumeIdentity(Learn(0)).size(), 1u);
   ApplyClaims(Learn(0));
-  EXPECT_THAT(ToText(PlanVolumeIdentity(cluster_, Learn(0), live_)),
-              HasSubstr("AdoptClusterId Pod/quickstart-broker-2"));
+  EXPECT_THAT(ToText(PlanVolumeIdentity(Learn(0))), HasSubstr("AdoptClusterId Pod/quickstart-broker-2"));
 }
 
 TEST_F(AdoptionTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   cluster_.status.cluster_id = Learn(0).quorum.cluster_id;
   Start(0, kOtherId);
   Start(1, kOtherId);
-  EXPECT_EQ(PlanVolumeIdentity(cluster_, Learn(0), live_).at(0).obstacle.value().reason,
-            kReasonForeignVolume);
+  EXPECT_EQ(PlanVolumeIdentity(Learn(0)).at(0).obstacle.value().reason, kReasonForeignVolume);
   ApplyClaims(Learn(0));
   live_.erase("pods");
   ApplyClaims(Learn(0));
@@ -106,7 +104,7 @@ TEST_F(AdoptionTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   for (const int32_t id : {1, 2})
     steps.push_back(
         DeleteStep(k8s::kPersistentVolumeClaims, FindClaim(cluster_, live_, "data", id)->meta, "Delete", ""));
-  KeepForeignVolumes(live_, &steps);
+  KeepForeignVolumes(Learn(0).nodes, &steps);
   EXPECT_FALSE(steps[0].runnable());
   EXPECT_TRUE(steps[1].runnable());
 }
@@ -118,7 +116,7 @@ TEST_F(AdoptionTest, InitialVotersWaitForOtherNodesWithAdoptedClaims) {
         k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/adopted":"true"}}})"));
   live_["pods"].erase({"ns", "quickstart-broker-0"});
   std::vector<DesiredObject> desired = DesiredObjects(cluster_, live_, {});
-  ProtectExistingData(cluster_, Learn(0), live_, 0, &desired);
+  ProtectExistingData(Learn(0), 0, &desired);
   EXPECT_THAT(ToText(PlanCluster(cluster_, desired, live_)),
               HasSubstr("blocked: the other nodes first check"));
   Start(1, kOldId);

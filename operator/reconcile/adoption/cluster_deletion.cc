@@ -7,9 +7,9 @@
 #include "lib/base/log.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
-#include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/state/claim.h"
 #include "operator/resources/names.h"
 #include "operator/resources/secrets.h"
 
@@ -40,7 +40,8 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
   const k8s::ObjectName key{cluster->meta.name.ns, std::move(name)};
   const StatusOr<k8s::ObjectMeta> object = co_await GetMeta(client, resource, key);
   Status result = object.status();
-  if (object.ok() && BelongsToCluster(*object, cluster->meta) && !HoldsForeignData(*object)) {
+  if (object.ok() && BelongsToCluster(*object, cluster->meta) &&
+      object->Annotation(kForeignVolumeAnnotation) != "true") {
     k8s::DeleteOptions options;
     options.uid = object->uid;
     result = co_await client->Delete(resource, key, options);

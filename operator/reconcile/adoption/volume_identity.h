@@ -20,30 +20,21 @@
 namespace dohle::reconcile {
 
 inline constexpr std::string_view kReasonForeignVolume = "ForeignVolume";
-// On claims: "true" from the time at which the node refuses its volumes until it starts with them.
-inline constexpr std::string_view kForeignVolumeAnnotation = "dohle.dev/foreign-volume";
-
-inline bool HoldsForeignData(const k8s::ObjectMeta& claim) {
-  return claim.Annotation(kForeignVolumeAnnotation) == "true";
-}
 
 // Replaces a provisional cluster id in `membership` with the id that most volumes have, as soon as the nodes
 // that have not examined their volumes yet can no longer change the result. `now_ms` is the wall-clock time.
-void LearnClusterId(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
-                    Membership* membership);
+void LearnClusterId(int64_t now_ms, Membership* membership);
 
 // Marks the claims of foreign volumes in `desired`. It also blocks the Pods of the initial voters while
 // another node has adopted claims that may hold data, because the initial voters could form a new quorum
 // without that node. Finally, it blocks the Pod of each node that has a claim which the spec does not list.
-void ProtectExistingData(const ClusterResource& cluster, const Membership& membership,
-                         const LiveObjects& live, int64_t now_ms, std::vector<DesiredObject>* desired);
+void ProtectExistingData(const Membership& membership, int64_t now_ms, std::vector<DesiredObject>* desired);
 
 // Returns a blocked step for each node with a foreign or unlisted volume, and steps that delete the Pods
 // with a provisional id.
-PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership& membership,
-                                const LiveObjects& live);
+PlannedSteps PlanVolumeIdentity(const Membership& membership);
 
 // Blocks every step that would delete the claim of a foreign volume.
-void KeepForeignVolumes(const LiveObjects& live, PlannedSteps* steps);
+void KeepForeignVolumes(const Nodes& nodes, PlannedSteps* steps);
 
 }  // namespace dohle::reconcile

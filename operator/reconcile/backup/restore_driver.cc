@@ -185,7 +185,7 @@ env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const 
   if (pod == nullptr && report_.status->point >= 0) co_return;
   std::vector<DesiredObject> desired = {resources::BuildServiceAccount(subject), wanted};
   AddNetworkPolicies(*cluster, *live, options_, &desired);
-  const ObjectSteps objects = PlanObjects(*cluster, desired, *live);
+  const ObjectSteps objects = PlanObjects(*cluster, desired, *live, Nodes());
   steps = objects.updates;
   steps.push_back(
       AwaitPlanStep(*cluster, fmt::format("the Pod {} has not finished", KeyOf(wanted).name.name)));

@@ -30,8 +30,7 @@ class ScaleStepsTest : public testing::Test {
   }
   std::string Plan(const ClusterResource& cluster) {
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-    std::string text = ToText(PlanScale(cluster, membership, NodePods(cluster, membership, live_),
-                                        &*topology_, resources::Addressing::kDns));
+    std::string text = ToText(PlanScale(cluster, membership, &*topology_, resources::Addressing::kDns));
     if (!membership.leaving.empty() && !cluster.spec.hibernated)
       text += ToText(PlanBalance(cluster, *topology_, GoalsOf(membership, *topology_)).steps);
     return text;
@@ -98,9 +97,9 @@ TEST_F(ScaleStepsTest, AddsVoterWithAddressOfItsPod) {
   live_ = ConvergedObjects(MakeCluster(3));
   const ClusterResource cluster = MakeCluster(3);
   const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-  const std::vector<PodState> pods = NodePods(cluster, membership, live_);
+
   const auto added = [&](resources::Addressing addressing) {
-    const auto steps = PlanScale(cluster, membership, pods, &*topology_, addressing);
+    const auto steps = PlanScale(cluster, membership, &*topology_, addressing);
     const auto& voter = *steps.at(0).request<AddVoter>();
     return fmt::format("{} {}:{} {}", voter.id.value(), voter.host, voter.port, voter.listener);
   };
@@ -137,7 +136,7 @@ TEST_F(ScaleStepsTest, DeletesClaimsAccordingToPolicy) {
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
     auto steps =
         PlanMembers(cluster, membership, DesiredObjects(cluster, membership, live_, {}), live_, &*topology_);
-    return ToText(PlanClaimRemoval(cluster, membership, live_, &*topology_)) + ToText(steps);
+    return ToText(PlanClaimRemoval(cluster, membership, &*topology_)) + ToText(steps);
   };
   const std::string budget =
       "ApplyPodDisruptionBudget PodDisruptionBudget/quickstart: spec.minAvailable differs from the desired "

@@ -28,14 +28,14 @@ class VolumeReplacementStepsTest : public testing::Test {
   std::string RunPass(const std::string& spec) {
     const ClusterResource cluster = TestCluster(spec);
     const Membership membership = ComputeMembership(cluster, live_, &*topology_);
-    const std::vector<PodState> pods = NodePods(cluster, membership, live_);
+    const std::vector<PodState> pods = NodePods(membership);
     PlannedSteps steps =
         PlanMembers(cluster, membership, SizedObjects(cluster, membership, live_), live_, &*topology_);
     steps = Concatenate(std::move(steps),
-                        PlanScale(cluster, membership, pods, &*topology_, resources::Addressing::kDns));
+                        PlanScale(cluster, membership, &*topology_, resources::Addressing::kDns));
     moves_ = balancer_.Plan({cluster, membership, pods, &*topology_}).steps;
     steps = Concatenate(Concatenate(std::move(steps), moves_),
-                        VolumeReplacementSteps(cluster, membership, live_, &*topology_));
+                        VolumeReplacementSteps(cluster, membership, &*topology_));
     for (const PlannedStep& step : steps) {
       if (!step.runnable() || step.object() == nullptr) continue;
       if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);
@@ -118,10 +118,10 @@ RenewVolumes Broker/0: volume data must change from storage class slow to fast |
 TEST_F(VolumeReplacementStepsTest, RestartsStoppedBrokerIfClusterIsUnreachableAndAnotherIsDown) {
   resources::Member stopped;
   stopped.removal = resources::Removal::kStopping;
-  EXPECT_EQ(NextReplacementState(stopped, false, /*others_ready=*/true, nullptr),
-            resources::Removal::kStopping);
-  EXPECT_EQ(NextReplacementState(stopped, false, /*others_ready=*/false, nullptr),
-            resources::Removal::kDraining);
+  Membership membership{.members = {stopped, {.id = 1}}};
+  EXPECT_EQ(NextReplacementState(stopped, membership, nullptr), resources::Removal::kDraining);
+  membership.nodes.by_id[1].pod.ready = true;
+  EXPECT_EQ(NextReplacementState(stopped, membership, nullptr), resources::Removal::kStopping);
 }
 
 TEST_F(VolumeReplacementStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {

@@ -10,7 +10,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
-#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/unbound_claims.h"
 
 namespace dohle::reconcile {
@@ -28,7 +28,7 @@ void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* ad
 
 // Returns true if the Cluster has dedicated controllers, and at most half of them are ready.
 bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& live) {
-  const std::vector<PodState> pods = NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
+  const std::vector<PodState> pods = NodePods(ComputeMembership(cluster, live, nullptr));
   const std::span<const PodState> controllers = WithRole(pods, Role::kController);
   const auto ready = std::ranges::count(controllers, true, &PodState::ready);
   return !controllers.empty() && 2 * ready <= std::ssize(controllers);
@@ -91,9 +91,9 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   DropStaleObservers(*cluster, observed.live, context_.env.clock.WallTimeMs(), &observation.topology.quorum);
   observation.membership =
       ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
-  LearnClusterId(*cluster, observed.live, context_.env.clock.WallTimeMs(), &observation.membership);
+  LearnClusterId(context_.env.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
-  observation.pods = NodePods(*cluster, observation.membership, observed.live);
+  observation.pods = NodePods(observation.membership);
   FindDroppedBrokers(pods, &observation);
   observation.listeners =
       ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
@@ -127,11 +127,12 @@ env::Task<void> ClusterObserver::ObserveObjectStorage(std::vector<PodState> brok
 
 env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {
   const ClusterResource& cluster = *observation->cluster;
-  const LiveObjects live = live_(cluster.meta.name);
-  const Membership membership = ComputeMembership(cluster, live, observation->observed_topology());
+  const Membership membership =
+      ComputeMembership(cluster, live_(cluster.meta.name), observation->observed_topology());
   bool& may_retain = histories_[cluster.meta.name].may_retain_volumes;
-  if (!may_retain && !HasUnsettledClaim(cluster, membership.members, live)) co_return StorageState();
-  StorageState storage = co_await ObserveStorage(&context_.client, &cluster, &live);
+  if (!may_retain && !HasUnsettledClaim(cluster, membership.members, membership.nodes))
+    co_return StorageState();
+  StorageState storage = co_await ObserveStorage(&context_.client, &cluster, &membership.nodes);
   may_retain = !storage.observed || !storage.retained.empty();
   co_return storage;
 }

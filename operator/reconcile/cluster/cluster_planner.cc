@@ -27,8 +27,8 @@
 #include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
 #include "operator/reconcile/rolling/proven_revision.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/reconcile/volumes/deleted_claims.h"
 #include "operator/reconcile/volumes/unbound_claims.h"
@@ -50,7 +50,7 @@ struct DesiredState {
 
 StorageInput StorageInputOf(const ClusterSnapshot& observed, int64_t now_ms) {
   const ClusterObservation& observation = observed.observation;
-  return {*observation.cluster, observation.membership.members,  observed.live,
+  return {*observation.cluster, observation.membership.members,  observation.membership.nodes,
           observed.storage,     observation.observed_topology(), now_ms};
 }
 
@@ -63,11 +63,11 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
     if (const auto node = observed.observation.membership.replacement(role).checking)
       checking.push_back(*node);
   }
-  AddClaimFinalizers(observed.live, desired);
+  AddClaimFinalizers(input.nodes, desired);
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
   steps = Concatenate(std::move(steps), PlanObjectStorage(input.cluster, observed.observation.object_storage,
-                                                          observed.live, desired));
+                                                          input.nodes, desired));
   steps = Concatenate(std::move(steps), ReportKeptVolumes(input.cluster));
   return Concatenate(std::move(steps), PlanVolumeTrials(input, checking, desired));
 }
@@ -147,17 +147,17 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
                                   const ObjectSteps& objects, const api::MaintenanceStatus& windows) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
+  const Nodes& nodes = observation.membership.nodes;
   NeededRestarts needed{objects.restarts};
-  std::ranges::copy(PlanRemounts(cluster, volumes, observed.live, objects),
-                    std::back_inserter(needed.pending));
+  std::ranges::copy(PlanRemounts(volumes, nodes, objects), std::back_inserter(needed.pending));
   // A serving node with a deleted claim gets its new Pod after the replacement of its volumes.
-  const DeletedClaims deleted = FindDeletedClaims(cluster, observed.live);
+
   std::erase_if(needed.pending, [&](const PendingRestart& restart) {
-    const int32_t id = restart.action.node.value();
-    return deleted.contains(id) && ReadPodState(*FindPod(cluster, observed.live, id)).ready;
+    const Node& node = nodes[restart.action.node.value()];
+    return node.has_claim_deleted_under_pod() && node.pod.ready;
   });
   // A volume that grows only when it is remounted could be full before the window opens.
-  const std::vector<PendingRestart> urgent = PlanRemounts(cluster, volumes, observed.live, {});
+  const std::vector<PendingRestart> urgent = PlanRemounts(volumes, nodes, {});
   needed.deferred =
       DeferRestarts(WindowBlocker(cluster, windows.restarts), observation.pods, urgent, &needed.pending);
   return needed;
@@ -202,31 +202,32 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   clients_.Observe(cluster, observation.brokers(), MonotonicMs(), now_ms);
 
   // Decide which nodes join, vote and stop, and where the replicas go.
-  const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
-  PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
+  const PlannedSteps scaling = PlanScale(cluster, membership, topology, options.addressing);
+  PlannedSteps stops = PlanStops(cluster, membership, topology, now_ms);
   clients_.Hold(&stops);
   // The sizes of the partitions mean nothing until they are restored.
   const BalanceSteps moves =
       observation.restore.in_progress() ? BalanceSteps() : PlanMoves(observed, windows);
 
   // Compare the desired objects with the existing ones.
-  const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
+  const VolumeStates volumes = FindVolumes(cluster, membership.members, membership.nodes, topology, now_ms);
   ProvenRevision revision(cluster, membership, live, options);
   DesiredState desired =
       BuildDesiredState(observed, volumes, moves.throttle, options, now_ms, clients_.pending(), &revision);
   AddRecoveryRequests(recovery, &desired.objects);
-  ProtectExistingData(cluster, membership, live, now_ms, &desired.objects);
-  const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
+  ProtectExistingData(membership, now_ms, &desired.objects);
+  const ObjectSteps objects =
+      PlanObjects(cluster, desired.objects, live, membership.nodes, RemovalReasons(membership));
 
   // Grow, replace and delete volumes.
   const PlannedSteps growth = PlanVolumeGrowth(volumes, desired.objects);
-  const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, live, topology);
-  const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live, topology);
+  const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, topology);
+  const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, topology);
 
   // Decide which of the nodes that need a restart get it now.
   NeededRestarts needed = FindNeededRestarts(observed, volumes, objects, windows);
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
-      {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
+      {cluster, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
        !RequestedCopies(cluster).empty(), now_ms},
       std::move(needed.pending));
   const RestartSteps roll =
@@ -240,7 +241,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
   // Combine the steps into one plan, and publish the other results for the status.
-  plan.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, live),
+  plan.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, membership.nodes),
                            .refused_scaling = RefusedScaling(cluster, membership),
                            .storage = desired.storage,
                            .healing = repairs.steps,
@@ -260,7 +261,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
                            .certificates = AwaitCertificates(observation.certificates),
                            .deferred_restarts = needed.deferred},
                           OrderContextOf(observation, desired, dependencies_.expected));
-  KeepForeignVolumes(live, &plan.steps);
+  KeepForeignVolumes(membership.nodes, &plan.steps);
   plan.balance = moves.status;
   plan.moves = moves.remaining;
   const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
@@ -291,7 +292,7 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
     if (report.cluster_id == membership.quorum.cluster_id) input.reports.push_back(report);
   }
   input.stored.generation =
-      std::max(input.stored.generation, KnownGeneration(observed.live, observation.observed_topology()));
+      std::max(input.stored.generation, KnownGeneration(membership.nodes, observation.observed_topology()));
   return recovery_.Update(input);
 }
 
@@ -343,7 +344,7 @@ ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& obser
   HealPlan plan = PlanHealing(input);
   healing_.RecordPlan(plan);
   PlannedSteps record = RecordWipes(cluster, observed.live, &plan);
-  for (PlannedStep& step : PlanVolumeIdentity(cluster, observation.membership, observed.live)) {
+  for (PlannedStep& step : PlanVolumeIdentity(observation.membership)) {
     // The cause must outrank the crash loop that results from it.
     if (step.blocked()) plan.node_problems.push_back(ProblemOf(*step.obstacle));
     record.push_back(std::move(step));

@@ -28,7 +28,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
-#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/records_lost.h"
 #include "operator/reconcile/status/cluster_status.h"
 #include "operator/resources/object_storage_config.h"
@@ -138,7 +138,7 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
     co_return true;
   }
   // A new quorum must not form while it is unknown whether prepared claims hold an existing cluster.
-  if (IsApiDelay(result) && !ReadClaims(*cluster, *live).quorum) co_return result;
+  if (IsApiDelay(result) && !ObserveNodes(*cluster, *live).quorum) co_return result;
   k8s::Json patch = RestoreRecordPatch(*cluster, *live);
   if (result.ok() && !awaited->has_value() && !patch.is_null())
     result = co_await k8s::Patch(client, k8s::kClusters, cluster->meta.name, std::move(patch));

@@ -13,11 +13,11 @@
 #include "absl/strings/str_split.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/config/live_config_plan.h"
-#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/claim.h"
 #include "operator/reconcile/state/internal_tls.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/omitted_fields.h"
-#include "operator/reconcile/volumes/claim.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
@@ -59,8 +59,8 @@ ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObject
       nodes.brokers.insert(id);
       volume = &nodes.broker_volumes[name.name.substr(0, name.name.size() - suffix.size())];
     }
-    if (IsUnbound(*object)) continue;
     const Claim claim = ReadClaim(object->meta, *object->body);
+    if (claim.unbound) continue;
     volume->size_bytes =
         std::max(volume->size_bytes, claim.specified > 0 ? claim.specified : claim.requested);
     volume->storage_classes.insert(claim.storage_class);
@@ -124,7 +124,7 @@ void ForgetUnusedVolumes(const ClusterResource& cluster, const LiveObjects& live
   for (const Json& volume : *volumes) {
     const auto holds_data = [&](const auto& claim) {
       const int32_t id = NodeOf(claim.second->meta);
-      return !resources::IsDedicated(id) && !IsUnbound(*claim.second) &&
+      return !resources::IsDedicated(id) && !ReadClaim(claim.second->meta, *claim.second->body).unbound &&
              claim.first.name ==
                  resources::ClaimName(k8s::FindString(volume, "name"), cluster.meta.name.name, id);
     };
@@ -139,7 +139,7 @@ void ForgetUnusedVolumes(const ClusterResource& cluster, const LiveObjects& live
 
 // Returns true if the brokers still form the quorum, and dedicated controllers have Pods that do not start.
 bool ControllersNeverStarted(const ClusterResource& cluster, const LiveObjects& live) {
-  const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
+  const std::optional<resources::Quorum> quorum = ObserveNodes(cluster, live).quorum;
   const auto& controllers = cluster.status.controllers;
   return quorum && !quorum->dedicated && !controllers.empty() &&
          std::ranges::none_of(controllers, &api::ControllerStatus::ready);

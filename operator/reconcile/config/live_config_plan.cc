@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <utility>
 
 #include "operator/api/config_value.h"
@@ -26,25 +27,23 @@ bool HasValue(const ConfigValues& values, const std::string& key, const std::str
                                    api::CanonicalSetting(kafka::ConfigResource::kBroker, key, value);
 }
 
-// Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.
-Json StaticRetentionOf(const Json& pod) {
-  const Json* annotations = k8s::Find(pod, "metadata.annotations");
-  const std::string key(resources::kPodSettingsAnnotation);
-  const Json recorded = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
+// Returns the values of log.retention.hours and log.retention.minutes in the recorded `settings` of a Pod.
+Json StaticRetentionOf(std::string_view settings) {
+  const Json recorded = k8s::ReadJson(settings);
   const Json* config = k8s::Find(recorded, "config");
   if (config == nullptr || !config->is_object()) return nullptr;
   return Json::array({config->value("log.retention.hours", ""), config->value("log.retention.minutes", "")});
 }
 
 // Returns true if a Pod still runs with another log.retention.hours or log.retention.minutes than it should.
-bool StaticRetentionIsOutdated(const LiveObjects& live, const std::vector<DesiredObject>& desired) {
+bool StaticRetentionIsOutdated(std::span<const PodState> pods, const std::vector<DesiredObject>& desired) {
   const auto wanted =
       std::ranges::find_if(desired, [](const auto& object) { return object.resource == k8s::kPods; });
   if (wanted == desired.end()) return false;
-  const Json retention = StaticRetentionOf(wanted->body);
-  return std::ranges::any_of(ObjectsOfKind(live, k8s::kPods), [&](const auto& pod) {
-    return StaticRetentionOf(*pod.second->body) != retention;
-  });
+  const Json retention = StaticRetentionOf(
+      wanted->body["metadata"]["annotations"].value(std::string(resources::kPodSettingsAnnotation), ""));
+  return std::ranges::any_of(
+      pods, [&](const PodState& pod) { return StaticRetentionOf(pod.settings) != retention; });
 }
 
 PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change> changes) {
@@ -112,7 +111,7 @@ std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const L
   // Without log.retention.ms, a broker that has not restarted yet would delete records by its old settings.
   const auto retention = remembered.find("log.retention.ms");
   if (retention != remembered.end() && !desired_config.contains(retention->first) &&
-      StaticRetentionIsOutdated(live, *desired))
+      StaticRetentionIsOutdated(LivePods(cluster, live), *desired))
     desired_config.insert(*retention);
   // With eligible leader replicas (KIP-966), the cluster-wide min.insync.replicas cannot be removed.
   ConfigValues fallback = resources::DefaultConfig(cluster.spec);

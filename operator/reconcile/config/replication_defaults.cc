@@ -22,13 +22,6 @@ constexpr int64_t kTopicReactionMs = 5'000;
 // If the replicas of an internal topic cannot be placed, the other steps proceed after this time.
 constexpr int64_t kInternalTopicTimeoutMs = 10 * 60'000;
 
-// Returns the default replication factor with which the broker of `pod` was started.
-std::optional<int32_t> StartedWithReplicas(const ReplicationDefaultsInput& input, const PodState& pod) {
-  const OwnedObject* object = FindPod(input.cluster, input.live, pod.id.value());
-  if (object == nullptr) return std::nullopt;
-  return resources::RecordedDefaultReplicas(object->meta.Annotation(resources::kPodSettingsAnnotation));
-}
-
 // Returns true while some topic is getting more replicas, or is expected to get them in a moment.
 bool ReplicasAreBeingAdded(const ReplicationDefaultsInput& input) {
   if (input.topology == nullptr) return false;
@@ -98,7 +91,8 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
   Replicas outdated;
   int32_t old_replicas = replicas;
   for (const PodState& pod : input.pods) {
-    const std::optional<int32_t> started_with = pod.ready ? StartedWithReplicas(input, pod) : std::nullopt;
+    const std::optional<int32_t> started_with =
+        pod.ready ? resources::RecordedDefaultReplicas(pod.settings) : std::nullopt;
     if (started_with.value_or(replicas) == replicas) continue;
     // After several quick changes of size, the Pod of the oldest broker records the default that is still in
     // force.

@@ -19,7 +19,6 @@
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
@@ -27,7 +26,7 @@ namespace dohle::reconcile {
 // The observed state that PlanReplicationDefaults() needs. The references must outlive the call.
 struct ReplicationDefaultsInput {
   const ClusterResource& cluster;
-  const LiveObjects& live;
+
   std::span<const PodState> pods;  // The brokers in the result of NodePods().
   const Topology* topology;        // Null if no broker answered.
   int32_t brokers;                 // The number of broker members, including new and leaving ones.

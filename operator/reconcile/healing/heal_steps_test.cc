@@ -18,8 +18,7 @@ class ClusterHealingTest : public ::testing::Test {
 
   HealNode Observe(size_t broker) {
     const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
-    return BuildHealingInput(cluster_, membership, NodePods(cluster_, membership, live_), live_, nodes_,
-                             &*topology_, kNowMs)
+    return BuildHealingInput(cluster_, membership, NodePods(membership), live_, nodes_, &*topology_, kNowMs)
         .brokers.at(broker);
   }
   void Change(const k8s::Resource& resource, const std::string& name, const std::string& patch) {

@@ -79,15 +79,14 @@ LiveObjects ObjectsOfFormedQuorum(const ClusterResource& cluster) {
 
 std::string Steps(const ClusterResource& cluster, const LiveObjects& live, TestTopology& topology) {
   const Membership membership = ComputeMembership(cluster, live, &*topology);
-  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+
   PlannedSteps steps =
       PlanMembers(cluster, membership, SizedObjects(cluster, membership, live), live, &*topology);
   std::erase_if(
       steps, [](const PlannedStep& step) { return step.object()->resource == k8s::kPodDisruptionBudgets; });
-  return ToText(steps) +
-         ToText(PlanScale(cluster, membership, pods, &*topology, resources::Addressing::kDns)) +
-         ToText(PlanClaimRemoval(cluster, membership, live, &*topology)) +
-         ToText(VolumeReplacementSteps(cluster, membership, live, &*topology)) +
+  return ToText(steps) + ToText(PlanScale(cluster, membership, &*topology, resources::Addressing::kDns)) +
+         ToText(PlanClaimRemoval(cluster, membership, &*topology)) +
+         ToText(VolumeReplacementSteps(cluster, membership, &*topology)) +
          ToText(RefusedControllers(cluster, membership));
 }
 
@@ -205,8 +204,8 @@ TEST(ControllerMembershipTest, BrokersBecomeVotersAfterRestartWithControllerRole
   EXPECT_EQ(k8s::FindString(DesiredObjects(MakeCluster(0), membership, live, {}).back().body, "kind"), "Pod");
   // The brokers still run without a controller port.
   const auto scale = [&] {
-    return ToText(PlanScale(MakeCluster(0), membership, NodePods(MakeCluster(0), membership, live),
-                            &*topology, resources::Addressing::kDns));
+    return ToText(PlanScale(MakeCluster(0), ComputeMembership(MakeCluster(0), live, &*topology), &*topology,
+                            resources::Addressing::kDns));
   };
   EXPECT_EQ(scale(), "");
   Store(live, k8s::kPods,

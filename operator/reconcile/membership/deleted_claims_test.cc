@@ -36,14 +36,14 @@ class DeletedClaimTest : public testing::Test {
     std::vector<DesiredObject> desired = DesiredObjects(cluster_, membership, live_, {});
     std::string actions;
     for (const PlannedStep& step :
-         PlanDeletedClaims({cluster_, membership.members, live_, storage_}, &desired))
+         PlanDeletedClaims({cluster_, membership.members, membership.nodes, storage_}, &desired))
       actions += step.description.action + (step.blocked() ? "!" : "");
     return actions;
   }
   k8s::Json DesiredClaim() {
     std::vector<DesiredObject> desired =
         DesiredObjects(cluster_, ComputeMembership(cluster_, live_, nullptr), live_, {});
-    AddClaimFinalizers(live_, &desired);
+    AddClaimFinalizers(ObserveNodes(cluster_, live_), &desired);
     return std::ranges::find(desired, k8s::kPersistentVolumeClaims, &DesiredObject::resource)->body;
   }
 

@@ -63,7 +63,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
   const InternalTlsPlan& tls = membership.internal_tls;
   api::ClusterSpec spec = SpecInForce(cluster.spec, tls.state, tls.settings.stage);
   spec.brokers = static_cast<int32_t>(membership.brokers().size());
-  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  const std::vector<PodState> pods = NodePods(membership);
   spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
   std::vector<resources::Member> members = membership.members;
   if (cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete) {
@@ -105,14 +105,11 @@ void HoldEvictions(const ClusterResource& cluster, const Membership& membership,
   }
 }
 
-std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
-                               const LiveObjects& live) {
+std::vector<PodState> NodePods(const Membership& membership) {
   std::vector<PodState> pods;
   for (const resources::Member& member : membership.members) {
-    const OwnedObject* object = FindPod(cluster, live, member.id);
-    if (object == nullptr && !member.runs) continue;
-    pods.push_back(object == nullptr ? PodState() : ReadPodState(*object));
-    pods.back().id = NodeId(member.id);
+    if (const PodState& pod = membership.nodes[member.id].pod; pod.exists() || member.runs)
+      pods.push_back(pod);
   }
   return pods;
 }
@@ -120,12 +117,6 @@ std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership&
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live) {
   std::vector<PodState> pods = LivePods(cluster, live);
   std::erase_if(pods, [](const PodState& pod) { return pod.role() != Role::kBroker; });
-  return pods;
-}
-
-std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live) {
-  std::vector<PodState> pods = NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
-  std::erase_if(pods, [](const PodState& pod) { return pod.name.empty(); });
   return pods;
 }
 

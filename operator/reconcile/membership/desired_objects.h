@@ -37,13 +37,9 @@ void HoldEvictions(const ClusterResource& cluster, const Membership& membership,
 
 // Returns one entry for each member that has a Pod or should have one, sorted by ID. The name is empty if the
 // Pod does not exist.
-std::vector<PodState> NodePods(const ClusterResource& cluster, const Membership& membership,
-                               const LiveObjects& live);
+std::vector<PodState> NodePods(const Membership& membership);
 // Returns the brokers among the result of LivePods().
 std::vector<PodState> LiveBrokerPods(const ClusterResource& cluster, const LiveObjects& live);
-// Returns the existing Pods of brokers and dedicated controllers, sorted by ID. It considers only the members
-// that ComputeMembership() finds without a topology, and omits the Pods of other nodes.
-std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live);
 
 // Returns the addresses at which clients reach each listener, as far as they are known.
 std::vector<api::ListenerStatus> ListenerAddresses(const ClusterResource& cluster, const LiveObjects& live,

@@ -8,13 +8,10 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/parse_number.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/internal_topics.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -24,25 +21,42 @@ using resources::Member;
 using resources::Quorum;
 using resources::Removal;
 
+using Members = std::map<int32_t, Member>;
+
+// Returns the nodes with `role` that have claims, including those whose removal is complete.
+Members RecordedMembers(const Nodes& nodes, Role role) {
+  Members members;
+  for (const auto& [id, node] : nodes.by_id) {
+    if (node.recorded && resources::RoleOf(id) == role) members[id] = *node.recorded;
+  }
+  return members;
+}
+
+void AddMember(Member member, Membership* membership) {
+  Node& node = membership->nodes.by_id[member.id];
+  node.id = node.pod.id = NodeId(member.id);
+  member.copies = node.copies;
+  membership->members.push_back(member);
+}
+
 // After the deletion of their claims, only the retained volumes record the IDs of the brokers.
-void AddRetainedBrokers(const ClusterResource& cluster, const StorageState& storage, ClaimState* data) {
+void AddRetainedBrokers(const ClusterResource& cluster, const StorageState& storage, Members* recorded) {
   auto staying = std::ranges::count_if(
-      data->brokers, [](const auto& entry) { return entry.second.removal != Removal::kDone; });
+      *recorded, [](const auto& entry) { return entry.second.removal != Removal::kDone; });
   for (const OwnedObject& volume : storage.retained) {
-    const std::string claim = k8s::FindString(*volume.body, "spec.claimRef.name");
-    const auto id = ParseNumber<int32_t>(claim.substr(claim.rfind('-') + 1));
-    if (!id || resources::IsDedicated(*id) || volume.meta.deleting() || staying >= cluster.spec.brokers)
+    const int32_t id = IdInName(k8s::FindString(*volume.body, "spec.claimRef.name"));
+    if (id < 0 || resources::IsDedicated(id) || volume.meta.deleting() || staying >= cluster.spec.brokers)
       continue;
-    if (data->brokers.try_emplace(*id, Member{.id = *id}).second) ++staying;
+    if (recorded->try_emplace(id, Member{.id = id}).second) ++staying;
   }
 }
 
-void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, const Quorum& quorum,
-                       const Topology* topology, std::map<int32_t, Member>* members) {
+void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, const Quorum& quorum,
+                       const Topology* topology, Members* members) {
   const auto add = [&](int32_t id, bool initial_voter) {
     if (members->contains(id) && !initial_voter) return;
     Member& added = (*members)[id];
-    if (const auto kept = data.brokers.find(id); kept != data.brokers.end()) added = kept->second;
+    if (const auto kept = recorded.find(id); kept != recorded.end()) added = kept->second;
     added.id = id;
     added.initial_voter = added.initial_voter || initial_voter;
   };
@@ -58,7 +72,7 @@ void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, c
     // A registered broker without claims is having its volumes replaced. A newer broker must not take its
     // place.
     for (const BrokerInfo& broker : topology->brokers) {
-      if (broker.id.value() < cluster.spec.brokers && !data.brokers.contains(broker.id.value()))
+      if (broker.id.value() < cluster.spec.brokers && !recorded.contains(broker.id.value()))
         add(broker.id.value(), false);
     }
     // A broker whose claims were lost must return with its old ID, because replicas are assigned to that ID.
@@ -73,8 +87,7 @@ void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, c
 }
 
 // Returns the IDs of the brokers to remove if there are more than the spec asks for.
-std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster,
-                                    const std::map<int32_t, Member>& members) {
+std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster, const Members& members) {
   const auto desired_brokers = static_cast<size_t>(cluster.spec.brokers);
   std::vector<int32_t> order =
       resources::ParseIds(cluster.meta.Annotation(resources::kRemoveBrokersAnnotation));
@@ -136,92 +149,62 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
   return member.removal;
 }
 
-bool AllBrokersReadyExcept(int32_t id, const ClusterResource& cluster, const LiveObjects& live,
-                           const Membership& membership) {
-  return std::ranges::all_of(membership.brokers(), [&](const Member& member) {
-    const OwnedObject* pod = FindPod(cluster, live, member.id);
-    return member.id == id || (pod != nullptr && ReadPodState(*pod).ready);
-  });
-}
-
 // Returns false if a Pod that was created now would wait for a claim that is being deleted.
-bool CanRun(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  return HasPod(cluster, live, id) || !HasTerminatingClaim(cluster, live, id);
-}
+bool CanRun(const Node& node) { return node.pod.exists() || !node.has_terminating_claim(); }
 
-Membership NewClusterMembership(const ClusterResource& cluster) {
-  Membership membership;
-  if (const int32_t dedicated = cluster.spec.controllers.dedicated_replicas(); dedicated > 0) {
-    membership.quorum = resources::NewQuorum(cluster.meta.uid, dedicated, api::kFirstControllerId);
-  } else {
-    const int32_t voters =
-        std::min(cluster.spec.brokers, cluster.spec.controllers.combined_replicas().value_or(
-                                           resources::DefaultVoterCount(cluster.spec.brokers)));
-    membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
-  }
-  Quorum& quorum = membership.quorum;
+Quorum NewClusterQuorum(const ClusterResource& cluster) {
+  const int32_t dedicated = cluster.spec.controllers.dedicated_replicas();
+  const int32_t combined = cluster.spec.controllers.combined_replicas().value_or(
+      resources::DefaultVoterCount(cluster.spec.brokers));
+  Quorum quorum = dedicated > 0
+                      ? resources::NewQuorum(cluster.meta.uid, dedicated, api::kFirstControllerId)
+                      : resources::NewQuorum(cluster.meta.uid, std::min(cluster.spec.brokers, combined));
   // A Cluster that has served and has no claims has lost them, so none of its nodes may found a quorum.
   quorum.formed = Uuid::Parse(cluster.status.cluster_id).has_value();
   if (quorum.formed) quorum.cluster_id = cluster.status.cluster_id;
-  for (int32_t id = 0; id < cluster.spec.brokers; ++id)
-    membership.members.push_back({.id = id, .initial_voter = !quorum.formed && quorum.IsInitialVoter(id)});
-  return membership;
+  return quorum;
 }
 
-// Returns the brokers of a Cluster whose claims record a quorum.
-Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& data,
-                              const Topology* topology, const StorageState* storage) {
-  Membership membership;
-  Quorum& quorum = membership.quorum = *data.quorum;
+// Adds the brokers of a Cluster that has claims.
+void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded, const Topology* topology,
+                        const StorageState* storage, Membership* membership) {
+  Quorum& quorum = membership->quorum;
   quorum.formed = quorum.formed || !cluster.status.cluster_id.empty();
-  std::map<int32_t, Member> members = data.brokers;
+  Members members = recorded;
   std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
-  AddMissingMembers(cluster, data, quorum, topology, &members);
-  for (auto& [id, member] : members) {
-    member.copies = CopiesOf(cluster, member, topology);
-    membership.members.push_back(member);
-  }
+  AddMissingMembers(cluster, recorded, quorum, topology, &members);
+  for (const auto& [id, member] : members) AddMember(member, membership);
 
-  membership.leaving = SurplusBrokers(cluster, members);
-  DOHLE_CHECK(std::ssize(members) - std::ssize(membership.leaving) == cluster.spec.brokers);
-  if (!membership.leaving.empty())
-    membership.refusal = ScaleInRefusal(cluster.spec, membership.leaving, members.size(), topology);
+  std::vector<int32_t>& leaving = membership->leaving = SurplusBrokers(cluster, members);
+  DOHLE_CHECK(std::ssize(members) - std::ssize(leaving) == cluster.spec.brokers);
+  if (!leaving.empty()) membership->refusal = ScaleInRefusal(cluster.spec, leaving, members.size(), topology);
   // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
   // volume replacement may still hold replicas.
-  if (!membership.refusal.empty()) {
-    std::erase_if(membership.leaving, [&](int32_t id) {
+  if (!membership->refusal.empty()) {
+    std::erase_if(leaving, [&](int32_t id) {
       const bool holds = topology != nullptr && !IsRemovable(*topology, NodeId(id));
       return members.at(id).removal != Removal::kStopping || holds;
     });
   }
-  membership.broker_replacement =
-      ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology, storage);
-  DOHLE_CHECK(membership.leaving.empty() || !membership.broker_replacement.node);
+  membership->broker_replacement =
+      ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, storage);
+  DOHLE_CHECK(leaving.empty() || !membership->broker_replacement.node);
 
-  for (Member& member : membership.members) {
-    const bool has_pod = HasPod(cluster, live, member.id);
-    const bool replacing = membership.IsReplacingVolumes(member.id);
-    member.removal =
-        replacing
-            ? NextReplacementState(member, has_pod,
-                                   AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
-            : NextRemoval(cluster, member, membership.IsLeaving(member.id), has_pod, topology);
-    if (replacing && membership.broker_replacement.down) member.removal = Removal::kStopping;
+  for (Member& member : membership->members) {
+    const Node& node = membership->nodes[member.id];
+    const bool replacing = membership->IsReplacingVolumes(member.id);
+    member.removal = replacing ? NextReplacementState(member, *membership, topology)
+                               : NextRemoval(cluster, member, membership->IsLeaving(member.id),
+                                             node.pod.exists(), topology);
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.
-    DOHLE_CHECK(!stops || membership.NeedsDrain(member.id));
-    DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, NodeId(member.id)));
+    DOHLE_CHECK(!stops || membership->NeedsDrain(member.id));
+    DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, node.id));
     // The claims of a removed broker may be deleted in this pass.
-    DOHLE_CHECK(member.removal != Removal::kDone || !has_pod);
-    member.runs = !stops && CanRun(cluster, live, member.id);
+    DOHLE_CHECK(member.removal != Removal::kDone || !node.pod.exists());
+    member.runs = !stops && CanRun(node);
   }
-  return membership;
-}
-
-// A controller is assumed to be a voter while the quorum is unknown.
-bool MayVote(const Topology* topology, int32_t id) {
-  return topology == nullptr || topology->quorum.voters.empty() || IsVoter(*topology, NodeId(id));
 }
 
 // Returns true if the brokers should run without the controller role, which requires that none is a voter.
@@ -233,33 +216,24 @@ bool CanDropControllerRole(const Quorum& before, bool wanted, const Topology* to
                      [](const QuorumVoter& voter) { return resources::IsDedicated(voter.id.value()); });
 }
 
-// Returns the state of a controller that exists but is no longer desired, or nullopt once it has been
-// removed.
-std::optional<Member> DepartingController(Member member, const Topology* topology) {
-  if (member.removal == Removal::kDone) return std::nullopt;
-  member.runs = MayVote(topology, member.id);
-  member.removal = member.runs ? Removal::kNone : Removal::kDone;
-  return member;
-}
-
 // Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller
 // role.
-void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
-                    const Topology* topology, const StorageState* storage, Membership* membership) {
+void AddControllers(const ClusterResource& cluster, const Topology* topology, const StorageState* storage,
+                    Membership* membership) {
   Quorum& quorum = membership->quorum;
   const bool specified = cluster.spec.controllers.dedicated();
   membership->wanted_controllers = specified ? cluster.spec.controllers.dedicated_replicas() : 0;
   quorum.dedicated = CanDropControllerRole(quorum, specified, topology);
 
-  std::map<int32_t, Member> controllers;
+  const Members recorded = RecordedMembers(membership->nodes, Role::kController);
+  Members controllers;
   const auto want = [&](int32_t id) {
     Member& member = controllers[id];
-    if (const auto kept = claim_state.controllers.find(id); kept != claim_state.controllers.end())
-      member = kept->second;
+    if (const auto kept = recorded.find(id); kept != recorded.end()) member = kept->second;
     member.id = id;
     member.initial_voter = member.initial_voter || (!quorum.formed && quorum.IsInitialVoter(id));
     member.removal = Removal::kNone;
-    member.runs = CanRun(cluster, live, id);
+    member.runs = CanRun(membership->nodes[id]);
   };
   for (int32_t i = 0; i < membership->wanted_controllers; ++i) want(api::kFirstControllerId + i);
   // The initial voters can only elect a leader together, so they all start even if the spec has changed
@@ -267,21 +241,24 @@ void AddControllers(const ClusterResource& cluster, const LiveObjects& live, con
   for (const int32_t id : quorum.initial_voters) {
     if (!quorum.formed && resources::IsDedicated(id)) want(id);
   }
-  for (const auto& [id, member] : claim_state.controllers) {
-    if (controllers.contains(id)) continue;
-    if (const auto leaving = DepartingController(member, topology)) controllers[id] = *leaving;
+  for (auto [id, member] : recorded) {
+    if (controllers.contains(id) || member.removal == Removal::kDone) continue;
+    // A controller that is no longer desired is assumed to be a voter while the quorum is unknown.
+    member.runs = topology == nullptr || topology->quorum.voters.empty() || membership->nodes[id].votes;
+    member.removal = member.runs ? Removal::kNone : Removal::kDone;
+    controllers[id] = member;
   }
-  for (const auto& [id, member] : controllers) membership->members.push_back(member);
+  for (const auto& [id, member] : controllers) AddMember(member, membership);
 
   membership->controller_replacement =
-      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology, storage);
+      ChooseVolumeReplacement(cluster, *membership, Role::kController, topology, storage);
   // The volume of a single controller holds the only copy of the metadata.
   DOHLE_CHECK(!membership->controller_replacement.node || membership->wanted_controllers > 1);
   for (Member& member : WithRole(membership->members, Role::kController)) {
     if (!membership->IsReplacingVolumes(member.id)) continue;
     // The controller stops as soon as it is no longer a voter.
     DOHLE_CHECK(topology != nullptr);
-    if (!IsVoter(*topology, NodeId(member.id))) member.runs = false;
+    if (!membership->nodes[member.id].votes) member.runs = false;
   }
 }
 
@@ -294,20 +271,26 @@ const Member* Membership::Find(int32_t id) const {
 
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology, const StorageState* storage) {
-  ClaimState data = ReadClaims(cluster, live);
-  if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &data);
+  Membership membership{.nodes = ObserveNodes(cluster, live, topology)};
+  const Nodes& nodes = membership.nodes;
+  Members recorded = RecordedMembers(nodes, Role::kBroker);
+  if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &recorded);
   // Claims without annotations start with a provisional cluster id (see adoption/volume_identity.h).
-  if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
-  Membership membership = data.quorum ? ExistingMembership(cluster, live, data, topology, storage)
-                                      : NewClusterMembership(cluster);
-  AddControllers(cluster, live, data, topology, storage, &membership);
+  const Quorum& quorum = membership.quorum = nodes.quorum ? *nodes.quorum : NewClusterQuorum(cluster);
+  if (nodes.quorum || !recorded.empty()) {
+    AddExistingBrokers(cluster, recorded, topology, storage, &membership);
+  } else {
+    for (int32_t id = 0; id < cluster.spec.brokers; ++id)
+      AddMember({.id = id, .initial_voter = !quorum.formed && quorum.IsInitialVoter(id)}, &membership);
+  }
+  AddControllers(cluster, topology, storage, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());
 
-  Fencing fencing = ChooseFencedNodes(cluster, live, membership.members);
+  Fencing fencing = ChooseFencedNodes(cluster, nodes, membership.members);
   membership.fenced = std::move(fencing.nodes);
   membership.fence_refusal = std::move(fencing.refusal);
-  const std::vector<int32_t> hibernated = ChooseHibernatedNodes(cluster, live, membership.members, topology);
+  const std::vector<int32_t> hibernated = ChooseHibernatedNodes(cluster, nodes, membership.members, topology);
   for (Member& member : membership.members) {
     if (std::ranges::count(membership.fenced, member.id) + std::ranges::count(hibernated, member.id) > 0)
       member.runs = false;

@@ -36,7 +36,7 @@
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/internal_tls.h"
-#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/storage_state.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
@@ -47,6 +47,7 @@ namespace dohle::reconcile {
 using resources::Role;
 
 struct Membership {
+  Nodes nodes;  // The observed state from which the other fields follow. Every member has a record.
   // The brokers and the dedicated controllers, sorted by ID, without those removed in earlier passes.
   std::vector<resources::Member> members;
   // The brokers that are being removed. It lists no controllers, but IsLeaving() covers both roles.

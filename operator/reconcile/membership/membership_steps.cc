@@ -11,8 +11,6 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/voters.h"
-#include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -28,11 +26,11 @@ constexpr std::string_view kCordonKey = "cordoned.log.dirs";
 
 class ScalePlanner {
  public:
-  ScalePlanner(const ClusterResource& cluster, const Membership& membership, std::span<const PodState> pods,
-               const Topology& topology, resources::Addressing addressing)
+  ScalePlanner(const ClusterResource& cluster, const Membership& membership, const Topology& topology,
+               resources::Addressing addressing)
       : cluster_(cluster),
         membership_(membership),
-        pods_(pods),
+
         topology_(topology),
         addressing_(addressing) {}
 
@@ -70,19 +68,13 @@ class ScalePlanner {
     }
   }
 
-  const PodState* PodOf(NodeId id) const {
-    const auto pod = std::find_if(pods_.begin(), pods_.end(), [&](const PodState& p) { return p.id == id; });
-    return pod == pods_.end() ? nullptr : &*pod;
-  }
   // Returns the nodes that may be voters, with their racks. These are the dedicated controllers if the spec
   // has any, and otherwise the brokers that stay and have the controller role.
   std::map<NodeId, std::string> Candidates() const {
     std::map<NodeId, std::string> candidates;
     const Role role = membership_.wanted_controllers > 0 ? Role::kController : Role::kBroker;
     for (const Member& member : WithRole(membership_.members, role)) {
-      if (membership_.NeedsDrain(member.id)) continue;
-      const PodState* pod = PodOf(NodeId(member.id));
-      if (pod != nullptr && !pod->controller) continue;
+      if (membership_.NeedsDrain(member.id) || !membership_.nodes[member.id].pod.controller) continue;
       const BrokerInfo* broker = FindBroker(topology_, NodeId(member.id));
       candidates[NodeId(member.id)] = broker == nullptr ? "" : broker->rack;
     }
@@ -91,8 +83,7 @@ class ScalePlanner {
   std::string HostOf(NodeId id) const {
     if (addressing_ == resources::Addressing::kDns)
       return resources::PodHost(cluster_.meta.name.name, cluster_.meta.name.ns, id.value());
-    const PodState* pod = PodOf(id);
-    return pod == nullptr ? "" : pod->pod_ip;
+    return membership_.nodes[id.value()].pod.pod_ip;
   }
 
   void ChangeVoters() {
@@ -128,14 +119,13 @@ class ScalePlanner {
         membership_.IsReplacingVolumes(member.id))
       return;
     DOHLE_CHECK(membership_.IsLeaving(member.id) && !member.runs);
-    const bool has_pod = PodOf(id) != nullptr && !PodOf(id)->name.empty();
-    if (has_pod || !broker->fenced || !IsRemovable(topology_, id)) return;
+    if (membership_.nodes[member.id].pod.exists() || !broker->fenced || !IsRemovable(topology_, id)) return;
     Add("Unregister", id, "the broker has been drained and stopped", UnregisterBroker{id});
   }
 
   const ClusterResource& cluster_;
   const Membership& membership_;
-  const std::span<const PodState> pods_;
+
   const Topology& topology_;
   const resources::Addressing addressing_;
   std::vector<PlannedStep> steps_;
@@ -166,10 +156,10 @@ std::string RemovalReason(const Member& member, const Membership& membership) {
 }
 
 PlannedStep StopStep(const ClusterResource& cluster, const Membership& membership, const Member& member,
-                     const k8s::ObjectMeta& pod, const Topology* topology, int64_t now_ms) {
+                     const PodState& pod, const Topology* topology, int64_t now_ms) {
   const NodeId id(member.id);
   const bool broker = member.role() == Role::kBroker;
-  PlannedStep step = DeleteStep(k8s::kPods, pod, broker ? "StopBroker" : "StopController", "");
+  PlannedStep step = DeleteStep(pod, broker ? "StopBroker" : "StopController", "");
   std::string& reason = step.description.reason;
   bool needs_permit = false;
   if (std::ranges::count(membership.fenced, member.id) > 0 && (broker || !cluster.spec.hibernated)) {
@@ -207,14 +197,14 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
 // Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes
 // it. For a controller, the operator first records it on the claim, and the controller is no longer a member
 // afterwards.
-std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membership& membership,
-                                  const LiveObjects& live) {
+std::vector<int32_t> RemovedNodes(const Membership& membership) {
   std::vector<int32_t> removed;
   for (const Member& member : membership.brokers()) {
     if (member.removal == Removal::kDone && !MayExist(member.copies)) removed.push_back(member.id);
   }
-  for (const auto& [id, member] : ReadClaims(cluster, live).controllers) {
-    if (member.removal == Removal::kDone && membership.IsLeaving(id) && !HasPod(cluster, live, id))
+  for (const auto& [id, node] : membership.nodes.by_id) {
+    if (resources::IsDedicated(id) && node.recorded && node.recorded->removal == Removal::kDone &&
+        membership.IsLeaving(id) && !node.pod.exists())
       removed.push_back(id);
   }
   return removed;
@@ -223,30 +213,29 @@ std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membersh
 }  // namespace
 
 std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
-                                   std::span<const PodState> pods, const Topology* topology,
-                                   resources::Addressing addressing) {
+                                   const Topology* topology, resources::Addressing addressing) {
   if (topology == nullptr || cluster.spec.hibernated) return {};
-  return ScalePlanner(cluster, membership, pods, *topology, addressing).Plan();
+  return ScalePlanner(cluster, membership, *topology, addressing).Plan();
 }
 
-PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
-                       const Topology* topology, int64_t now_ms) {
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
+                       int64_t now_ms) {
   PlannedSteps steps;
   for (const Member& member : membership.members) {
-    const OwnedObject* pod = member.runs ? nullptr : FindPod(cluster, live, member.id);
-    if (pod == nullptr || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster.meta)) continue;
-    steps.push_back(StopStep(cluster, membership, member, pod->meta, topology, now_ms));
+    const PodState& pod = membership.nodes[member.id].pod;
+    if (!member.runs && pod.owned && !pod.deleting)
+      steps.push_back(StopStep(cluster, membership, member, pod, topology, now_ms));
   }
   return steps;
 }
 
 PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                              const LiveObjects& live, const Topology* topology) {
+                              const Topology* topology) {
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return {};
   PlannedSteps steps;
-  for (const auto& [id, recorded] : ReadClaims(cluster, live).brokers) {
-    if (!MayExist(CopiesOf(cluster, recorded, topology))) continue;
-    const bool kept = recorded.removal == Removal::kDone && membership.Find(id) == nullptr;
+  for (const auto& [id, node] : membership.nodes.by_id) {
+    if (!node.recorded || !MayExist(node.copies)) continue;
+    const bool kept = node.recorded->removal == Removal::kDone && membership.Find(id) == nullptr;
     const bool verifies = membership.IsLeaving(id) && membership.Find(id)->runs && topology != nullptr &&
                           IsRemovable(*topology, NodeId(id));
     if (!kept && !verifies) continue;
@@ -258,14 +247,12 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
                     kept ? Obstacle::Long(text) : Obstacle::Brief(text),
                     kept ? Priority::kBackground : Priority::kForeground));
   }
-  for (const int32_t id : RemovedNodes(cluster, membership, live)) {
+  for (const int32_t id : RemovedNodes(membership)) {
     const char* reason = resources::IsDedicated(id)
                              ? "the claim's controller has left the quorum and has been removed"
                              : "its broker has been removed, and spec.storage.scaleDownPolicy is Delete";
-    for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, resources::RoleOf(id))) {
-      const OwnedObject* claim = FindClaim(cluster, live, volume.name, id);
-      if (claim != nullptr && !claim->meta.deleting())
-        steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, claim->meta, "DeleteClaim", reason));
+    for (const Claim& claim : membership.nodes[id].claims) {
+      if (claim.index >= 0 && !claim.deleting) steps.push_back(DeleteStep(claim, "DeleteClaim", reason));
     }
   }
   return steps;

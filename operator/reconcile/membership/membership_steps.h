@@ -6,37 +6,33 @@
 
 #include <cstdint>
 #include <map>
-#include <span>
 #include <string>
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
 // Returns the steps that cordon or uncordon brokers, change one voter and unregister removed brokers, in that
 // order. Every serving broker that is not being drained is uncordoned, even if another tool cordoned it.
-// `pods` is the result of NodePods(). The result is empty without a topology or if the Cluster is hibernated.
-PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
-                       std::span<const PodState> pods, const Topology* topology,
+//  The result is empty without a topology or if the Cluster is hibernated.
+PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
                        resources::Addressing addressing);
 
 // Returns the steps that delete the Pods of the members that should not run. Two kinds of stop need a restart
 // permit: that of a controller in the fence annotation, and that of a serving broker whose volumes are being
 // replaced. A broker in the fence annotation and the nodes of a hibernated Cluster stop without one, even if
 // partitions go offline. `now_ms` is the wall-clock time.
-PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
-                       const Topology* topology, int64_t now_ms);
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
+                       int64_t now_ms);
 
 // Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete. A step
 // explains each wait for a broker that may hold unverified tiered copies.
 PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& membership,
-                              const LiveObjects& live, const Topology* topology);
+                              const Topology* topology);
 
 // Explains the removal state of each member, by ID, for the steps that record that state on its claims.
 std::map<int32_t, std::string> RemovalReasons(const Membership& membership);

@@ -31,7 +31,7 @@ std::vector<int32_t> NextBrokersToStop(const std::vector<int32_t>& running, cons
 
 }  // namespace
 
-Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& live,
+Fencing ChooseFencedNodes(const ClusterResource& cluster, const Nodes& nodes,
                           std::span<const Member> members) {
   const std::string_view annotation = cluster.meta.Annotation(resources::kFenceAnnotation);
   const std::vector<int32_t> named = resources::ParseIds(annotation);
@@ -50,7 +50,7 @@ Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& liv
         "leader; fence at most {} of them",
         all - controllers.size(), all, max_fenced);
     // The controllers that are already stopped stay stopped.
-    std::erase_if(controllers, [&](int32_t id) { return HasPod(cluster, live, id); });
+    std::erase_if(controllers, [&](int32_t id) { return nodes[id].pod.exists(); });
     controllers.resize(std::min(controllers.size(), max_fenced));
   }
   DOHLE_CHECK(controllers.empty() || all - controllers.size() > all / 2);
@@ -58,14 +58,14 @@ Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& liv
   return fencing;
 }
 
-std::vector<int32_t> ChooseHibernatedNodes(const ClusterResource& cluster, const LiveObjects& live,
+std::vector<int32_t> ChooseHibernatedNodes(const ClusterResource& cluster, const Nodes& nodes,
                                            std::span<const Member> members, const Topology* topology) {
   if (!cluster.spec.hibernated) return {};
   std::vector<int32_t> stopped, brokers, controllers;
   for (const Member& member : members) {
-    (!HasPod(cluster, live, member.id) ? stopped
-     : member.role() == Role::kBroker  ? brokers
-                                       : controllers)
+    (!nodes[member.id].pod.exists()   ? stopped
+     : member.role() == Role::kBroker ? brokers
+                                      : controllers)
         .push_back(member.id);
   }
   // The controllers stop after all brokers, whose controlled shutdown needs the active controller. They then

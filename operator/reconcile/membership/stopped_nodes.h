@@ -9,7 +9,7 @@
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/resources/member.h"
 
 namespace dohle::reconcile {
@@ -21,13 +21,13 @@ struct Fencing {
 
 // Returns the nodes that the fence annotation stops. Its value "*" means all brokers. The dedicated
 // controllers always keep a majority. If the annotation names too many of them, no further one is stopped.
-Fencing ChooseFencedNodes(const ClusterResource& cluster, const LiveObjects& live,
+Fencing ChooseFencedNodes(const ClusterResource& cluster, const Nodes& nodes,
                           std::span<const resources::Member> members);
 
 // Returns the nodes that must be stopped by now if spec.hibernated is set. They stop in an order that keeps
 // the quorum available for as many controlled shutdowns as possible. `topology` is null if the cluster could
 // not be observed, and all brokers stop at once in that case.
-std::vector<int32_t> ChooseHibernatedNodes(const ClusterResource& cluster, const LiveObjects& live,
+std::vector<int32_t> ChooseHibernatedNodes(const ClusterResource& cluster, const Nodes& nodes,
                                            std::span<const resources::Member> members,
                                            const Topology* topology);
 

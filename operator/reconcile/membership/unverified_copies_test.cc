@@ -26,8 +26,8 @@ class UnverifiedCopiesTest : public testing::Test {
       const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
       steps =
           PlanMembers(cluster_, membership, SizedObjects(cluster_, membership, live_), live_, &*topology_);
-      steps = Concatenate(steps, PlanClaimRemoval(cluster_, membership, live_, &*topology_));
-      steps = Concatenate(steps, VolumeReplacementSteps(cluster_, membership, live_, &*topology_));
+      steps = Concatenate(steps, PlanClaimRemoval(cluster_, membership, &*topology_));
+      steps = Concatenate(steps, VolumeReplacementSteps(cluster_, membership, &*topology_));
       for (const PlannedStep& step : steps) {
         if (!step.runnable()) continue;
         if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);
@@ -61,11 +61,11 @@ TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
   for (const std::optional<int32_t> copies : {std::optional<int32_t>(), std::optional(2)}) {
     Report(copies);
     EXPECT_THAT(Settle(), testing::HasSubstr("has not reported that the object store has intact copies"));
-    EXPECT_TRUE(HasPod(cluster_, live_, 3));
+    EXPECT_TRUE(FindPod(cluster_, live_, 3) != nullptr);
   }
   Report(0);
   Settle();
-  EXPECT_FALSE(HasPod(cluster_, live_, 3));
+  EXPECT_FALSE(FindPod(cluster_, live_, 3) != nullptr);
   GoDown();
   topology_->brokers.pop_back();
   Settle();

@@ -18,12 +18,13 @@ class VolumeStepsTest : public testing::Test {
   std::string Plan(const std::string& storage, const Topology* topology = nullptr) {
     const ClusterResource cluster = TestCluster(R"({"storage":)" + storage + "}");
     const Membership membership = ComputeMembership(cluster, live_, nullptr);
-    const VolumeStates volume_states = FindVolumes(cluster, membership.members, live_, topology, kNowMs);
+    const VolumeStates volume_states =
+        FindVolumes(cluster, membership.members, membership.nodes, topology, kNowMs);
     std::vector<DesiredObject> desired = DesiredObjects(cluster, live_, {});
     SizeClaims(cluster, volume_states, &desired);
     const ObjectSteps objects = PlanObjects(cluster, desired, live_);
     ConcernSteps steps = ConcernsOf(objects);
-    for (const PendingRestart& remount : PlanRemounts(cluster, volume_states, live_, objects))
+    for (const PendingRestart& remount : PlanRemounts(volume_states, membership.nodes, objects))
       steps.restarts.push_back(RestartStep(remount));
     steps.growth = PlanVolumeGrowth(volume_states, desired);
     steps_ = InOrder(std::move(steps), desired);

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/reconcile/volumes/volume_trial.h"
@@ -47,22 +47,20 @@ std::string ClaimDeletionBlocker(const Member& member, bool has_pod, const Topol
   return DeletionBlocker(*topology, NodeId(member.id));
 }
 
-PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const LiveObjects& live,
+PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const Nodes& nodes,
                           const std::string& reason) {
-  DOHLE_CHECK(!member.runs && !HasPod(cluster, live, member.id));
+  DOHLE_CHECK(!member.runs && !nodes[member.id].pod.exists());
   const char* safety = member.role() == Role::kBroker ? "no partition depends on the old volume"
                                                       : "the controller has left the quorum";
   PlannedSteps steps;
-  for (const VolumeState& state : VolumesToReplace(cluster, member, live)) {
-    const OwnedObject* object = FindClaim(cluster, live, state.volume.name, member.id);
-    steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, object->meta, "DeleteClaim",
-                               fmt::format("{}, and {}", reason, safety)));
+  for (const VolumeState& state : VolumesToReplace(cluster, member, nodes)) {
+    steps.push_back(DeleteStep(state.claim, "DeleteClaim", fmt::format("{}, and {}", reason, safety)));
   }
   return steps;
 }
 
 PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
-                                     const std::string& reason, const LiveObjects& live,
+                                     const std::string& reason, const Nodes& nodes,
                                      const Topology* topology) {
   // The balance planner drains the broker and reports its progress.
   if (topology != nullptr && member.role() == Role::kBroker && member.runs &&
@@ -70,16 +68,16 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
     if (!MayExist(member.copies) || !StopBlocker(*topology, NodeId(member.id)).empty()) return {};
     return {WaitingReplacement(member.id, reason, std::string(kCopiesNotVerified))};
   }
-  std::string blocker = ClaimDeletionBlocker(member, HasPod(cluster, live, member.id), topology);
-  if (blocker.empty()) return DeleteClaims(cluster, member, live, reason);
+  std::string blocker = ClaimDeletionBlocker(member, nodes[member.id].pod.exists(), topology);
+  if (blocker.empty()) return DeleteClaims(cluster, member, nodes, reason);
   return {WaitingReplacement(member.id, reason, std::move(blocker))};
 }
 
 }  // namespace
 
-VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
-                                              const Membership& membership, Role role,
-                                              const Topology* topology, const StorageState* storage) {
+VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const Membership& membership,
+                                              Role role, const Topology* topology,
+                                              const StorageState* storage) {
   std::vector<VolumeReplacement> cases;
   std::vector<int32_t> ids;
   std::optional<int32_t> departing;
@@ -89,31 +87,34 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
       continue;
     }
     ids.push_back(member.id);
+    const Node& node = membership.nodes[member.id];
     VolumeReplacement replacement{.node = member.id, .new_bytes = 0, .copies = member.copies};
     // The only controller never gives up its volume, even while it is not a voter.
     replacement.in_progress =
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
-                              : membership.wanted_controllers > 1 && topology != nullptr &&
-                                    !IsVoter(*topology, NodeId(member.id));
-    const OwnedObject* pod = FindPod(cluster, live, member.id);
-    const bool down = topology != nullptr && !IsServing(*topology, NodeId(member.id)) &&
-                      (pod == nullptr || !ReadPodState(*pod).ready);
-    for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, live, nullptr, 0)) {
+                              : membership.wanted_controllers > 1 && topology != nullptr && !node.votes;
+    const bool down = topology != nullptr && !node.serving && !node.pod.ready;
+    for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, membership.nodes, nullptr, 0)) {
       replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
       replacement.down = replacement.down || (down && state.discarded);
       if (replacement.reason.empty()) replacement.reason = state.replacement_reason;
     }
     if (replacement.reason.empty()) continue;
-    replacement.checked = storage == nullptr || NewVolumesAreAvailable(cluster, member, live, *storage);
+    replacement.checked =
+        storage == nullptr || NewVolumesAreAvailable(cluster, member, membership.nodes, *storage);
     cases.push_back(std::move(replacement));
   }
   return PlanVolumeReplacements(std::move(cases), ids, topology,
                                 HoldReason(cluster, membership, role, topology), departing);
 }
 
-Removal NextReplacementState(const Member& member, bool has_pod, bool others_ready,
-                             const Topology* topology) {
-  const bool stopping = member.removal == Removal::kStopping;
+Removal NextReplacementState(const Member& member, const Membership& membership, const Topology* topology) {
+  if (membership.broker_replacement.down) return Removal::kStopping;
+  const bool stopping = member.removal == Removal::kStopping,
+             has_pod = membership.nodes[member.id].pod.exists();
+  const bool others_ready = std::ranges::all_of(membership.brokers(), [&](const Member& other) {
+    return other.id == member.id || membership.nodes[other.id].pod.ready;
+  });
   // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
   // broker is down too. A broker that still runs is not stopped without a check.
   if (topology == nullptr)
@@ -130,7 +131,7 @@ Removal NextReplacementState(const Member& member, bool has_pod, bool others_rea
 }
 
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                    const LiveObjects& live, const Topology* topology) {
+                                    const Topology* topology) {
   PlannedSteps steps;
   for (const Role role : {Role::kBroker, Role::kController}) {
     const VolumeReplacementPlan& plan = membership.replacement(role);
@@ -138,7 +139,7 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
       const Member* member = membership.Find(*plan.node);
       DOHLE_CHECK(member != nullptr);
       steps = Concatenate(std::move(steps),
-                          CurrentReplacementSteps(cluster, *member, plan.reason, live, topology));
+                          CurrentReplacementSteps(cluster, *member, plan.reason, membership.nodes, topology));
     }
     for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
       PlannedStep& step =

@@ -21,7 +21,6 @@
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
 
@@ -29,19 +28,18 @@ namespace dohle::reconcile {
 
 // Returns the plan for the volume replacements of the members with `role`. `membership` must already list
 // these members and those that are leaving. For `storage`, see ComputeMembership().
-VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
-                                              const Membership& membership, Role role,
-                                              const Topology* topology, const StorageState* storage);
+VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const Membership& membership,
+                                              Role role, const Topology* topology,
+                                              const StorageState* storage);
 
-// Returns the next removal state of the broker whose volumes are being replaced. `has_pod` is true if it has
-// a Pod, and `others_ready` is true if the Pods of all other brokers are ready.
-resources::Removal NextReplacementState(const resources::Member& member, bool has_pod, bool others_ready,
+// Returns the next removal state of the broker whose volumes are being replaced.
+resources::Removal NextReplacementState(const resources::Member& member, const Membership& membership,
                                         const Topology* topology);
 
 // Returns the steps for the current replacements and for the waiting ones. membership_steps.h cordons the
 // node, removes its vote and stops it, and balancing/balance_steps.h drains it.
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                    const LiveObjects& live, const Topology* topology);
+                                    const Topology* topology);
 
 // Returns the step that shows in status.plan that the replacement of the volumes of `node` is waiting.
 PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by);

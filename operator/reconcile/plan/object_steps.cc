@@ -9,7 +9,7 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/drift.h"
-#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -64,9 +64,9 @@ DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& p
 
 class ObjectPlanner {
  public:
-  ObjectPlanner(const ClusterResource& cluster, const LiveObjects& live,
+  ObjectPlanner(const ClusterResource& cluster, const LiveObjects& live, const Nodes& nodes,
                 const std::map<int32_t, std::string>& removal_reasons)
-      : cluster_(cluster), live_(live), removal_reasons_(removal_reasons) {}
+      : cluster_(cluster), live_(live), nodes_(nodes), removal_reasons_(removal_reasons) {}
 
   ObjectSteps Plan(const std::vector<DesiredObject>& desired) {
     for (const DesiredObject& object : desired) PlanObject(object);
@@ -80,6 +80,12 @@ class ObjectPlanner {
     return steps_.updates.emplace_back(ApplyStep(desired, std::move(reason)));
   }
 
+  bool IsDeletedUnderPod(const ObjectKey& key) const {
+    const Claim* claim =
+        key.resource == k8s::kPersistentVolumeClaims ? nodes_.FindClaim(key.name.name) : nullptr;
+    return claim != nullptr && claim->deleted_under_pod;
+  }
+
   void PlanObject(const DesiredObject& desired) {
     const ObjectKey key = KeyOf(desired);
     wanted_.insert({key.resource.plural, key.name});
@@ -90,8 +96,7 @@ class ObjectPlanner {
       Apply(desired, "the Cluster needs the object").obstacle = Obstacle::NeedsUser(fmt::format(
           "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
           desired.resource.kind));
-    } else if (object->meta.deleting() && !(key.resource == k8s::kPersistentVolumeClaims &&
-                                            IsDeletedUnderPod(cluster_, live_, *object))) {
+    } else if (object->meta.deleting() && !IsDeletedUnderPod(key)) {
       Apply(desired, "the object must be recreated").obstacle =
           Obstacle::Brief("the old object is still being deleted");
     } else if (desired.resource == k8s::kPods) {
@@ -166,6 +171,7 @@ class ObjectPlanner {
 
   const ClusterResource& cluster_;
   const LiveObjects& live_;
+  const Nodes& nodes_;
   const std::map<int32_t, std::string>& removal_reasons_;
   std::set<std::pair<std::string_view, k8s::ObjectName>> wanted_;
   ObjectSteps steps_;
@@ -180,8 +186,9 @@ const OwnedObject* FindRecord(const ClusterResource& cluster, const LiveObjects&
 }  // namespace
 
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
-                        const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons) {
-  return ObjectPlanner(cluster, live, removal_reasons).Plan(desired);
+                        const LiveObjects& live, const Nodes& nodes,
+                        const std::map<int32_t, std::string>& removal_reasons) {
+  return ObjectPlanner(cluster, live, nodes, removal_reasons).Plan(desired);
 }
 
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {

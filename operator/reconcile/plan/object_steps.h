@@ -27,7 +27,8 @@ struct ObjectSteps {
 // routes, ConfigMaps and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the
 // removal annotation of its claims changes.
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
-                        const LiveObjects& live, const std::map<int32_t, std::string>& removal_reasons = {});
+                        const LiveObjects& live, const Nodes& nodes,
+                        const std::map<int32_t, std::string>& removal_reasons = {});
 
 // Returns the step that applies `desired`. The step waits if `desired.blocked_by` is set.
 // ApplyObject::creates is false, so the caller must set it if the object does not exist yet.

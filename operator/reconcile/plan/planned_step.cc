@@ -62,6 +62,16 @@ PlannedStep DeleteStep(const k8s::Resource& resource, const k8s::ObjectMeta& met
   return {{std::move(action), ObjectText(key), std::move(reason)}, DeleteObject{key, meta.uid}};
 }
 
+PlannedStep DeleteStep(const PodState& pod, std::string action, std::string reason) {
+  return {{std::move(action), ObjectText(PodKey(pod)), std::move(reason)},
+          DeleteObject{PodKey(pod), pod.uid}};
+}
+
+PlannedStep DeleteStep(const Claim& claim, std::string action, std::string reason) {
+  return {{std::move(action), ObjectText(ClaimKey(claim)), std::move(reason)},
+          DeleteObject{ClaimKey(claim), claim.uid}};
+}
+
 PlannedStep RestartStep(PendingRestart restart) {
   DOHLE_CHECK(restart.action.pod.key.resource == k8s::kPods);
   const char* action =

@@ -16,6 +16,7 @@
 
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/resources/desired_object.h"
 
 namespace dohle::reconcile {
@@ -28,6 +29,10 @@ struct ObjectKey {
 };
 
 ObjectKey KeyOf(const resources::DesiredObject& object);
+inline ObjectKey PodKey(const PodState& pod) { return {k8s::kPods, {pod.ns, pod.name}}; }
+inline ObjectKey ClaimKey(const Claim& claim) {
+  return {k8s::kPersistentVolumeClaims, {claim.ns, claim.name}};
+}
 
 // Creates or updates an object with server-side apply.
 struct ApplyObject {
@@ -156,6 +161,8 @@ std::string ObjectText(const ClusterResource& cluster);
 // Returns a step that deletes the existing object `meta`. `action` and `reason` describe the step.
 PlannedStep DeleteStep(const k8s::Resource& resource, const k8s::ObjectMeta& meta, std::string action,
                        std::string reason);
+PlannedStep DeleteStep(const PodState& pod, std::string action, std::string reason);
+PlannedStep DeleteStep(const Claim& claim, std::string action, std::string reason);
 
 // A restart that a node needs. The rolling restart decides when it happens (see rolling/roll_steps.h).
 struct PendingRestart {

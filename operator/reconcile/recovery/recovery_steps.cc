@@ -6,10 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
-#include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod.h"
 
@@ -67,9 +64,9 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
 }
 
 // The ordinary update of a Pod waits while that Pod needs a restart, so this step patches only the annotation.
-PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request) {
-  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name)};
-  pod.body["metadata"]["uid"] = meta.uid;
+PlannedStep DeliveryStep(const PodState& state, const std::string& request) {
+  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, PodKey(state).name)};
+  pod.body["metadata"]["uid"] = state.uid;
   SetRequest(request, &pod);
   PlannedStep step = ApplyStep(pod, "the node must learn of the recovery of the metadata quorum");
   std::get<ApplyObject>(step.action).patches = true;
@@ -78,12 +75,12 @@ PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request
 
 // A survivor that is only a broker needs a Pod with the controller role, and the dedicated controllers need Pods
 // that look for the leader among the brokers. The survivor comes last, because its start ends the recovery.
-PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, const LiveObjects& live) {
-  const OwnedObject* own = FindPod(cluster, live, survivor);
-  if (own == nullptr || ReadPodState(*own).controller || own->meta.deleting()) return {};
+PlannedSteps RoleChangeSteps(int32_t survivor, const Nodes& nodes) {
+  const PodState& own = nodes[survivor].pod;
+  if (!own.exists() || own.controller || own.deleting) return {};
   const std::string reason = fmt::format("broker {} must lead the metadata quorum for a while", survivor);
-  PlannedStep last = DeleteStep(k8s::kPods, own->meta, kRecoverAction, reason);
-  if (HasTerminatingClaim(cluster, live, survivor)) {
+  PlannedStep last = DeleteStep(own, kRecoverAction, reason);
+  if (nodes[survivor].has_terminating_claim()) {
     last.obstacle = Obstacle::NeedsUser(
         "a claim of this Pod is being deleted, so a new Pod would lose the metadata; set the reclaim policy "
         "of its PersistentVolume to Retain, and bind that volume to a new claim",
@@ -91,10 +88,9 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
     return {std::move(last)};
   }
   PlannedSteps steps;
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (resources::IsDedicated(NodeOf(pod->meta)) && !pod->meta.deleting() &&
-        BelongsToCluster(pod->meta, cluster.meta))
-      steps.push_back(DeleteStep(k8s::kPods, pod->meta, kRecoverAction, reason));
+  for (const auto& [id, node] : nodes.by_id) {
+    if (resources::IsDedicated(id) && node.pod.owned && !node.pod.deleting)
+      steps.push_back(DeleteStep(node.pod, kRecoverAction, reason));
   }
   steps.push_back(std::move(last));
   return steps;
@@ -102,11 +98,10 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
 
 }  // namespace
 
-int64_t KnownGeneration(const LiveObjects& live, const Topology* topology) {
+int64_t KnownGeneration(const Nodes& nodes, const Topology* topology) {
   int64_t generation = topology == nullptr ? 0 : recovery::GenerationOf(topology->quorum.high_watermark);
-  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (const auto recorded =
-            recovery::ParseRequest(claim->meta.Annotation(resources::kQuorumRecoveryAnnotation)))
+  for (const Claim* claim : nodes.AllClaims()) {
+    if (const auto recorded = recovery::ParseRequest(claim->recovery_request))
       generation = std::max(generation, recorded->generation);
   }
   return generation;
@@ -126,15 +121,13 @@ void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>*
   }
 }
 
-PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
-                           const LiveObjects& live) {
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster, const Nodes& nodes) {
   PlannedSteps steps;
-  if (state.request) steps = RoleChangeSteps(state.request->survivor, cluster, live);
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (!BelongsToCluster(pod->meta, cluster.meta) || ChangesObject(steps, {k8s::kPods, name})) continue;
-    const std::string request = RequestFor(state, NodeOf(pod->meta));
-    if (pod->meta.Annotation(resources::kQuorumRecoveryAnnotation) != request && !pod->meta.deleting())
-      steps.push_back(DeliveryStep(pod->meta, request));
+  if (state.request) steps = RoleChangeSteps(state.request->survivor, nodes);
+  for (const auto& [id, node] : nodes.by_id) {
+    if (!node.pod.owned || node.pod.deleting || ChangesObject(steps, PodKey(node.pod))) continue;
+    if (const std::string request = RequestFor(state, id); node.pod.recovery_request != request)
+      steps.push_back(DeliveryStep(node.pod, request));
   }
   if (state.request || !state.status.plan.empty()) steps.push_back(RecoveryStatusStep(state, cluster));
   if (state.metadata_lost) steps.push_back(LostMetadataStep(cluster));

@@ -19,7 +19,7 @@ inline constexpr std::string_view kReasonAllVolumesLost = "AllVolumesLost";
 
 // Returns the generation of the last finished recovery, as the claims record it or the quorum shows it. Unlike
 // the status, both outlive the Cluster resource. `topology` may be null.
-int64_t KnownGeneration(const LiveObjects& live, const Topology* topology);
+int64_t KnownGeneration(const Nodes& nodes, const Topology* topology);
 
 // Gives the brokers the controller role if the survivor is a broker. After the recovery, the ordinary switch to
 // dedicated controllers takes the role away again (see membership.h).
@@ -30,7 +30,6 @@ void LetSurvivorVote(const RecoveryState& state, Membership* membership);
 void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>* desired);
 
 // Returns the steps that report the recovery and deliver its requests.
-PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
-                           const LiveObjects& live);
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster, const Nodes& nodes);
 
 }  // namespace dohle::reconcile

@@ -26,7 +26,7 @@ class ControllerRollTest : public testing::Test {
   std::string Plan(const Topology* topology, const std::string& hold = "", const std::string& pause = "") {
     const Membership membership = ComputeMembership(cluster_, live_, topology);
     const ObjectSteps objects = PlanObjects(cluster_, DesiredObjects(cluster_, membership, live_, {}), live_);
-    std::vector<PodState> pods = NodePods(cluster_, membership, live_);
+    std::vector<PodState> pods = NodePods(membership);
     for (PodState& pod : pods) {
       if (const auto pod_override = pod_states_.find(pod.id.value()); pod_override != pod_states_.end()) {
         pod.ready = false;

@@ -7,7 +7,6 @@
 #include "operator/api/encode.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/object_steps.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/resources/object_storage_config.h"
 #include "operator/resources/pod_parts.h"
@@ -20,8 +19,6 @@ namespace {
 constexpr const char* kProvenSpec = "spec";
 constexpr const char* kProvenNodes = "nodes";  // The nodes that ran with the proven spec.
 constexpr const char* kTarget = "target";      // The digest of the latest spec.
-// On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
-constexpr const char* kWithheldAnnotation = "dohle.dev/withheld-revision";
 
 // The times for which a Pod may be unready or unschedulable before its revision is suspected.
 constexpr int64_t kStartPatienceMs = 120'000;
@@ -32,9 +29,8 @@ std::string SettingsOf(const DesiredObject& pod) {
   return pod.body["metadata"]["annotations"].value(std::string(resources::kPodSettingsAnnotation), "");
 }
 
-bool HasSettingsOf(const OwnedObject& pod, const DesiredObject& desired) {
-  return resources::ChangesSince(pod.meta.Annotation(resources::kPodSettingsAnnotation),
-                                 k8s::ReadJson(SettingsOf(desired))) == "";
+bool HasSettingsOf(const PodState& pod, const DesiredObject& desired) {
+  return resources::ChangesSince(pod.settings, k8s::ReadJson(SettingsOf(desired))) == "";
 }
 
 }  // namespace
@@ -54,7 +50,7 @@ bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const Po
 ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership& membership,
                                const LiveObjects& live, const resources::Options& options)
     : cluster_(cluster), membership_(membership), live_(live), options_(options) {
-  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  const std::vector<PodState> pods = NodePods(membership);
   api::ClusterSpec spec = cluster.spec;
   spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
   spec.hibernated = spec.paused = false;
@@ -86,7 +82,7 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   if (!spec.controllers.dedicated() || !cluster_.spec.controllers.dedicated())
     spec.controllers = cluster_.spec.controllers;
   // Topics may already be tiered, and a failing object store keeps no node from starting.
-  if (!spec.object_storage && !HasPod(cluster_, live_, id)) {
+  if (!spec.object_storage && !membership_.nodes[id].pod.exists()) {
     spec.object_storage = cluster_.spec.object_storage;
     if (!resources::CheckArchiveDirectory(spec, options_).empty()) {
       spec.pod_template = cluster_.spec.pod_template;
@@ -95,8 +91,9 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   }
   // The node may already have written to a volume that was added since.
   for (const api::StorageVolume& volume : cluster_.spec.storage.volumes) {
-    const OwnedObject* claim = FindClaim(cluster_, live_, volume.name, id);
-    if (claim != nullptr && !IsUnbound(*claim) &&
+    const Claim* claim =
+        membership_.nodes.FindClaim(resources::ClaimName(volume.name, cluster_.meta.name.name, id));
+    if (claim != nullptr && !claim->unbound &&
         std::ranges::count(spec.storage.volumes, volume.name, &api::StorageVolume::name) == 0)
       spec.storage.volumes.push_back(volume);
   }
@@ -116,7 +113,7 @@ void ProvenRevision::RestorePod(DesiredObject* pod, std::vector<DesiredObject>* 
     maps->push_back(*std::ranges::find(objects, properties, &KeyOf));
     alternatives_[pod_key.name] = !pod->blocked_by ? std::make_shared<const k8s::Json>(pod->body) : nullptr;
     *pod = old;
-    pod->body["metadata"]["annotations"][kWithheldAnnotation] = resources::Digest(wanted_);
+    pod->body["metadata"]["annotations"][std::string(kWithheldAnnotation)] = resources::Digest(wanted_);
     return;
   }
 }
@@ -129,8 +126,8 @@ void ProvenRevision::RestorePods(std::vector<DesiredObject>* desired) {
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPods || NodeOf(object) < 0) continue;
     const k8s::ObjectName name = KeyOf(object).name;
-    if (const OwnedObject* pod = FindLive(live_, k8s::kPods, name)) {
-      (HasSettingsOf(*pod, object) ? updated_ : outdated_).push_back(ReadPodState(*pod));
+    if (const PodState& pod = membership_.nodes[NodeOf(object)].pod; pod.exists()) {
+      (HasSettingsOf(pod, object) ? updated_ : outdated_).push_back(pod);
     } else if (proven_ && !record_.contains(name.name) &&
                std::ranges::count(resources::ParseIds(record_.at(kProvenNodes)), NodeOf(object)) > 0) {
       RestorePod(&object, &maps);
@@ -146,13 +143,11 @@ std::set<int32_t> ProvenRevision::KeptNodes(int64_t now_ms) const {
   std::set<int32_t> kept;
   if (!proven_) return kept;
   for (const PodState& pod : outdated_) {
-    const OwnedObject& object = *FindLive(live_, k8s::kPods, {cluster_.meta.name.ns, pod.name});
-    const bool recreated = object.meta.Annotation(kWithheldAnnotation) == resources::Digest(wanted_);
+    const bool recreated = pod.withheld_revision == resources::Digest(wanted_);
     if (!KeepsProvenRevision(pod, recreated, updated_, now_ms)) continue;
     // A Pod with an earlier, faulty revision has nothing to lose.
     const std::vector<DesiredObject> objects = ProvenObjects(pod.id.value(), false);
-    if (recreated ||
-        HasSettingsOf(object, *std::ranges::find(objects, ObjectKey{k8s::kPods, object.meta.name}, &KeyOf)))
+    if (recreated || HasSettingsOf(pod, *std::ranges::find(objects, PodKey(pod), &KeyOf)))
       kept.insert(pod.id.value());
   }
   return kept;
@@ -171,9 +166,9 @@ std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, cons
   if (next.empty()) return next;
   // A user who changes a stopped Cluster expects it to start with that change, and no client can be harmed.
   if (std::exchange(next[kTarget], target) != target && running == 0) return {{kTarget, target}};
-  for (const auto& [name, pod] : ObjectsOfKind(live_, k8s::kPods)) {
-    const auto entry = next.find(name.name);
-    if (entry != next.end() && entry->second != pod->meta.uid) next.erase(entry);
+  for (const auto& [id, node] : membership_.nodes.by_id) {
+    const auto entry = next.find(node.pod.name);
+    if (entry != next.end() && entry->second != node.pod.uid) next.erase(entry);
   }
   for (const PlannedStep& step : plan) {
     const RestartNode* restart = step.restart();

@@ -48,10 +48,6 @@ const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& li
 const OwnedObject* FindClaim(const ClusterResource& cluster, const LiveObjects& live, std::string_view volume,
                              int32_t id);
 
-inline bool HasPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  return FindPod(cluster, live, id) != nullptr;
-}
-
 // These return the ID of the node that a Pod or claim belongs to. They return -1 if its labels name no node,
 // or name an ID that the operator could not have assigned to a node of that role.
 int32_t NodeOf(const k8s::ObjectMeta& meta);

@@ -11,6 +11,7 @@
 #include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod.h"
 #include "operator/resources/pod_settings.h"
 #include "operator/resources/secrets.h"
 
@@ -136,7 +137,8 @@ void ReadPodSecurity(const OwnedObject& pod, PodState& state) {
   state.plaintext_listener = security.plaintext_listener;
   const std::string secret = resources::NodeSecretName(pod.meta.Label(resources::kClusterLabel));
   for (const Json& volume : k8s::FindList(*pod.body, "spec.volumes"))
-    state.has_certificates = state.has_certificates || FindString(volume, "secret.secretName") == secret;
+    state.secrets.push_back(FindString(volume, "secret.secretName"));
+  state.has_certificates = std::ranges::count(state.secrets, secret) > 0;
 }
 
 PodState Read(const OwnedObject& pod) {
@@ -145,8 +147,11 @@ PodState Read(const OwnedObject& pod) {
   state.id = NodeId(NodeOf(pod.meta));
   state.name = pod.meta.name.name;
   state.uid = pod.meta.uid;
-  state.template_digest =
-      resources::RecordedPodTemplate(pod.meta.Annotation(resources::kPodSettingsAnnotation));
+  state.ns = pod.meta.name.ns;
+  state.settings = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  state.withheld_revision = pod.meta.Annotation(kWithheldAnnotation);
+  state.recovery_request = pod.meta.Annotation(resources::kQuorumRecoveryAnnotation);
+  state.template_digest = resources::RecordedPodTemplate(state.settings);
   ReadPodSecurity(pod, state);
   state.node = FindString(body, "spec.nodeName");
   state.pod_ip = FindString(body, "status.podIP");
@@ -162,7 +167,7 @@ PodState Read(const OwnedObject& pod) {
                                    [](const Json& port) { return FindString(port, "name") == "controller"; });
   }
   state.phase = FindString(body, "status.phase", "Unknown");
-  state.started_ms = pod.meta.creation_time_ms;
+  state.started_ms = state.created_ms = pod.meta.creation_time_ms;
   state.deleting = pod.meta.deleting();
   state.deletion_time_ms = pod.meta.deletion_time_ms.value_or(0);
   for (const Json& condition : k8s::FindList(body, "status.conditions")) {
@@ -183,6 +188,9 @@ PodState Read(const OwnedObject& pod) {
   for (const Json& container : k8s::FindList(body, "status.containerStatuses")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
     state.started = state.started || FindBool(container, "started", false);
+    state.container_running = Find(container, "state.running") != nullptr;
+    state.termination_message = FindString(container, "state.terminated.message",
+                                           FindString(container, "lastState.terminated.message"));
     ReadMemoryKill(container, memory_limit, state);
     // While the container is terminated, lastState describes the exit before the latest one.
     state.exit_code = FindInt(container, "state.terminated.exitCode",

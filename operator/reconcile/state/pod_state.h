@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "lib/base/ids.h"
 #include "operator/reconcile/state/live_objects.h"
@@ -13,6 +15,9 @@ namespace dohle::reconcile {
 // These exit codes are defined in broker/broker_process.cc. Only the second is evidence of a failed disk.
 inline constexpr int64_t kDamagedDataExitCode = 3;
 inline constexpr int64_t kDiskFailureExitCode = 4;
+
+// On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
+inline constexpr std::string_view kWithheldAnnotation = "dohle.dev/withheld-revision";
 
 // All times are wall-clock times in milliseconds since the Unix epoch.
 struct PodState {
@@ -50,7 +55,16 @@ struct PodState {
   int64_t out_of_memory_ms = 0;
   // True if Kubernetes has marked the Pod as not ready because its kubelet has stopped reporting.
   bool kubelet_silent = false;
+  std::string ns;
+  bool owned = false;  // True if the Pod belongs to the Cluster. Only LivePods() sets it.
+  int64_t created_ms = 0;
+  bool container_running = false;
+  std::string termination_message;   // The message of the broker container's last exit.
+  std::vector<std::string> secrets;  // The Secrets that the Pod mounts.
+  std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
+  std::string withheld_revision, recovery_request;  // The values of these annotations.
 
+  bool exists() const { return !name.empty(); }
   resources::Role role() const { return resources::RoleOf(id.value()); }
 };
 

@@ -149,13 +149,6 @@ api::TieredBytes SumTieredBytes(const TieringReports& reports, const Topology* t
   return sum;
 }
 
-bool MountsSecret(const k8s::Json& pod, const std::string& secret) {
-  for (const k8s::Json& volume : k8s::FindList(pod, "spec.volumes")) {
-    if (k8s::FindString(volume, "secret.secretName") == secret) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 std::string InTermsOfSpec(const std::string& message) {
@@ -197,19 +190,19 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
 }
 
 PlannedSteps PlanObjectStorage(const ClusterResource& cluster, const ObjectStorageReport& report,
-                               const LiveObjects& live, std::vector<DesiredObject>* desired) {
+                               const Nodes& nodes, std::vector<DesiredObject>* desired) {
   const bool removal_begins = report.reason == kReasonRemovingObjectStorage && cluster.spec.object_storage;
   // The spec in effect follows the condition only in the next pass, and no Pod may restart with the old one.
   const bool removal_ends =
       report.ready == false && !cluster.omitted_object_storage.empty() && !cluster.spec.object_storage;
   const std::string undecided = "the operator is checking whether a topic is tiered";
   for (DesiredObject& object : *desired) {
-    const OwnedObject* pod =
-        object.resource == k8s::kPods ? FindLive(live, k8s::kPods, KeyOf(object).name) : nullptr;
-    if (pod == nullptr) continue;
+    if (object.resource != k8s::kPods) continue;
+    const PodState& pod = nodes[NodeOf(object)].pod;
+    if (!pod.exists()) continue;
     if (removal_begins || removal_ends) object.blocked_by = undecided;
     for (const auto& [secret, problem] : report.secrets) {
-      if (!MountsSecret(*pod->body, secret)) object.blocked_by = problem;
+      if (std::ranges::count(pod.secrets, secret) == 0) object.blocked_by = problem;
     }
   }
   if (!removal_begins) return {};

@@ -48,6 +48,6 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
 // because a node serves its local records without the store. Returns a waiting step if a removal is about to
 // begin.
 PlannedSteps PlanObjectStorage(const ClusterResource& cluster, const ObjectStorageReport& report,
-                               const LiveObjects& live, std::vector<DesiredObject>* desired);
+                               const Nodes& nodes, std::vector<DesiredObject>* desired);
 
 }  // namespace dohle::reconcile

@@ -11,8 +11,6 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/ownership/finalizers.h"
-#include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/heal_safety.h"
 #include "operator/resources/node_text.h"
 
@@ -30,9 +28,9 @@ std::string PolicyOf(const OwnedObject& volume) {
   return FindString(*volume.body, "spec.persistentVolumeReclaimPolicy");
 }
 
-const OwnedObject* RetainedVolumeOf(const StorageState& storage, const OwnedObject& claim) {
+const OwnedObject* RetainedVolumeOf(const StorageState& storage, const Claim& claim) {
   for (const OwnedObject& volume : storage.retained) {
-    if (volume.meta.name.name == FindString(*claim.body, "spec.volumeName")) return &volume;
+    if (volume.meta.name.name == claim.volume_name) return &volume;
   }
   return nullptr;
 }
@@ -53,27 +51,20 @@ Json PolicyPatch(std::string_view policy, Json owner, Json previous_policy) {
   return patch;
 }
 
-bool HasReadyPod(const StorageInput& input, int32_t id) {
-  const OwnedObject* pod = FindPod(input.cluster, input.live, id);
-  return pod != nullptr && ReadPodState(*pod).ready;
-}
-
 // The topology can lag behind the Pods, so all other nodes must also be ready.
 bool IsDispensable(const StorageInput& input, int32_t id) {
   return input.topology != nullptr && WipeBlocker(*input.topology, NodeId(id), WipeScope::kBroker).empty() &&
+         input.nodes[id].copies != resources::UnverifiedCopies::kPossible &&
          std::ranges::all_of(input.members, [&](const resources::Member& other) {
-           return other.id == id ? other.copies != resources::UnverifiedCopies::kPossible
-                                 : HasReadyPod(input, other.id);
+           return other.id == id || input.nodes[other.id].pod.ready;
          });
 }
 
 // Healing, or a user, deletes the claim of a broken volume on purpose, and that volume must not come back.
 bool HasBrokenVolume(const StorageInput& input, int32_t id) {
-  if (const OwnedObject* object = FindPod(input.cluster, input.live, id)) {
-    const PodState& pod = ReadPodState(*object);
-    if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
-      return true;
-  }
+  const PodState& pod = input.nodes[id].pod;
+  if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
+    return true;
   const BrokerInfo* broker = input.topology == nullptr ? nullptr : FindBroker(*input.topology, NodeId(id));
   // A directory that is merely full still reports its size.
   return broker != nullptr && std::ranges::any_of(broker->log_dirs, [](const LogDirInfo& dir) {
@@ -81,7 +72,7 @@ bool HasBrokenVolume(const StorageInput& input, int32_t id) {
          });
 }
 
-PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const OwnedObject& claim) {
+PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& claim) {
   const std::string& cluster = input.cluster.meta.name.name;
   const std::string advice =
       RetainedVolumeOf(input.storage, claim) != nullptr
@@ -97,7 +88,7 @@ PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const OwnedOb
           fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
                       "other nodes and then replaces the volume; see `kubectl dohle plan {}`. "
                       "Restarts, evictions and hibernation wait until then. {}",
-                      claim.meta.name.name, resources::PodName(cluster, id), cluster, advice),
+                      claim.name, resources::PodName(cluster, id), cluster, advice),
           kReasonClaimDeleted));
 }
 
@@ -113,71 +104,64 @@ void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredO
 }
 
 // Returns the step that retains the volume of the deleted `claim`, if that is possible and still necessary.
-std::optional<PlannedStep> RetainVolume(const StorageInput& input, const OwnedObject& claim) {
-  const auto volume = input.storage.endangered.find(claim.meta.uid);
+std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& claim) {
+  const auto volume = input.storage.endangered.find(claim.uid);
   if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
   // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
   // The annotation without the label records that decision, because the evidence disappears with the Pod.
   if (PolicyOf(volume->second) == "Retain" &&
       !volume->second.meta.Annotation(kPreviousPolicyAnnotation).empty())
     return std::nullopt;
-  const int32_t id = NodeOf(claim.meta);
+  const int32_t id = claim.node;
   const bool broken = HasBrokenVolume(input, id);
   if (broken && IsDispensable(input, id)) return std::nullopt;
-  const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.live));
+  const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
   return PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
-                     fmt::format("claim {} was deleted while it is in use", claim.meta.name.name));
+                     fmt::format("claim {} was deleted while it is in use", claim.name));
 }
 
 // The record of a broker's unverified copies ends with its claims, so their volume must stay retained afterwards.
-std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, const OwnedObject& claim) {
-  const auto member = std::ranges::find(input.members, NodeOf(claim.meta), &resources::Member::id);
+std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, const Claim& claim) {
   const OwnedObject* volume = RetainedVolumeOf(input.storage, claim);
-  if (member == input.members.end() || member->copies != resources::UnverifiedCopies::kPossible ||
-      volume == nullptr || volume->meta.Annotation(kPreviousPolicyAnnotation) != "Delete")
+  if (input.nodes[claim.node].copies != resources::UnverifiedCopies::kPossible || volume == nullptr ||
+      volume->meta.Annotation(kPreviousPolicyAnnotation) != "Delete")
     return std::nullopt;
-  return PatchVolume(*volume, PolicyPatch("Retain", RetainedVolumeOwner(input.cluster, input.live), "Retain"),
-                     "RetainVolume",
-                     "the volume may hold tiered records that are not verified, so it stays retained");
+  return PatchVolume(
+      *volume, PolicyPatch("Retain", RetainedVolumeOwner(input.cluster, input.nodes), "Retain"),
+      "RetainVolume", "the volume may hold tiered records that are not verified, so it stays retained");
 }
 
 // Returns true if the deleted `claim` may hold data that the Cluster would use.
-bool IsNeeded(const StorageInput& input, const OwnedObject& claim,
-              const std::vector<DesiredObject>& desired) {
-  const ObjectKey key{k8s::kPersistentVolumeClaims, claim.meta.name};
-  const bool has_volume = !FindString(*claim.body, "spec.volumeName").empty() &&
-                          FindString(*claim.body, "status.phase") != "Lost";
-  const bool was_used = !RetainedVolumeOwner(input.cluster, input.live).empty() ||
-                        claim.meta.Annotation(kAdoptedAnnotation) == "true";
-  return has_volume && was_used &&
-         std::ranges::any_of(desired, [&](const DesiredObject& object) { return KeyOf(object) == key; });
+bool IsNeeded(const StorageInput& input, const Claim& claim, const std::vector<DesiredObject>& desired) {
+  const bool was_used = claim.adopted || !RetainedVolumeOwner(input.cluster, input.nodes).empty();
+  return !claim.volume_name.empty() && !claim.lost && was_used &&
+         std::ranges::count(desired, ClaimKey(claim), &KeyOf) > 0;
 }
 
 // Returns why the end of the deleted `claim` erases no data that should stay, or "" if it may do that.
-std::string ReleaseReason(const StorageInput& input, const OwnedObject& claim) {
-  const auto endangered = input.storage.endangered.find(claim.meta.uid);
+std::string ReleaseReason(const StorageInput& input, const Claim& claim) {
+  const auto endangered = input.storage.endangered.find(claim.uid);
   const OwnedObject* volume = endangered != input.storage.endangered.end()
                                   ? &endangered->second
                                   : RetainedVolumeOf(input.storage, claim);
   if (volume != nullptr && volume->meta.deleting()) return "its PersistentVolume was deleted too";
   if (volume != nullptr && PolicyOf(*volume) == "Retain") return "its volume is retained";
-  return IsDispensable(input, NodeOf(claim.meta)) ? "the other nodes have all of its data" : "";
+  return IsDispensable(input, claim.node) ? "the other nodes have all of its data" : "";
 }
 
 // Returns the next step for a deleted `claim` that only the finalizer keeps.
-PlannedStep FinishDeletion(const StorageInput& input, const OwnedObject& claim,
+PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim,
                            const std::vector<DesiredObject>& desired) {
-  DOHLE_CHECK(claim.meta.deleting() && claim.meta.HasFinalizer(kClaimFinalizer));
+  DOHLE_CHECK(claim.deleting && claim.has_finalizer);
   std::string reason = "the Cluster needs no data from it";
   if (IsNeeded(input, claim, desired)) {
     if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
     if (std::optional<PlannedStep> retain = RetainUnverifiedCopies(input, claim)) return *std::move(retain);
     reason = ReleaseReason(input, claim);
   }
-  const std::string& name = claim.meta.name.name;
+  const std::string& name = claim.name;
   if (!reason.empty()) {
-    return DeleteStep(k8s::kPersistentVolumeClaims, claim.meta, "ReleaseClaim",
-                      fmt::format("claim {} was deleted, and {}", name, reason));
+    return DeleteStep(claim, "ReleaseClaim", fmt::format("claim {} was deleted, and {}", name, reason));
   }
   const bool forbidden = input.storage.observed && !input.storage.reads_volumes;
   const std::string obstacle = fmt::format(
@@ -188,14 +172,13 @@ PlannedStep FinishDeletion(const StorageInput& input, const OwnedObject& claim,
           ? "may not retain its PersistentVolume. Set the chart's value rbac.retainVolumes, or reattach the "
             "volume by hand, as docs/how-to/recover.md describes"
           : "has yet to retain its PersistentVolume");
-  const ObjectKey key{k8s::kPersistentVolumeClaims, claim.meta.name};
-  return BlockedStep({"KeepClaim", ObjectText(key), "the volume may hold a last copy"},
+  return BlockedStep({"KeepClaim", ObjectText(ClaimKey(claim)), "the volume may hold a last copy"},
                      Obstacle::NeedsUser(obstacle, kReasonClaimDeleted));
 }
 
 // Decides whether the missing `claim` gets a new volume or its retained one.
 void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
-  if (!input.storage.observed && !RetainedVolumeOwner(input.cluster, input.live).empty())
+  if (!input.storage.observed && !RetainedVolumeOwner(input.cluster, input.nodes).empty())
     claim->blocked_by = "the operator must first check whether the claim's previous volume still exists";
   const OwnedObject* latest = nullptr;
   for (const OwnedObject& volume : input.storage.retained) {
@@ -212,52 +195,53 @@ void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
 
 // Reattaches or releases a retained volume once its claim has a successor.
 void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedSteps* steps) {
-  const k8s::ObjectName name{input.cluster.meta.name.ns, FindString(*volume.body, "spec.claimRef.name")};
-  const OwnedObject* claim = FindLive(input.live, k8s::kPersistentVolumeClaims, name);
-  if (claim == nullptr || claim->meta.deleting()) return;
-  const bool reattached = FindString(*claim->body, "spec.volumeName") == volume.meta.name.name;
-  if (reattached && FindString(*volume.body, "spec.claimRef.uid") != claim->meta.uid) {
+  const Claim* claim = input.nodes.FindClaim(FindString(*volume.body, "spec.claimRef.name"));
+  if (claim == nullptr || claim->deleting) return;
+  if (claim->volume_name == volume.meta.name.name &&
+      FindString(*volume.body, "spec.claimRef.uid") != claim->uid) {
     Json patch;
-    patch["spec"]["claimRef"] = {{"uid", claim->meta.uid}, {"resourceVersion", nullptr}};
+    patch["spec"]["claimRef"] = {{"uid", claim->uid}, {"resourceVersion", nullptr}};
     steps->push_back(
         PatchVolume(volume, std::move(patch), "ReattachVolume",
-                    fmt::format("the volume holds the data of the deleted claim {}", name.name)));
-  } else if (FindString(*claim->body, "status.phase") == "Bound" && HasReadyPod(input, NodeOf(claim->meta))) {
+                    fmt::format("the volume holds the data of the deleted claim {}", claim->name)));
+  } else if (claim->bound && input.nodes[claim->node].pod.ready) {
     const bool deletes = volume.meta.Annotation(kPreviousPolicyAnnotation) == "Delete";
     steps->push_back(PatchVolume(volume, PolicyPatch(deletes ? "Delete" : "Retain", nullptr, nullptr),
-                                 "RestoreReclaimPolicy", fmt::format("claim {} is in use again", name.name)));
+                                 "RestoreReclaimPolicy",
+                                 fmt::format("claim {} is in use again", claim->name)));
   }
 }
 
 }  // namespace
 
-void AddClaimFinalizers(const LiveObjects& live, std::vector<DesiredObject>* desired) {
+void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired) {
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPersistentVolumeClaims || NodeOf(object) < 0) continue;
-    const OwnedObject* claim = FindLive(live, object.resource, KeyOf(object).name);
-    if (claim == nullptr || !claim->meta.deleting() || claim->meta.HasFinalizer(kClaimFinalizer))
+    const Claim* claim = nodes.FindClaim(KeyOf(object).name.name);
+    if (claim == nullptr || !claim->deleting || claim->has_finalizer)
       object.body["metadata"]["finalizers"] = Json::array({std::string(kClaimFinalizer)});
   }
 }
 
 PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired) {
   PlannedSteps steps;
-  for (const auto& [id, claims] : FindDeletedClaims(input.cluster, input.live)) {
+  for (const auto& [id, node] : input.nodes.by_id) {
+    const auto first = std::ranges::find_if(node.claims, &Claim::deleted_under_pod);
+    if (first == node.claims.end()) continue;
     ForbidEvictions(input, id, desired);
-    steps.push_back(DeletionWarning(input, id, *claims.front()));
-    for (const OwnedObject* claim : claims) {
-      if (std::optional<PlannedStep> retain = RetainVolume(input, *claim))
-        steps.push_back(*std::move(retain));
+    steps.push_back(DeletionWarning(input, id, *first));
+    for (const Claim& claim : node.claims) {
+      if (!claim.deleted_under_pod) continue;
+      if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) steps.push_back(*std::move(retain));
     }
   }
-  for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {
-    if (claim->meta.deleting() && claim->meta.HasFinalizer(kClaimFinalizer) &&
-        !IsDeletedUnderPod(input.cluster, input.live, *claim))
+  for (const Claim* claim : input.nodes.AllClaims()) {
+    if (claim->deleting && claim->has_finalizer && !claim->deleted_under_pod)
       steps.push_back(FinishDeletion(input, *claim, *desired));
   }
   for (DesiredObject& object : *desired) {
     if (object.resource == k8s::kPersistentVolumeClaims &&
-        FindLive(input.live, object.resource, KeyOf(object).name) == nullptr)
+        input.nodes.FindClaim(KeyOf(object).name.name) == nullptr)
       ChooseVolume(input, &object);
   }
   for (const OwnedObject& volume : input.storage.retained) SettleVolume(input, volume, &steps);
@@ -266,11 +250,10 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
 
 std::set<int32_t> UnprotectedNodes(const StorageInput& input) {
   std::set<int32_t> nodes;
-  for (const auto& [id, claims] : FindDeletedClaims(input.cluster, input.live)) {
-    for (const OwnedObject* claim : claims) {
-      const OwnedObject* volume = RetainedVolumeOf(input.storage, *claim);
-      if (volume == nullptr || PolicyOf(*volume) != "Retain") nodes.insert(id);
-    }
+  for (const Claim* claim : input.nodes.AllClaims()) {
+    const OwnedObject* volume = RetainedVolumeOf(input.storage, *claim);
+    if (claim->deleted_under_pod && (volume == nullptr || PolicyOf(*volume) != "Retain"))
+      nodes.insert(claim->node);
   }
   return nodes;
 }

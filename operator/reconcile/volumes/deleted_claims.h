@@ -21,7 +21,7 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kReasonClaimDeleted = "ClaimDeleted";
 
 // Adds the finalizer to the nodes' claims in `desired`. Kubernetes does not let a deleted claim get it again.
-void AddClaimFinalizers(const LiveObjects& live, std::vector<DesiredObject>* desired);
+void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired);
 
 // Returns the steps that report deleted claims and that retain, reattach and release their volumes. In
 // `desired`, it forbids evictions and points new claims to the retained volumes.

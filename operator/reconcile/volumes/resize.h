@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/claim.h"
 
 namespace dohle::reconcile {
 

@@ -14,7 +14,7 @@ namespace dohle::reconcile {
 struct StorageInput {
   const ClusterResource& cluster;
   std::span<const resources::Member> members;
-  const LiveObjects& live;
+  const Nodes& nodes;
   const StorageState& storage;
   const Topology* topology = nullptr;  // Null if the cluster could not be observed.
   int64_t now_ms = 0;                  // The wall-clock time.

@@ -8,8 +8,6 @@
 #include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
 #include "operator/k8s/resource.h"
-#include "operator/reconcile/ownership/finalizers.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/cluster_context.h"
 
 namespace dohle::reconcile {
@@ -34,11 +32,9 @@ env::Task<Listing> ListStorage(k8s::Client* client, k8s::Resource resource, std:
   co_return std::nullopt;
 }
 
-void ReadClasses(const std::vector<OwnedObject>& classes, const LiveObjects& live, StorageState* state) {
+void ReadClasses(const std::vector<OwnedObject>& classes, const Nodes& nodes, StorageState* state) {
   // Local mode binds claims without any class, so an empty list only matters once a claim is waiting.
-  const auto waits = [](const auto& claim) { return IsUnbound(*claim.second); };
-  if (classes.empty() && std::ranges::none_of(ObjectsOfKind(live, k8s::kPersistentVolumeClaims), waits))
-    return;
+  if (classes.empty() && std::ranges::none_of(nodes.AllClaims(), &Claim::unbound)) return;
   state->classes.emplace();
   int64_t newest_ms = -1;  // Kubernetes uses the newest of several default classes.
   for (const OwnedObject& one : classes) {
@@ -84,33 +80,33 @@ std::string StorageState::MissingClass(const api::StorageVolume& volume) const {
       *volume.storage_class_name, volume.name);
 }
 
-std::string StorageState::Overdue(const api::StorageVolume& volume, const k8s::ObjectMeta& claim,
+std::string StorageState::Overdue(const api::StorageVolume& volume, const Claim& claim,
                                   int64_t now_ms) const {
-  if (now_ms - claim.creation_time_ms < kProvisioningTimeoutMs) return "";
+  if (now_ms - claim.created_ms < kProvisioningTimeoutMs) return "";
   return fmt::format(
       "claim {0} has not received a volume of {1} from {2}{3}; see `kubectl describe pvc {0}`, and repair "
       "the storage or revert the change to the spec",
-      claim.name.name, volume.size,
+      claim.name, volume.size,
       volume.storage_class_name ? "the StorageClass " + *volume.storage_class_name
                                 : "the default StorageClass",
       classes ? "" : ", and the operator cannot check whether that class exists");
 }
 
-std::string RetainedVolumeOwner(const ClusterResource& cluster, const LiveObjects& live) {
-  const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
+std::string RetainedVolumeOwner(const ClusterResource& cluster, const Nodes& nodes) {
+  const std::optional<resources::Quorum>& quorum = nodes.quorum;
   const std::string id = quorum && quorum->formed ? quorum->cluster_id : cluster.status.cluster_id;
   // The value of a label must begin and end with a letter or a digit, which a cluster id need not do.
   return id.empty() ? "" : fmt::format("cluster.{}.id", id);
 }
 
 env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
-                                       const LiveObjects* live) {
+                                       const Nodes* nodes) {
   StorageState state;
   state.observed = true;
-  const std::string owner = RetainedVolumeOwner(*cluster, *live);
+  const std::string owner = RetainedVolumeOwner(*cluster, *nodes);
   const std::string everything, ours = fmt::format("{}={}", kRetainedForLabel, owner);
   const Listing classes = co_await ListStorage(client, k8s::kStorageClasses, everything, &state.observed);
-  if (classes) ReadClasses(*classes, *live, &state);
+  if (classes) ReadClasses(*classes, *nodes, &state);
   const std::string selector = UsesStaticVolumes(cluster->spec, state) ? everything : ours;
   const Listing volumes = co_await ListStorage(client, k8s::kPersistentVolumes, selector, &state.observed);
   if (!volumes) co_return state;
@@ -125,17 +121,16 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
     largest = std::max(
         largest, api::ParseQuantity(k8s::FindString(*volume.body, "spec.capacity.storage")).value_or(0));
   }
-  for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
-    const OwnedObject& claim = *entry.second;
-    const k8s::ObjectName name{"", k8s::FindString(*claim.body, "spec.volumeName")};
-    const bool kept = claim.meta.HasFinalizer(kClaimFinalizer) || IsDeletedUnderPod(*cluster, *live, claim);
-    if (name.name.empty() || !claim.meta.deleting() || !kept) continue;
+  const std::vector<const Claim*> claims = nodes->AllClaims();
+  for (const Claim* claim : claims) {
+    const k8s::ObjectName name{"", claim->volume_name};
+    if (name.name.empty() || !claim->deleting || !(claim->has_finalizer || claim->deleted_under_pod))
+      continue;
     const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
     // A claim can name any volume, so only the volume's own reference proves that it belongs to this Cluster.
-    if (!found.ok() || k8s::FindString(*found, "spec.claimRef.uid") != claim.meta.uid) continue;
+    if (!found.ok() || k8s::FindString(*found, "spec.claimRef.uid") != claim->uid) continue;
     const StatusOr<OwnedObject> volume = ReadOwnedObject(*found);
-    if (volume.ok() && volume->meta.Label(kRetainedForLabel) != owner)
-      state.endangered[claim.meta.uid] = *volume;
+    if (volume.ok() && volume->meta.Label(kRetainedForLabel) != owner) state.endangered[claim->uid] = *volume;
   }
   co_return state;
 }

@@ -11,7 +11,7 @@
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 
 namespace dohle::reconcile {
 
@@ -24,7 +24,7 @@ inline constexpr std::string_view kRetainedForLabel = "dohle.dev/retained-for";
 
 // Returns the value of that label, or "" for a new cluster. It follows from the cluster id, so it stays the
 // same when the Cluster is deleted and applied again.
-std::string RetainedVolumeOwner(const ClusterResource& cluster, const LiveObjects& live);
+std::string RetainedVolumeOwner(const ClusterResource& cluster, const Nodes& nodes);
 
 struct StorageState {
   // False if nothing was read or a request has failed. A missing permission is not a failure.
@@ -51,11 +51,11 @@ struct StorageState {
   std::string MissingClass(const api::StorageVolume& volume) const;
   // Returns the cause and the next step for `claim`, which requests `volume`, if it has waited unusually long
   // to be bound. Otherwise returns "". `now_ms` is the wall-clock time.
-  std::string Overdue(const api::StorageVolume& volume, const k8s::ObjectMeta& claim, int64_t now_ms) const;
+  std::string Overdue(const api::StorageVolume& volume, const Claim& claim, int64_t now_ms) const;
 };
 
 // Reads the state. It never fails. The arguments must outlive the task, which runs on the client's executor.
 env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
-                                       const LiveObjects* live);
+                                       const Nodes* nodes);
 
 }  // namespace dohle::reconcile

@@ -8,60 +8,53 @@
 #include <utility>
 
 #include "operator/api/quantity.h"
-#include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/cluster_context.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// On an unbound claim: the class that the spec named. It distinguishes that class from a default class.
-constexpr const char* kNamedClassAnnotation = "dohle.dev/named-class";
-
-bool IsOutdated(const api::StorageVolume& volume, const OwnedObject& object) {
-  const Claim claim = ReadClaim(object.meta, *object.body);
+bool IsOutdated(const api::StorageVolume& volume, const Claim& claim) {
   if (claim.specified >= 0 && claim.specified != api::ParseQuantity(volume.size)) return true;
-  return volume.storage_class_name ? *volume.storage_class_name != claim.storage_class
-                                   : !object.meta.Annotation(kNamedClassAnnotation).empty();
+  return volume.storage_class_name ? *volume.storage_class_name != claim.storage_class : claim.names_class;
 }
 
-PlannedStep DeleteUnbound(const OwnedObject& claim) {
-  PlannedStep step = DeleteStep(k8s::kPersistentVolumeClaims, claim.meta, "DeleteClaim",
-                                "the claim no longer matches the spec, and it has never had a volume");
+PlannedStep DeleteUnbound(const Claim& claim) {
+  PlannedStep step =
+      DeleteStep(claim, "DeleteClaim", "the claim no longer matches the spec, and it has never had a volume");
   // The claim may have been bound since it was observed.
-  std::get<DeleteObject>(step.action).resource_version = claim.meta.resource_version;
+  std::get<DeleteObject>(step.action).resource_version = claim.resource_version;
   return step;
 }
 
 // Plans for the claim `key` of `node`, if it is missing or unbound.
 void PlanClaim(const StorageInput& input, int32_t node, const api::StorageVolume& volume,
                const ObjectKey& key, std::vector<DesiredObject>* desired, PlannedSteps* steps) {
-  const OwnedObject* claim = FindLive(input.live, key.resource, key.name);
-  if (claim != nullptr && !IsUnbound(*claim)) return;
+  const Claim* claim = input.nodes.FindClaim(key.name.name);
+  if (claim != nullptr && !claim->unbound) return;
   const auto wanted = std::ranges::find(*desired, key, &KeyOf);
   if (wanted == desired->end()) return;
   if (volume.storage_class_name)
-    wanted->body["metadata"]["annotations"][kNamedClassAnnotation] = *volume.storage_class_name;
-  const bool current = claim != nullptr && !claim->meta.deleting() && !IsOutdated(volume, *claim);
-  if (claim != nullptr && !claim->meta.deleting() && !current) {
+    wanted->body["metadata"]["annotations"][std::string(kNamedClassAnnotation)] = *volume.storage_class_name;
+  const bool current = claim != nullptr && !claim->deleting && !IsOutdated(volume, *claim);
+  if (claim != nullptr && !claim->deleting && !current) {
     steps->push_back(DeleteUnbound(*claim));
     desired->erase(wanted);
   }
-  const OwnedObject* pod = FindPod(input.cluster, input.live, node);
-  const bool running = pod != nullptr && ReadPodState(*pod).phase == "Running";
+  const PodState& pod = input.nodes[node].pod;
+  const bool running = pod.phase == "Running";
   std::string problem = input.storage.MissingClass(volume);
   if (running && (!current || !problem.empty() || !input.storage.observed)) {
-    const auto successor = std::ranges::find(*desired, ObjectKey{k8s::kPods, pod->meta.name}, &KeyOf);
+    const auto successor = std::ranges::find(*desired, PodKey(pod), &KeyOf);
     if (successor != desired->end())
       successor->blocked_by = fmt::format("claim {} cannot be used yet", key.name.name);
   }
   if (!current) return;
   const std::string_view reason = problem.empty() ? kReasonNotProvisioned : kReasonClassNotFound;
-  if (problem.empty() && pod != nullptr && !running) {
+  if (problem.empty() && pod.exists() && !running) {
     // Provisioning may begin only when the Pod exists.
-    k8s::ObjectMeta waiting = claim->meta;
-    waiting.creation_time_ms = std::max(waiting.creation_time_ms, pod->meta.creation_time_ms);
+    Claim waiting = *claim;
+    waiting.created_ms = std::max(waiting.created_ms, pod.created_ms);
     problem = input.storage.Overdue(volume, waiting, input.now_ms);
   }
   if (problem.empty()) return;
@@ -72,13 +65,13 @@ void PlanClaim(const StorageInput& input, int32_t node, const api::StorageVolume
 }  // namespace
 
 bool HasUnsettledClaim(const ClusterResource& cluster, std::span<const resources::Member> members,
-                       const LiveObjects& live) {
+                       const Nodes& nodes) {
   return std::ranges::any_of(members, [&](const resources::Member& member) {
-    for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, member.role())) {
-      const OwnedObject* claim = FindClaim(cluster, live, volume.name, member.id);
-      if (claim == nullptr || claim->meta.deleting() || IsUnbound(*claim)) return true;
-    }
-    return !VolumesToReplace(cluster, member, live).empty();
+    const auto settled = std::ranges::count_if(nodes[member.id].claims, [](const Claim& claim) {
+      return claim.index >= 0 && !claim.deleting && !claim.unbound;
+    });
+    return settled < std::ssize(resources::VolumesOf(cluster.spec, member.role())) ||
+           !VolumesToReplace(cluster, member, nodes).empty();
   });
 }
 
@@ -95,8 +88,8 @@ PlannedSteps PlanUnboundClaims(const StorageInput& input, std::vector<DesiredObj
         PlanClaim(input, member.id, volume, key, desired, &steps);
     }
   }
-  for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {
-    if (!used.contains(name) && NodeOf(claim->meta) >= 0 && IsUnbound(*claim) && !claim->meta.deleting())
+  for (const Claim* claim : input.nodes.AllClaims()) {
+    if (!used.contains({claim->ns, claim->name}) && claim->node >= 0 && claim->unbound && !claim->deleting)
       steps.push_back(DeleteUnbound(*claim));
   }
   return steps;

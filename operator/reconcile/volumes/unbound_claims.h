@@ -13,7 +13,7 @@ namespace dohle::reconcile {
 // Returns true if a claim of one of `members` is missing, unbound, deleted or due for a replacement. Only
 // then do the planners need the result of ObserveStorage().
 bool HasUnsettledClaim(const ClusterResource& cluster, std::span<const resources::Member> members,
-                       const LiveObjects& live);
+                       const Nodes& nodes);
 
 // Returns the steps that delete the unbound claims that are outdated or unused, and that report why the
 // others are not bound. In `desired`, it blocks the restart of a Pod for a volume that cannot be provided.

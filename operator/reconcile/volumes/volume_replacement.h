@@ -23,7 +23,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/topology.h"
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/claim.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/member.h"
 

@@ -11,7 +11,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/topology.h"
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/claim.h"
 
 namespace dohle::reconcile {
 

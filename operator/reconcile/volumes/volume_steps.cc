@@ -10,7 +10,6 @@
 #include "lib/base/text_list.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -112,16 +111,16 @@ PlannedStep BlockedGrowth(const VolumeState& state, std::string reason, Obstacle
 }  // namespace
 
 VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resources::Member> members,
-                         const LiveObjects& live, const Topology* topology, int64_t now_ms) {
+                         const Nodes& nodes, const Topology* topology, int64_t now_ms) {
   VolumeStates volumes;
   for (const resources::Member& member : members) {
-    const OwnedObject* pod = FindPod(cluster, live, member.id);
+    const Node& node = nodes[member.id];
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, NodeId(member.id));
-    for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, member.role())) {
-      const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
-      if (object == nullptr || (object->meta.deleting() && !IsDeletedUnderPod(cluster, live, *object)))
-        continue;
-      VolumeState state{.node = member.id, .volume = volume, .claim = ReadClaim(object->meta, *object->body)};
+    const std::vector<api::StorageVolume> listed = resources::VolumesOf(cluster.spec, member.role());
+    for (const Claim& claim : node.claims) {
+      if (claim.index < 0 || (claim.deleting && !claim.deleted_under_pod)) continue;
+      const api::StorageVolume& volume = listed.at(static_cast<size_t>(claim.index));
+      VolumeState state{.node = member.id, .volume = volume, .claim = claim};
       VolumeUsage usage;
       if (broker != nullptr && !broker->fenced) {
         const LogDirInfo* dir = FindLogDir(*broker, volume.name, state.claim.name);
@@ -129,9 +128,9 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
       }
       state.size = DesiredVolumeSize(volume, volume.auto_grow, state.claim, usage);
       DOHLE_CHECK(!state.size.shrinks || state.size.bytes == state.claim.requested);
-      state.progress = ProgressOf(state.claim, pod == nullptr ? 0 : pod->meta.creation_time_ms, now_ms);
-      DOHLE_CHECK(!state.progress.remount || (pod != nullptr && !state.progress.failed));
-      if (IsUnbound(*object)) {
+      state.progress = ProgressOf(state.claim, node.pod.created_ms, now_ms);
+      DOHLE_CHECK(!state.progress.remount || (node.pod.exists() && !state.progress.failed));
+      if (claim.unbound) {
         // Kubernetes cannot resize such a claim, so it is recreated instead (see unbound_claims.h).
         state.size.bytes = state.claim.requested;
         if (state.claim.specified >= 0) state.size.specified = state.claim.specified;
@@ -145,12 +144,10 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
 }
 
 VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
-                              const LiveObjects& live) {
-  VolumeStates volumes = FindVolumes(cluster, {&member, 1}, live, nullptr, 0);
+                              const Nodes& nodes) {
+  VolumeStates volumes = FindVolumes(cluster, {&member, 1}, nodes, nullptr, 0);
   const auto stays = [](const VolumeState& state) { return state.replacement_reason.empty(); };
-  const bool all =
-      !volumes.empty() && !stays(volumes.front()) &&
-      volumes.front().volume.name == resources::VolumesOf(cluster.spec, member.role()).front().name;
+  const bool all = !volumes.empty() && !stays(volumes.front()) && volumes.front().claim.index == 0;
   if (!all) std::erase_if(volumes, stays);
   return volumes;
 }
@@ -211,20 +208,20 @@ PlannedSteps ReportKeptVolumes(const ClusterResource& cluster) {
   return steps;
 }
 
-std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
-                                         const LiveObjects& live, const ObjectSteps& objects) {
+std::vector<PendingRestart> PlanRemounts(const VolumeStates& volumes, const Nodes& nodes,
+                                         const ObjectSteps& objects) {
   std::set<NodeId> restarting;
   for (const PendingRestart& restart : objects.restarts) restarting.insert(restart.action.node);
   std::vector<PendingRestart> remounts;
   for (const VolumeState& state : volumes) {
     if (!state.progress.remount || resources::IsDedicated(state.node)) continue;
-    const OwnedObject* pod = FindPod(cluster, live, state.node);
-    if (pod == nullptr || pod->meta.deleting()) continue;
-    const ObjectKey key{k8s::kPods, pod->meta.name};
+    const PodState& pod = nodes[state.node].pod;
+    if (!pod.exists() || pod.deleting) continue;
+    const ObjectKey key = PodKey(pod);
     if (ChangesObject(objects.updates, key) || ChangesObject(objects.prunes, key)) continue;
     if (!restarting.insert(NodeId(state.node)).second) continue;
     remounts.push_back(
-        {{.node = NodeId(state.node), .pod = {key, pod->meta.uid}},
+        {{.node = NodeId(state.node), .pod = {key, pod.uid}},
          fmt::format("the file system of volume {} grows only when it is remounted", state.volume.name)});
   }
   return remounts;

@@ -10,9 +10,9 @@
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/claim.h"
 #include "operator/reconcile/state/cluster_resource.h"
-#include "operator/reconcile/state/live_objects.h"
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/resize.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/member.h"
@@ -34,12 +34,12 @@ using VolumeStates = std::vector<VolumeState>;
 // Examines the existing claims of `members`. `topology` is null if the cluster could not be observed, and no
 // volume grows automatically in that case. `now_ms` is the wall-clock time, which only `progress` depends on.
 VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resources::Member> members,
-                         const LiveObjects& live, const Topology* topology, int64_t now_ms);
+                         const Nodes& nodes, const Topology* topology, int64_t now_ms);
 
 // Returns the volumes that a replacement of the volumes of `member` discards. If the first volume must be
 // replaced, these are all volumes, because it holds the metadata log.
 VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
-                              const LiveObjects& live);
+                              const Nodes& nodes);
 
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
 // storage class and never shrinks, because Kubernetes allows neither change. If the spec asks for one of them,
@@ -61,8 +61,8 @@ PlannedSteps ReportKeptVolumes(const ClusterResource& cluster);
 
 // Returns a restart for each broker whose file system only grows when it is remounted, unless `objects`
 // already changes its Pod.
-std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
-                                         const LiveObjects& live, const ObjectSteps& objects);
+std::vector<PendingRestart> PlanRemounts(const VolumeStates& volumes, const Nodes& nodes,
+                                         const ObjectSteps& objects);
 
 // Adds advice to `refused` if it is kPermissionDenied and `apply` creates or updates a claim. An update is
 // assumed to grow the claim. Returns any other error unchanged.

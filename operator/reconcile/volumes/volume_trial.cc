@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "operator/api/quantity.h"
-#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/node_text.h"
@@ -31,11 +30,11 @@ k8s::ObjectName TrialName(const ClusterResource& cluster, const VolumeState& sta
           fmt::format("{}-trial-{}", cluster.meta.name.name, resources::Digest(request))};
 }
 
-bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const LiveObjects& live,
+bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const Nodes& nodes,
                  const StorageState& storage) {
   if (!storage.MissingClass(state.volume).empty()) return false;
-  const OwnedObject* trial = FindLive(live, k8s::kPersistentVolumeClaims, TrialName(cluster, state));
-  if (trial != nullptr && !IsUnbound(*trial)) return true;
+  const Claim* trial = nodes.FindClaim(TrialName(cluster, state).name);
+  if (trial != nullptr && !trial->unbound) return true;
   if (!storage.observed) return false;
   return cluster.meta.Annotation(kSkipVolumeTrialAnnotation) == "true" ||
          (storage.LacksProvisioner(state.volume) && storage.HasAvailable(state.volume));
@@ -93,8 +92,7 @@ std::string RunTrial(const StorageInput& input, const VolumeState& state,
         "revert the change to the spec",
         storage.ClassOf(state.volume), state.volume.size);
   }
-  const OwnedObject* trial =
-      FindLive(input.live, k8s::kPersistentVolumeClaims, TrialName(input.cluster, state));
+  const Claim* trial = input.nodes.FindClaim(TrialName(input.cluster, state).name);
   if (trial == nullptr) {
     if (storage.observed) desired->push_back(TrialClaim(input.cluster, state));
     return "";
@@ -103,15 +101,15 @@ std::string RunTrial(const StorageInput& input, const VolumeState& state,
     return object.resource == k8s::kPods && NodeOf(object) == state.node;
   });
   if (model != desired->end()) desired->push_back(TrialPod(input.cluster, state, model->body["spec"]));
-  return storage.Overdue(state.volume, trial->meta, input.now_ms);
+  return storage.Overdue(state.volume, *trial, input.now_ms);
 }
 
 }  // namespace
 
 bool NewVolumesAreAvailable(const ClusterResource& cluster, const resources::Member& member,
-                            const LiveObjects& live, const StorageState& storage) {
-  return std::ranges::all_of(VolumesToReplace(cluster, member, live), [&](const VolumeState& state) {
-    return IsAvailable(cluster, state, live, storage);
+                            const Nodes& nodes, const StorageState& storage) {
+  return std::ranges::all_of(VolumesToReplace(cluster, member, nodes), [&](const VolumeState& state) {
+    return IsAvailable(cluster, state, nodes, storage);
   });
 }
 
@@ -120,9 +118,9 @@ PlannedSteps PlanVolumeTrials(const StorageInput& input, std::span<const int32_t
   PlannedSteps steps;
   std::set<k8s::ObjectName> needed;
   for (const resources::Member& member : input.members) {
-    for (const VolumeState& state : VolumesToReplace(input.cluster, member, input.live)) {
+    for (const VolumeState& state : VolumesToReplace(input.cluster, member, input.nodes)) {
       needed.insert(TrialName(input.cluster, state));
-      if (IsAvailable(input.cluster, state, input.live, input.storage)) continue;
+      if (IsAvailable(input.cluster, state, input.nodes, input.storage)) continue;
       std::string problem = input.storage.MissingClass(state.volume);
       const std::string_view reason = problem.empty() ? kReasonNotProvisioned : kReasonClassNotFound;
       if (problem.empty() && std::ranges::count(checking, member.id) > 0)
@@ -133,12 +131,9 @@ PlannedSteps PlanVolumeTrials(const StorageInput& input, std::span<const int32_t
                                   Obstacle::NeedsUser(std::move(problem), reason)));
     }
   }
-  for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {
-    if (claim->meta.Label(resources::kComponentLabel) != kTrialComponent || claim->meta.deleting() ||
-        needed.contains(name))
-      continue;
-    steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, claim->meta, "Prune",
-                               "the trial of a new volume has ended"));
+  for (const Claim& claim : input.nodes.other_claims) {
+    if (claim.trial && !claim.deleting && !needed.contains({claim.ns, claim.name}))
+      steps.push_back(DeleteStep(claim, "Prune", "the trial of a new volume has ended"));
   }
   return steps;
 }

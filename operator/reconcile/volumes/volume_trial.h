@@ -18,15 +18,12 @@
 
 namespace dohle::reconcile {
 
-// The value of the component label on trial claims and their Pods.
-inline constexpr std::string_view kTrialComponent = "volume-trial";
-
 // On a Cluster: "true" replaces volumes without trial claims, for example if a quota has no room for them.
 inline constexpr std::string_view kSkipVolumeTrialAnnotation = "dohle.dev/skip-volume-trial";
 
 // Returns true if the check has succeeded for every volume of `member` that must be replaced.
 bool NewVolumesAreAvailable(const ClusterResource& cluster, const resources::Member& member,
-                            const LiveObjects& live, const StorageState& storage);
+                            const Nodes& nodes, const StorageState& storage);
 
 // Appends the trial objects for the nodes in `checking` to `desired`. Returns the steps that report failed
 // checks and delete the trial claims that are no longer needed.

@@ -45,7 +45,11 @@ inline std::vector<DesiredObject> DesiredObjects(const ClusterResource& cluster,
   return DesiredObjects(cluster, ComputeMembership(cluster, live, nullptr), live, options);
 }
 inline std::vector<PodState> NodePods(const ClusterResource& cluster, const LiveObjects& live) {
-  return NodePods(cluster, ComputeMembership(cluster, live, nullptr), live);
+  return NodePods(ComputeMembership(cluster, live, nullptr));
+}
+inline ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
+                               const LiveObjects& live) {
+  return PlanObjects(cluster, desired, live, ObserveNodes(cluster, live));
 }
 
 // Returns the result of PlanObjects() as input for OrderSteps(), without a rolling restart that delays restarts.
@@ -71,8 +75,9 @@ inline PlannedSteps PlanCluster(const ClusterResource& cluster, const std::vecto
 inline PlannedSteps PlanMembers(const ClusterResource& cluster, const Membership& membership,
                                 const std::vector<DesiredObject>& desired, const LiveObjects& live,
                                 const Topology* topology) {
-  ConcernSteps steps = ConcernsOf(PlanObjects(cluster, desired, live, RemovalReasons(membership)));
-  steps.stops = PlanStops(cluster, membership, live, topology, 1'000'000);
+  ConcernSteps steps =
+      ConcernsOf(PlanObjects(cluster, desired, live, membership.nodes, RemovalReasons(membership)));
+  steps.stops = PlanStops(cluster, membership, topology, 1'000'000);
   return InOrder(std::move(steps), desired);
 }
 
@@ -80,7 +85,7 @@ inline PlannedSteps PlanMembers(const ClusterResource& cluster, const Membership
 inline std::vector<DesiredObject> SizedObjects(const ClusterResource& cluster, const Membership& membership,
                                                const LiveObjects& live) {
   std::vector<DesiredObject> desired = DesiredObjects(cluster, membership, live, {});
-  SizeClaims(cluster, FindVolumes(cluster, membership.members, live, nullptr, 0), &desired);
+  SizeClaims(cluster, FindVolumes(cluster, membership.members, membership.nodes, nullptr, 0), &desired);
   return desired;
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/claim.h"
 
 namespace dohle::reconcile {
 

@@ -1,11 +1,14 @@
-#include "operator/reconcile/volumes/claim.h"
+#include "operator/reconcile/state/claim.h"
 
 #include <nlohmann/json.hpp>
 #include <string_view>
 
 #include "operator/api/quantity.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+#include "operator/resources/pod.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -37,9 +40,27 @@ void ReadCondition(const Json& condition, Claim* claim) {
 Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   Claim claim;
   claim.name = meta.name.name;
+  claim.ns = meta.name.ns;
   claim.uid = meta.uid;
+  claim.resource_version = meta.resource_version;
+  claim.created_ms = meta.creation_time_ms;
   claim.volume_name = FindString(body, "spec.volumeName");
   claim.deleting = meta.deleting();
+  claim.has_finalizer = meta.HasFinalizer(kClaimFinalizer);
+  const std::string phase = FindString(body, "status.phase");
+  claim.bound = phase == "Bound";
+  claim.lost = phase == "Lost";
+  claim.unbound = phase == "Pending" && claim.volume_name.empty();
+  for (const char* source : {"spec.dataSource", "spec.dataSourceRef", "spec.selector"}) {
+    if (k8s::Find(body, source) != nullptr) claim.unbound = false;
+  }
+  claim.adopted = meta.Annotation(kAdoptedAnnotation) == "true";
+  claim.names_class = !meta.Annotation(kNamedClassAnnotation).empty();
+  claim.trial = meta.Label(resources::kComponentLabel) == kTrialComponent;
+  if (const std::string_view mark = meta.Annotation(kForeignVolumeAnnotation); !mark.empty())
+    claim.foreign = mark == "true";
+  claim.removal = resources::ReadRemoval(meta);
+  claim.recovery_request = meta.Annotation(resources::kQuorumRecoveryAnnotation);
   claim.storage_class = FindString(body, "spec.storageClassName");
   claim.has_class = k8s::Find(body, "spec.storageClassName") != nullptr;
   claim.requested = Bytes(FindString(body, "spec.resources.requests.storage"));

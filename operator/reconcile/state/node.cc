@@ -1,0 +1,175 @@
+#include "operator/reconcile/state/node.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "lib/base/parse_number.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/ownership/ownership.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using resources::Member;
+using resources::Quorum;
+using resources::Removal;
+using resources::UnverifiedCopies;
+
+void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
+  if (!*quorum) {
+    *quorum = std::move(recorded);
+    return;
+  }
+  (*quorum)->formed = (*quorum)->formed || recorded.formed;
+  (*quorum)->dedicated = (*quorum)->dedicated || recorded.dedicated;
+  (*quorum)->dedicated_recorded = (*quorum)->dedicated_recorded || recorded.dedicated_recorded;
+}
+
+void ReadRecordedState(const k8s::ObjectMeta& claim, Member* member) {
+  member->initial_voter =
+      member->initial_voter || claim.Annotation(resources::kIsInitialVoterAnnotation) == "true";
+  member->marked = member->marked || !claim.Annotation(resources::kRemovalAnnotation).empty();
+  const Removal removal = resources::ReadRemoval(claim);
+  member->removal = std::max(member->removal, removal);
+  const std::string_view copies = claim.Annotation(resources::kUnverifiedCopiesAnnotation);
+  if (removal != Removal::kNone && !copies.empty() && member->copies != UnverifiedCopies::kPossible)
+    member->copies = copies == "none" ? UnverifiedCopies::kNone : UnverifiedCopies::kPossible;
+}
+
+// The name identifies a claim that the spec lists, even if its labels were changed.
+Claim ReadClaimOf(const ClusterResource& cluster, const OwnedObject& object) {
+  Claim claim = ReadClaim(object.meta, *object.body);
+  claim.node = NodeOf(object.meta);
+  const int32_t id = IdInName(claim.name);
+  const std::string suffix = resources::ClaimName("", cluster.meta.name.name, id);
+  if (id < 0 || !claim.name.ends_with(suffix)) return claim;
+  claim.volume = claim.name.substr(0, claim.name.size() - suffix.size());
+  const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, resources::RoleOf(id));
+  const auto listed = std::ranges::find(volumes, claim.volume, &api::StorageVolume::name);
+  if (listed == volumes.end()) return claim;
+  claim.node = id;
+  claim.index = static_cast<int32_t>(listed - volumes.begin());
+  return claim;
+}
+
+void AddClaims(const ClusterResource& cluster, const LiveObjects& live, Nodes* nodes) {
+  std::map<std::string, std::optional<Quorum>> quorums;  // The key of both maps is the cluster id.
+  std::map<std::string, int> claims_in_use;
+  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    Claim read = ReadClaimOf(cluster, *object);
+    if (read.node < 0) {
+      nodes->other_claims.push_back(std::move(read));
+      continue;
+    }
+    Node& node = nodes->by_id[read.node];
+    Claim& claim = node.claims.emplace_back(std::move(read));
+    const bool has_pod = node.pod.exists() && !node.pod.deleting;
+    claim.deleted_under_pod = claim.deleting && !claim.unbound && has_pod && !node.pod.node.empty();
+    if (NodeOf(object->meta) != claim.node || (claim.deleting && !claim.has_finalizer && !has_pod)) continue;
+    if (!node.recorded) node.recorded = Member{.id = claim.node};
+    ReadRecordedState(object->meta, &*node.recorded);
+    std::optional<Quorum> quorum = resources::ReadQuorum(object->meta);
+    if (!quorum) continue;
+    // The retained claim of a removed node is no longer updated, so this annotation may be stale.
+    quorum->dedicated = quorum->dedicated && claim.removal != Removal::kDone;
+    if (claim.removal != Removal::kDone) ++claims_in_use[quorum->cluster_id];
+    Merge(*quorum, &quorums[quorum->cluster_id]);
+  }
+  // Claims disagree while a provisional id is being replaced, or if one comes from another cluster's backup.
+  const auto rank = [&](const Quorum& quorum) {
+    return std::tuple(quorum.formed, quorum.cluster_id == cluster.status.cluster_id,
+                      claims_in_use[quorum.cluster_id]);
+  };
+  for (const auto& [id, quorum] : quorums) {
+    if (!nodes->quorum || rank(*quorum) > rank(*nodes->quorum)) nodes->quorum = quorum;
+  }
+}
+
+UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
+  using enum UnverifiedCopies;
+  if (broker != nullptr && broker->unverified_copies)
+    return *broker->unverified_copies == 0 ? kNone : kPossible;
+  // A report only stays true if no replica has left the broker since.
+  if (recorded.copies == kNone && recorded.removal == Removal::kDraining) return kPossible;
+  return recorded.copies == kNotTiered ? kUnknown : recorded.copies;
+}
+
+}  // namespace
+
+const Node& Nodes::operator[](int32_t id) const {
+  static const Node* const kEmpty = new Node;
+  const auto found = by_id.find(id);
+  return found == by_id.end() ? *kEmpty : found->second;
+}
+
+std::vector<const Claim*> Nodes::AllClaims() const {
+  std::vector<const Claim*> all;
+  for (const auto& [id, node] : by_id) {
+    for (const Claim& claim : node.claims) all.push_back(&claim);
+  }
+  for (const Claim& claim : other_claims) all.push_back(&claim);
+  return all;
+}
+
+const Claim* Nodes::FindClaim(std::string_view name) const {
+  for (const Claim* claim : AllClaims()) {
+    if (claim->name == name) return claim;
+  }
+  return nullptr;
+}
+
+int32_t IdInName(std::string_view name) {
+  return ParseNumber<int32_t>(name.substr(name.rfind('-') + 1)).value_or(-1);
+}
+
+std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects& live) {
+  std::vector<PodState> pods;
+  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPods)) {
+    const int32_t id = IdInName(name.name);
+    if (id < 0 || name.name != resources::PodName(cluster.meta.name.name, id)) continue;
+    PodState& pod = pods.emplace_back(ReadPodState(*object));
+    pod.id = NodeId(id);
+    pod.owned = BelongsToCluster(object->meta, cluster.meta);
+  }
+  std::ranges::sort(pods, {}, &PodState::id);
+  return pods;
+}
+
+Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, const Topology* topology) {
+  Nodes nodes;
+  for (const PodState& pod : LivePods(cluster, live)) nodes.by_id[pod.id.value()].pod = pod;
+  AddClaims(cluster, live, &nodes);
+  if (topology != nullptr) {
+    for (const BrokerInfo& broker : topology->brokers) {
+      Node& node = nodes.by_id[broker.id.value()];
+      (broker.fenced ? node.fenced : node.serving) = true;
+    }
+    for (const QuorumVoter& voter : topology->quorum.voters) nodes.by_id[voter.id.value()].votes = true;
+  }
+  for (auto& [id, node] : nodes.by_id) {
+    node.id = node.pod.id = NodeId(id);
+    std::ranges::sort(node.claims, {},
+                      [](const Claim& claim) { return std::pair(claim.index < 0, claim.index); });
+    const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
+    if (cluster.spec.object_storage && !resources::IsDedicated(id))
+      node.copies = CopiesOf(node.recorded.value_or(Member{}), broker);
+  }
+  return nodes;
+}
+
+void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
+                        QuorumInfo* quorum) {
+  std::erase_if(quorum->observers, [&](const QuorumVoter& observer) {
+    const int32_t id = observer.id.value();
+    const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, resources::RoleOf(id));
+    const OwnedObject* claim = volumes.empty() ? nullptr : FindClaim(cluster, live, volumes.front().name, id);
+    return claim != nullptr && observer.ms_since_caught_up >= 0 &&
+           now_ms - observer.ms_since_caught_up < claim->meta.creation_time_ms;
+  });
+}
+
+}  // namespace dohle::reconcile
