@@ -82,8 +82,9 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   }
   const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
   if (dependencies_.fetch_reports) observed.quorum_reports = co_await dependencies_.fetch_reports(reporters);
-  const LiveObjects for_nodes = live_(name);
-  observed.nodes = co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
+  const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
+  const NodeStates node_states =
+      co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
   observed.storage = co_await ObserveStorageIfNeeded(&observation);
 
   // Read the objects after all requests, so that the plan is based on the latest state.
@@ -93,6 +94,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
       ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
   LearnClusterId(context_.env.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
+  node_states.AddTo(&observation.membership.nodes);
   observation.pods = NodePods(observation.membership);
   FindDroppedBrokers(pods, &observation);
   observation.listeners =
@@ -103,7 +105,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observation.routes_condition = RoutesConditionOf(*cluster, observation.membership, *observed.routes);
     histories_[name].had_routes = observation.routes_condition.has_value();
   }
-  observation.node_states = observed.nodes.by_name;
+  observation.node_states = node_states.by_name;
   if (dependencies_.suspended_users) observation.suspended_users = dependencies_.suspended_users(name);
   co_return observed;
 }

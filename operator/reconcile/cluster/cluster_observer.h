@@ -33,7 +33,6 @@ namespace dohle::reconcile {
 struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
-  NodeStates nodes;                // The state of the Kubernetes Nodes, which healing needs.
   StorageState storage;            // It is only observed while a claim or a retained volume needs attention.
   std::optional<ObservedRoutes> routes;  // Set if the Cluster may have routes. `live` then contains them too.
   // The nodes are asked for these only while the quorum has no known leader or is being recovered.

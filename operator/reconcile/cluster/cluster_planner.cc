@@ -12,9 +12,6 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
-#include "operator/reconcile/healing/heal_steps.h"
-#include "operator/reconcile/healing/healing_input.h"
-#include "operator/reconcile/healing/wipe_history.h"
 #include "operator/reconcile/maintenance/deferred_restarts.h"
 #include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/membership/desired_objects.h"
@@ -234,7 +231,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
       PlanRollingRestart(observation, defaults.due_restarts, scaling, revision.KeptNodes(now_ms));
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
-  const Repairs repairs = PlanRepairs(observed);
+  const HealPlan repairs = PlanRepairs(observed);
   const bool restarting =
       HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps) || !needed.deferred.empty();
   const UpgradeSteps upgrade = PlanUpgradeSteps(
@@ -271,7 +268,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   plan.deferred.rebalancing = moves.waits_for_window;
   plan.deferred.restarts = std::ssize(needed.deferred);
   plan.roll_halted = roll.halted;
-  plan.node_problems = repairs.problems;
+  plan.node_problems = repairs.node_problems;
   plan.upgrade = upgrade.status;
   plan.quorum_recovery = ReportedRecovery(recovery.status, membership);
   ProtectNodes(desired, revision, dependencies_.expected, observed, &plan);
@@ -333,23 +330,25 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
   return steps;
 }
 
-ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& observed) {
+HealPlan ClusterPlanner::PlanRepairs(const ClusterSnapshot& observed) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
-  const int64_t now_ms = dependencies_.clock.WallTimeMs();
-  HealingInput input = BuildHealingInput(cluster, observation.membership, observation.pods, observed.live,
-                                         observed.nodes, observation.observed_topology(), now_ms);
-  ReadWipeHistory(cluster, observed.live, &input);
+  const std::string history = resources::WipeHistoryName(cluster.meta.name.name);
+  HealingInput input{cluster, observation.observed_topology(), dependencies_.clock.WallTimeMs(),
+                     ReadRecord(cluster, observed.live, history), NodesToHeal(observation.membership)};
   healing_.Observe(MonotonicMs(), &input);
   HealPlan plan = PlanHealing(input);
   healing_.RecordPlan(plan);
-  PlannedSteps record = RecordWipes(cluster, observed.live, &plan);
+  if (plan.wipes != input.wipes) {
+    plan.steps.push_back(RecordStep(cluster, observed.live, history, plan.wipes,
+                                    "the operator records that a volume is about to be replaced"));
+  }
   for (PlannedStep& step : PlanVolumeIdentity(observation.membership)) {
     // The cause must outrank the crash loop that results from it.
     if (step.blocked()) plan.node_problems.push_back(ProblemOf(*step.obstacle));
-    record.push_back(std::move(step));
+    plan.steps.push_back(std::move(step));
   }
-  return {Concatenate(HealingSteps(plan, cluster, now_ms), std::move(record)), plan.node_problems};
+  return plan;
 }
 
 std::set<std::string> ClusterPlanner::RequestedCopies(const ClusterResource& cluster) const {

@@ -47,11 +47,6 @@ class ClusterPlanner {
   ClusterPlan Plan(const ClusterSnapshot& observed, const RecoveryState& recovery);
 
  private:
-  struct Repairs {
-    PlannedSteps steps;
-    std::vector<NodeProblem> problems;
-  };
-
   // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
   // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
   BalanceSteps PlanMoves(const ClusterSnapshot& observed, const api::MaintenanceStatus& windows);
@@ -60,7 +55,7 @@ class ClusterPlanner {
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,
                                   const std::vector<PendingRestart>& pending, const PlannedSteps& scaling,
                                   std::set<int32_t> kept);
-  Repairs PlanRepairs(const ClusterSnapshot& observed);
+  HealPlan PlanRepairs(const ClusterSnapshot& observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.
   std::set<std::string> RequestedCopies(const ClusterResource& cluster) const;

@@ -4,40 +4,39 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
+#include <optional>
 #include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/heal_safety.h"
+#include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
 
-constexpr std::string_view kReportOnly =
-    "spec.healing.mode is Report; set it to Auto, or perform the repair manually";
+std::string NodeName(const Node& node) { return resources::NodeText(node.id.value()); }
 
-std::string NodeName(const HealNode& node) { return resources::NodeText(node.id.value()); }
-
-// Describes a problem whose repair cannot start, for the Degraded condition.
-std::string Blocked(const std::string& problem, const std::string& blocker) {
-  return AsSentence(fmt::format("{}. The operator cannot repair this yet: {}", problem, blocker));
+// Describes a problem for the Degraded condition, with the reason why its repair cannot start.
+std::string ProblemText(const std::string& problem, const std::optional<Obstacle>& obstacle) {
+  return AsSentence(obstacle
+                        ? fmt::format("{}. The operator cannot repair this yet: {}", problem, obstacle->text)
+                        : problem);
 }
 
-class Planner {
+class HealPlanner {
  public:
-  explicit Planner(const HealingInput& input) : input_(input) {}
+  explicit HealPlanner(const HealingInput& input) : input_(input), plan_{.wipes = input.wipes} {}
 
   HealPlan Plan() {
     for (const HealNode& broker : input_.brokers) {
-      if (DiskFailure failure = FindDiskFailure(broker); broker.wanted && !failure.claims.empty())
-        ReplaceVolumes(broker, std::move(failure));
+      if (const DiskFailure failure = FindDiskFailure(broker); broker.wanted && !failure.claims.empty())
+        ReplaceVolumes(broker, failure);
       if (broker.wanted) ReportKeptVolumes(broker);
-      if (IsStuck(broker)) {
+      if (IsStuck(broker.pod)) {
         ForceDeletePod(broker);
       } else if (IsHung(broker)) {
         Restart(broker);
@@ -47,136 +46,102 @@ class Planner {
   }
 
  private:
-  const BrokerInfo* FindBrokerInfo(NodeId id) const {
-    return input_.topology == nullptr ? nullptr : FindBroker(*input_.topology, id);
+  std::optional<Obstacle> ReportOnly() const {
+    if (input_.cluster.spec.healing.mode != api::HealingMode::kReport) return std::nullopt;
+    return Obstacle::NeedsUser("spec.healing.mode is Report; set it to Auto, or perform the repair manually");
   }
-  bool Fenced(NodeId id) const {
-    const BrokerInfo* info = FindBrokerInfo(id);
-    return info != nullptr && info->fenced;
+  void Add(PlannedStep step, std::optional<Obstacle> obstacle) {
+    // The operator repairs nothing without the user's consent, or without knowing the state of the cluster.
+    DOHLE_CHECK(obstacle || (!ReportOnly() && input_.topology != nullptr));
+    step.obstacle = std::move(obstacle);
+    plan_.steps.push_back(std::move(step));
   }
-  HealStep& Add(HealStep::Kind kind, const HealNode& broker, std::string reason) {
-    HealStep& step = plan_.steps.emplace_back();
-    step.kind = kind;
-    step.broker = broker.id;
-    step.object = broker.pod;
-    step.uid = broker.pod_uid;
-    step.reason = std::move(reason);
+  static PlannedStep EndPod(const PodState& pod, std::string action, std::string reason, int64_t grace_s) {
+    PlannedStep step = DeleteStep(pod, std::move(action), std::move(reason));
+    std::get<DeleteObject>(step.action).grace_s = grace_s;
     return step;
   }
-  static void Block(HealStep& step, std::string blocker, bool waiting) {
-    if (step.blocked() || blocker.empty()) return;
-    step.blocked_by = std::move(blocker);
-    step.waiting = waiting;
-  }
-  void ReportProblem(std::string reason, const HealStep& step) {
-    plan_.node_problems.push_back({std::move(reason), step.blocked() ? Blocked(step.reason, step.blocked_by)
-                                                                     : AsSentence(step.reason)});
-  }
 
-  static bool IsStuck(const HealNode& broker) { return broker.deleting && broker.overdue_ms >= kStuckMs; }
-  bool IsHung(const HealNode& broker) const {
-    return broker.wanted && broker.running && broker.started && !broker.deleting && !broker.crash_looping &&
-           Fenced(broker.id) && broker.fenced_ms >= kHungMs;
+  bool IsStuck(const PodState& pod) const {
+    return pod.deleting && input_.now_ms - pod.deletion_time_ms >= kStuckMs;
   }
-
+  static bool IsHung(const HealNode& broker) {
+    const PodState& pod = broker.pod;
+    return broker.wanted && pod.phase == "Running" && pod.started && !pod.deleting && !pod.crash_looping &&
+           broker.fenced && broker.fenced_ms >= kHungMs;
+  }
   // Returns true if the broker is restarting and is expected to become ready without intervention.
-  static bool IsRestarting(const HealNode& broker) {
-    if (!broker.wanted || broker.crash_looping || broker.stuck_pending || IsStuck(broker)) return false;
-    return broker.pod.empty() || broker.deleting || !broker.started;
+  bool IsRestarting(const HealNode& broker) const {
+    const PodState& pod = broker.pod;
+    return broker.wanted && pod.problem_reason.empty() && !IsStuck(pod) && (pod.deleting || !pod.started);
+  }
+
+  std::optional<Obstacle> RestartObstacle(const HealNode& broker) const {
+    if (auto report = ReportOnly()) return report;
+    if (std::string blocker = RestartBlocker(*input_.topology, broker.id); !blocker.empty())
+      return Obstacle::Brief(blocker);
+    for (const HealNode& other : input_.brokers) {
+      if (other.id != broker.id && IsRestarting(other))
+        return Obstacle::Brief(NodeName(other) + " is being started");
+    }
+    if (plan_.restarted != kNoNode) return Obstacle::Brief("another hung node is restarted first");
+    if (broker.back_off_ms <= 0) return std::nullopt;
+    return Obstacle::Brief(fmt::format("the operator waits {} before it restarts the node again",
+                                       RoughDuration(broker.back_off_ms)));
   }
 
   void Restart(const HealNode& broker) {
+    if (input_.topology == nullptr) return;
     std::string reason =
         fmt::format("the quorum has had no heartbeat from {} for {}, although its Pod {} is running",
-                    NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod);
+                    NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod.name);
     if (broker.hang_restarts > 0)
       reason += fmt::format(" (earlier restarts for this reason: {})", broker.hang_restarts);
-    HealStep& step = Add(HealStep::Kind::kRestartPod, broker, std::move(reason));
-    if (input_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);
-    Block(step, RestartBlocker(*input_.topology, broker.id), true);
-    for (const HealNode& other : input_.brokers) {
-      if (other.id != broker.id && IsRestarting(other))
-        Block(step, NodeName(other) + " is being started", true);
-    }
-    const bool another = std::any_of(plan_.steps.begin(), plan_.steps.end(), [&](const HealStep& before) {
-      return &before != &step && before.kind == HealStep::Kind::kRestartPod && !before.blocked();
-    });
-    if (another) Block(step, "another hung node is restarted first", true);
-    if (broker.back_off_ms > 0) {
-      Block(step,
-            fmt::format("the operator waits {} before it restarts the node again",
-                        RoughDuration(broker.back_off_ms)),
-            true);
-    }
-    DOHLE_CHECK(step.blocked() || (!IsServing(*input_.topology, broker.id) && broker.back_off_ms <= 0));
-    ReportProblem("BrokerHung", step);
+    const std::optional<Obstacle> obstacle = RestartObstacle(broker);
+    if (!obstacle) plan_.restarted = broker.id;
+    Add(EndPod(broker.pod, "RestartHungBroker", reason, kHungGraceSeconds), obstacle);
+    plan_.node_problems.push_back({"BrokerHung", ProblemText(reason, obstacle)});
   }
 
   void ForceDeletePod(const HealNode& broker) {
-    HealStep& step = Add(
-        HealStep::Kind::kForceDeletePod, broker,
-        fmt::format("Pod {} should have terminated {} ago", broker.pod, RoughDuration(broker.overdue_ms)));
-    const BrokerInfo* info = FindBrokerInfo(broker.id);
-    if (input_.topology == nullptr) {
-      Block(step, "no broker answers, so the operator cannot check whether the node is still running", true);
-    } else if (info != nullptr && !info->fenced) {
-      Block(step,
-            fmt::format("the quorum still gets heartbeats from {}, so Node {} has not stopped the Pod; check "
-                        "the Node's kubelet",
-                        NodeName(broker), broker.node),
-            true);
-    }
-    Block(step, ForceDeleteBlocker(broker), false);
-    if (input_.mode == api::HealingMode::kReport) Block(step, std::string(kReportOnly), false);
-    if (broker.node_state == NodeState::kGone)
-      step.reason += fmt::format(", and Node {} is gone", broker.node);
-    if (broker.node_state == NodeState::kOutOfService)
-      step.reason += fmt::format(", and Node {} is out of service", broker.node);
-    // Two processes must never write to one volume, so the machine has to be confirmed to be off.
-    DOHLE_CHECK(step.blocked() || broker.node_state == NodeState::kGone ||
-                broker.node_state == NodeState::kOutOfService);
-    ReportProblem("PodStuckTerminating", step);
+    const PodState& pod = broker.pod;
+    std::string reason = fmt::format("Pod {} should have terminated {} ago", pod.name,
+                                     RoughDuration(input_.now_ms - pod.deletion_time_ms));
+    if (IsOff(pod.node_state))
+      reason += fmt::format(", and Node {} is {}", pod.node,
+                            pod.node_state == NodeState::kGone ? "gone" : "out of service");
+    std::optional<Obstacle> obstacle = ForceDeleteObstacle(broker);
+    if (!obstacle) obstacle = ReportOnly();
+    Add(EndPod(pod, "ForceDeletePod", reason, 0), obstacle);
+    plan_.node_problems.push_back({"PodStuckTerminating", ProblemText(reason, obstacle)});
   }
 
-  static bool IsReplacement(const HealStep& step) {
-    return step.kind == HealStep::Kind::kDeleteClaim || step.kind == HealStep::Kind::kReplacePod;
-  }
-  static bool IsBeingReplaced(const HealNode& broker) {
-    return std::any_of(broker.claims.begin(), broker.claims.end(),
-                       [](const HealClaim& claim) { return claim.deleting; });
-  }
-
-  // Returns why the broker's claims cannot be replaced now, or "" if they can. Sets `*waiting` to true if the
-  // obstacle is temporary.
-  std::string ReplacementBlocker(const HealNode& broker, const DiskFailure& failure, bool* waiting) const {
-    *waiting = false;
-    if (input_.mode == api::HealingMode::kReport) return std::string(kReportOnly);
-    *waiting = true;
+  std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, const DiskFailure& failure) const {
+    if (auto report = ReportOnly()) return report;
     if (input_.topology == nullptr)
-      return "no broker answers, so the operator cannot check whether other replicas exist";
+      return Obstacle::Brief("no broker answers, so the operator cannot check whether other replicas exist");
     WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
-    if (failure.problem == "NodeLost" && !IsVoter(*input_.topology, broker.id)) scope = WipeScope::kLostNode;
-    if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty()) {
-      *waiting = false;
-      return blocker + "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually";
-    }
-    if (broker.unusable_ms < input_.replace_after_ms)
-      return fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)",
-                         input_.replace_after_ms / 1000);
+    if (failure.problem == "NodeLost" && !broker.votes) scope = WipeScope::kLostNode;
+    if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty())
+      return Obstacle::NeedsUser(
+          blocker + "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
+    if (const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
+        broker.unusable_ms < seconds * 1000)
+      return Obstacle::Brief(
+          fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
     for (const HealNode& other : input_.brokers) {
       if (other.id == broker.id) continue;
-      if (IsBeingReplaced(other)) return fmt::format("the disk of {} is being replaced", NodeName(other));
-      if (IsRestarting(other)) return NodeName(other) + " is being started";
+      if (other.has_terminating_claim())
+        return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
+      if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
     }
-    const bool another = std::any_of(plan_.steps.begin(), plan_.steps.end(), [&](const HealStep& step) {
-      return step.broker != broker.id && IsReplacement(step) && !step.blocked();
-    });
-    return another ? "another disk is replaced first" : "";
+    if (wiping_) return Obstacle::Brief("another disk is replaced first");
+    return std::nullopt;
   }
 
   // Reports the problems for which a volume is never wiped, because the disk itself works.
   void ReportKeptVolumes(const HealNode& broker) {
-    if (broker.damaged && !IsBeingReplaced(broker)) {
+    if (broker.pod.ExitedWith(kDamagedDataExitCode) && !broker.has_terminating_claim()) {
       plan_.node_problems.push_back(
           {"DataDamaged",
            fmt::format(
@@ -184,9 +149,9 @@ class Planner {
                "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
                "--previous`. If a newer version wrote the data, restore that image. If the data is "
                "corrupt and other nodes have copies, run `kubectl dohle replace-volumes` for this node.",
-               NodeName(broker), kDamagedDataExitCode, broker.pod)});
+               NodeName(broker), kDamagedDataExitCode, broker.pod.name)});
     }
-    for (const HealClaim& claim : broker.claims) {
+    for (const Claim& claim : broker.claims) {
       if (!claim.unwritable) continue;
       plan_.node_problems.push_back(
           {"VolumeUnwritable",
@@ -194,60 +159,80 @@ class Planner {
                "The log directory of {} on claim {} is offline, because the volume is full or "
                "write-protected. The operator keeps the volume. Enlarge it or correct its permissions, "
                "and then restart Pod {} with `kubectl dohle restart`.",
-               NodeName(broker), claim.name, broker.pod)});
+               NodeName(broker), claim.name, broker.pod.name)});
     }
   }
 
   // Reports and returns true if a claim was replaced for the same cause last time.
   bool RefuseRepeatedWipe(const HealNode& broker, const DiskFailure& failure) {
-    const auto repeated = std::ranges::find_if(failure.claims, [&](const HealClaim* claim) {
-      return !claim->deleting && claim->replaced_for == failure.cause;
+    const auto repeated = std::ranges::find_if(failure.claims, [&](const Claim* claim) {
+      // An entry with the UID of the present claim announces a wipe that has not happened yet.
+      const auto entry = input_.wipes.find(claim->name);
+      return !claim->deleting && entry != input_.wipes.end() &&
+             entry->second.starts_with(failure.cause + " ") &&
+             entry->second != failure.cause + " " + claim->uid;
     });
     if (repeated == failure.claims.end()) return false;
     // The exit code of a terminating Pod may refer to the claim that has just been replaced.
-    if (broker.deleting) return true;
+    if (broker.pod.deleting) return true;
     plan_.node_problems.push_back(
         {"RepeatedVolumeFailure",
          fmt::format(
              "The operator does not replace claim {0} of {1}, because it already replaced that claim "
              "for the same cause ({2}). Check the storage and the Node. To allow another replacement, "
              "run `kubectl delete configmap {3}`.",
-             (*repeated)->name, NodeName(broker), failure.description, input_.wipe_history)});
+             (*repeated)->name, NodeName(broker), failure.description,
+             resources::WipeHistoryName(input_.cluster.meta.name.name))});
     return true;
   }
 
-  void ReplaceVolumes(const HealNode& broker, DiskFailure failure) {
+  void ReplaceVolumes(const HealNode& broker, const DiskFailure& failure) {
     if (RefuseRepeatedWipe(broker, failure)) return;
-    bool waiting = false;
-    const std::string blocker = ReplacementBlocker(broker, failure, &waiting);
-    DOHLE_CHECK(broker.wanted && !failure.cause.empty());
-    DOHLE_CHECK(!blocker.empty() || broker.unusable_ms >= input_.replace_after_ms);
-    const auto add = [&](HealStep::Kind kind) -> HealStep& {
-      HealStep& step = Add(kind, broker, failure.description);
-      step.cause = failure.cause;
-      Block(step, blocker, waiting);
-      return step;
-    };
-    for (const HealClaim* claim : failure.claims) {
-      if (claim->deleting) continue;
-      HealStep& step = add(HealStep::Kind::kDeleteClaim);
-      step.object = claim->name;
-      step.uid = claim->uid;
+    std::optional<Obstacle> obstacle = ReplacementObstacle(broker, failure);
+    const char* outlook =
+        obstacle ? "" : " The operator replaces the volume, and the data is copied from the other nodes.";
+    plan_.node_problems.push_back({failure.problem, ProblemText(failure.description, obstacle) + outlook});
+    for (const Claim* claim : failure.claims) {
+      if (!obstacle && !claim->deleting) plan_.wipes[claim->name] = failure.cause + " " + claim->uid;
     }
-    // An unscheduled Pod does not block the deletion of a claim, so it need not be deleted.
-    if (!broker.pod.empty() && !broker.deleting && !broker.node.empty())
-      add(HealStep::Kind::kReplacePod).broker_serving =
-          broker.started && FindBrokerInfo(broker.id) != nullptr && !Fenced(broker.id);
-    std::string message =
-        blocker.empty()
-            ? AsSentence(failure.description) +
-                  " The operator replaces the volume, and the data is copied from the other nodes."
-            : Blocked(failure.description, blocker);
-    plan_.node_problems.push_back({std::move(failure.problem), std::move(message)});
+    const bool permitted = !obstacle;
+    const size_t earlier_steps = plan_.steps.size();
+    if (permitted && plan_.wipes != input_.wipes)
+      obstacle = Obstacle::Brief("the operator must record the replacement first");
+    for (const Claim* claim : failure.claims) {
+      if (!claim->deleting) Add(DeleteStep(*claim, "ReplaceClaim", failure.description), obstacle);
+    }
+    // Kubernetes keeps a claim for as long as a scheduled Pod uses it.
+    if (const PodState& pod = broker.pod; pod.exists() && !pod.deleting && !pod.node.empty()) {
+      const char* action = resources::IsDedicated(broker.id.value()) ? "ReplaceController" : "ReplaceBroker";
+      PlannedStep step = EndPod(pod, action, failure.description, kHungGraceSeconds);
+      step.discards_data = true;
+      if (pod.started && broker.serving) {
+        step.action = RestartNode{.node = broker.id,
+                                  .pod = {PodKey(pod), pod.uid},
+                                  .permit = RestartPermit(broker.id, input_.cluster.spec, input_.now_ms)};
+      }
+      Add(std::move(step), obstacle);
+    }
+    wiping_ = wiping_ || (permitted && plan_.steps.size() > earlier_steps);
+  }
+
+  std::optional<Obstacle> ForceDeleteObstacle(const HealNode& broker) const {
+    if (input_.topology == nullptr)
+      return Obstacle::Brief(
+          "no broker answers, so the operator cannot check whether the node is still running");
+    if (broker.serving) {
+      return Obstacle::Brief(
+          fmt::format("the quorum still gets heartbeats from {}, so Node {} has not stopped the Pod; check "
+                      "the Node's kubelet",
+                      NodeName(broker), broker.pod.node));
+    }
+    if (IsOff(broker.pod.node_state)) return std::nullopt;
+    return Obstacle::NeedsUser(ForceDeleteBlocker(broker));
   }
 
   static std::string ForceDeleteBlocker(const HealNode& broker) {
-    switch (broker.node_state) {
+    switch (broker.pod.node_state) {
       case NodeState::kGone:
       case NodeState::kOutOfService:
         return "";
@@ -256,46 +241,54 @@ class Planner {
             "Node {0} is not responding, so the Pod may still be writing to its volume; if you are sure that "
             "the machine is off, run `kubectl taint nodes {0} "
             "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node",
-            broker.node);
+            broker.pod.node);
       case NodeState::kReady:
         return fmt::format(
             "Node {} is ready but does not terminate the Pod; see `kubectl describe pod {}` and the log of "
             "the Node's kubelet",
-            broker.node, broker.pod);
+            broker.pod.node, broker.pod.name);
       case NodeState::kUnknown:
         break;
     }
     return fmt::format(
         "the operator cannot read Node {}; grant it `get` on Nodes (rbac.readNodes in the Helm chart), or, "
         "if you are sure that the machine is off, run `kubectl delete pod {} --force`",
-        broker.node, broker.pod);
+        broker.pod.node, broker.pod.name);
   }
 
   const HealingInput& input_;
   HealPlan plan_;
+  bool wiping_ = false;  // True once the plan replaces the volumes of a node.
 };
 
 }  // namespace
 
-DiskFailure FindDiskFailure(const HealNode& broker) {
+std::vector<HealNode> NodesToHeal(const Membership& membership) {
+  std::vector<HealNode> nodes;
+  for (const resources::Member& member : membership.members) {
+    const Node& node = membership.nodes[member.id];
+    if (!node.pod.exists() && !member.runs) continue;
+    nodes.push_back({node, member.runs});
+    std::erase_if(nodes.back().claims, [](const Claim& claim) { return claim.index < 0; });
+  }
+  return nodes;
+}
+
+DiskFailure FindDiskFailure(const Node& broker) {
   DiskFailure failure;
-  const auto gone = [](const HealClaim& claim) {
-    return claim.node_state == NodeState::kGone || claim.node_state == NodeState::kOutOfService;
-  };
-  for (const HealClaim& claim : broker.claims) {
-    if (claim.uid.empty()) continue;
-    if (broker.disk_failed) {
+  for (const Claim& claim : broker.claims) {
+    if (broker.pod.ExitedWith(kDiskFailureExitCode)) {
       failure.problem = "DiskFailed";
       failure.description =
           fmt::format("{} exited with code {} after an I/O error", NodeName(broker), kDiskFailureExitCode);
     } else if (claim.lost) {
       failure.problem = "VolumeLost";
       failure.description = fmt::format("claim {} has lost its PersistentVolume", claim.name);
-    } else if (broker.volume_affinity_conflict && gone(claim)) {
+    } else if (broker.pod.volume_affinity_conflict && IsOff(claim.host_state)) {
       failure.problem = "NodeLost";
       failure.description =
-          fmt::format("the volume of claim {} is on Node {}, which is {}", claim.name, claim.node,
-                      claim.node_state == NodeState::kGone ? "gone" : "out of service");
+          fmt::format("the volume of claim {} is on Node {}, which is {}", claim.name, claim.host,
+                      claim.host_state == NodeState::kGone ? "gone" : "out of service");
     } else if (claim.failed) {
       failure.problem = "DiskFailed";
       failure.description =
@@ -303,44 +296,18 @@ DiskFailure FindDiskFailure(const HealNode& broker) {
     } else {
       continue;
     }
-    failure.cause = failure.problem == "NodeLost" ? "NodeLost/" + claim.node : failure.problem;
+    failure.cause = failure.problem == "NodeLost" ? "NodeLost/" + claim.host : failure.problem;
     failure.claims.push_back(&claim);
   }
-  failure.all_claims = !failure.claims.empty() && failure.claims.front() == &broker.claims.front();
+  failure.all_claims = !failure.claims.empty() && failure.claims.front()->index == 0;
   if (!failure.all_claims) return failure;
   failure.claims.clear();
-  for (const HealClaim& claim : broker.claims) {
-    if (!claim.uid.empty()) failure.claims.push_back(&claim);
-  }
+  for (const Claim& claim : broker.claims) failure.claims.push_back(&claim);
   return failure;
 }
 
 HealPlan PlanHealing(const HealingInput& input) {
-  HealPlan plan = Planner(input).Plan();
-  std::set<NodeId> restarted, wiped;
-  for (const HealStep& step : plan.steps) {
-    DOHLE_CHECK(step.blocked() || !step.waiting);
-    if (step.blocked()) continue;
-    // The operator repairs nothing without the user's consent, or without knowing the state of the cluster.
-    DOHLE_CHECK(input.mode != api::HealingMode::kReport);
-    DOHLE_CHECK(input.topology != nullptr);
-    // A claim is deleted only by its UID, and only for a cause that the wipe history can record.
-    if (step.kind == HealStep::Kind::kDeleteClaim) DOHLE_CHECK(!step.uid.empty() && !step.cause.empty());
-    if (step.kind == HealStep::Kind::kForceDeletePod) DOHLE_CHECK(!IsServing(*input.topology, step.broker));
-    if (step.kind == HealStep::Kind::kRestartPod) {
-      DOHLE_CHECK(RestartBlocker(*input.topology, step.broker).empty());
-      restarted.insert(step.broker);
-    }
-    if (step.cause.empty()) continue;
-    // Every wipe discards at least one log directory, so the check for that scope applies to all of them.
-    const WipeScope scope = step.cause.starts_with("NodeLost") ? WipeScope::kLostNode : WipeScope::kDirectory;
-    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty() ||
-                WipeBlocker(*input.topology, step.broker, scope).empty());
-    wiped.insert(step.broker);
-  }
-  // One node at a time is restarted, and one node at a time loses its data.
-  DOHLE_CHECK(restarted.size() <= 1);
-  DOHLE_CHECK(wiped.size() <= 1);
+  HealPlan plan = HealPlanner(input).Plan();
   DOHLE_CHECK(plan.steps.empty() || !plan.node_problems.empty());
   return plan;
 }

@@ -23,7 +23,11 @@
 // on an empty volume and copies its replicas from the other brokers. If the first claim is replaced, all
 // others are replaced too, because a broker does not format a new metadata directory next to old log
 // directories. Healing first waits for spec.healing.replaceAfterSeconds, because the volume may come back. A
-// replacement that heal_safety.h forbids is only reported.
+// replacement that heal_safety.h forbids is only reported. The ConfigMap CLUSTER-healing records each replacement
+// before it happens. Its keys are the names of claims, and its values are "CAUSE UID" of the claim that was deleted.
+//
+// The lost disks and Nodes of dedicated controllers are handled like those of brokers, except that only the
+// quorum limits the repair. A hung controller is left to its liveness probe.
 //
 // A Pod is force-deleted only when Kubernetes itself would do so. After a forced deletion, nothing guarantees
 // that its processes have ended, and another Pod may mount the volume. ReadWriteOnce allows two Pods on the
@@ -37,7 +41,8 @@
 #include <string>
 #include <vector>
 
-#include "operator/reconcile/healing/healing_input.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/object_steps.h"
 
 namespace dohle::reconcile {
 
@@ -51,24 +56,26 @@ inline constexpr int64_t kHungGraceSeconds = 5;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
 
-// One repair action. A blocked step is only reported.
-struct HealStep {
-  // kRestartPod deletes the Pod of a hung broker. kForceDeletePod removes a Pod that is stuck terminating.
-  // kDeleteClaim deletes a claim whose volume is replaced. kReplacePod deletes the Pod that uses such a
-  // claim, because Kubernetes keeps a claim for as long as a Pod uses it.
-  enum class Kind { kRestartPod, kForceDeletePod, kDeleteClaim, kReplacePod };
-  Kind kind = Kind::kRestartPod;
-  NodeId broker = kNoNode;
-  std::string object, uid;  // The name and the UID of the Pod or claim to delete.
-  // For kReplacePod, this is true if the broker still serves from its remaining volumes.
-  bool broker_serving = false;
-  std::string reason;      // A sentence that explains why the step is needed.
-  std::string cause;       // DiskFailure::cause if the step belongs to the replacement of a volume.
-  std::string blocked_by;  // The reason why the step cannot be taken now, or "" if it can.
-  bool waiting = false;    // True if the obstacle is temporary, and false if the user has to act.
-
-  bool blocked() const { return !blocked_by.empty(); }
+// The record of a node, and the history that HealingTracker (healing_tracker.h) keeps about it.
+struct HealNode : Node {
+  bool wanted = true;       // True if the node should be running.
+  int64_t unusable_ms = 0;  // The time for which the same set of claims has been unusable.
+  int64_t fenced_ms = 0;  // The time for which the broker is known to have been fenced while it was running.
+  int32_t hang_restarts = 0;  // The number of recent restarts because the broker hung.
+  int64_t back_off_ms = 0;    // The full length of the current back-off period, or 0 if it has expired.
 };
+
+// The referenced objects must outlive this struct.
+struct HealingInput {
+  const ClusterResource& cluster;
+  const Topology* topology = nullptr;  // Null if the Kafka cluster could not be observed.
+  int64_t now_ms = 0;                  // The wall-clock time.
+  RecordData wipes;                    // The data of the ConfigMap that records the replaced claims.
+  std::vector<HealNode> brokers;       // The result of NodesToHeal().
+};
+
+// Returns the members that have a Pod or should have one, sorted by ID and with only the claims that the spec lists.
+std::vector<HealNode> NodesToHeal(const Membership& membership);
 
 // The reason and the message for a status condition.
 struct NodeProblem {
@@ -77,8 +84,10 @@ struct NodeProblem {
 };
 
 struct HealPlan {
-  std::vector<HealStep> steps;             // Ordered by broker.
+  PlannedSteps steps;                      // Ordered by broker.
   std::vector<NodeProblem> node_problems;  // Ordered by broker.
+  RecordData wipes;                        // A replacement waits until the ConfigMap has this data.
+  NodeId restarted = kNoNode;              // The hung broker that `steps` restart now.
 };
 
 // Returns the repair steps and the conditions to report. Durations in the messages are rounded down to a few
@@ -92,12 +101,12 @@ struct DiskFailure {
   std::string problem;      // The CamelCase reason of the condition.
   std::string description;  // A description of the observed failure.
   std::string cause;        // The problem, followed by the name of the Node for NodeLost. It has no spaces.
-  // Pointers into HealNode::claims.
-  std::vector<const HealClaim*> claims;
+  // Pointers into Node::claims.
+  std::vector<const Claim*> claims;
   bool all_claims = false;  // True if all claims of the broker are replaced.
 };
 // Returns the claims of `broker` that need to be replaced. The list is empty if its disks are healthy.
 // `broker` must outlive the result.
-DiskFailure FindDiskFailure(const HealNode& broker);
+DiskFailure FindDiskFailure(const Node& broker);
 
 }  // namespace dohle::reconcile

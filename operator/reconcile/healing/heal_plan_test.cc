@@ -15,9 +15,15 @@ namespace {
 TEST(HealPlanTest, MatchesGoldenFile) {
   CheckPlanCases("operator/reconcile/healing/testdata/heal_plan.txt", [](const PlanCase& one) {
     const HealingInputText text(one.scenario);
-    const HealPlan plan = PlanHealing(text.input());
-    const auto taken = std::count_if(plan.steps.begin(), plan.steps.end(), [](const HealStep& step) {
-      return step.kind == HealStep::Kind::kRestartPod && !step.blocked();
+    HealingInput input = text.input();
+    const HealPlan first = PlanHealing(input);
+    for (const PlannedStep& step : first.steps)
+      EXPECT_FALSE(step.description.action == "ReplaceClaim" && step.runnable())
+          << "the wipe is not recorded yet";
+    input.wipes = first.wipes;
+    const HealPlan plan = PlanHealing(input);
+    const auto taken = std::ranges::count_if(plan.steps, [](const PlannedStep& step) {
+      return step.description.action == "RestartHungBroker" && step.runnable();
     });
     EXPECT_LE(taken, 1) << one.name;
     return ToText(plan);

@@ -1,11 +1,8 @@
 #include "operator/reconcile/healing/healing_tracker.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "lib/base/backoff.h"
-#include "operator/reconcile/healing/healing_input.h"
-#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 
@@ -13,19 +10,18 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
   std::map<NodeId, Broker> now;
   for (HealNode& observed : input->brokers) {
     Broker broker = brokers_[observed.id];
-    const bool same_pod = broker.pod_uid == observed.pod_uid;
-    if (broker.restarting && (!same_pod || observed.deleting)) {
+    const bool same_pod = broker.pod_uid == observed.pod.uid;
+    if (broker.restarting && (!same_pod || observed.pod.deleting)) {
       ++broker.hang_restarts;
       broker.last_hang_restart_ms = now_ms;
       broker.restarting = false;
     }
-    if (!same_pod || broker.restarts != observed.restarts) broker.fenced_since_ms = -1;
-    broker.pod_uid = observed.pod_uid;
-    broker.restarts = observed.restarts;
+    if (!same_pod || broker.restarts != observed.pod.restarts) broker.fenced_since_ms = -1;
+    broker.pod_uid = observed.pod.uid;
+    broker.restarts = observed.pod.restarts;
     // Without a topology, the fencing state is unknown, so the timer is left as it is.
     if (input->topology != nullptr) {
-      const BrokerInfo* info = FindBroker(*input->topology, observed.id);
-      const bool fenced = observed.running && observed.started && info != nullptr && info->fenced;
+      const bool fenced = observed.pod.phase == "Running" && observed.pod.started && observed.fenced;
       if (!fenced) {
         broker.fenced_since_ms = -1;
       } else if (broker.fenced_since_ms < 0 || now_ms - broker.fenced_seen_ms > kGapMs) {
@@ -34,7 +30,7 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
       broker.fenced_seen_ms = now_ms;
     }
     std::string unusable;
-    for (const HealClaim* claim : FindDiskFailure(observed).claims) unusable += claim->uid + " ";
+    for (const Claim* claim : FindDiskFailure(observed).claims) unusable += claim->uid + " ";
     if (unusable != broker.unusable) broker.unusable_since_ms = now_ms;
     broker.unusable = std::move(unusable);
     observed.unusable_ms = broker.unusable.empty() ? 0 : now_ms - broker.unusable_since_ms;
@@ -52,12 +48,7 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
 }
 
 void HealingTracker::RecordPlan(const HealPlan& plan) {
-  for (auto& [id, broker] : brokers_) {
-    broker.restarting =
-        std::any_of(plan.steps.begin(), plan.steps.end(), [broker_id = id](const HealStep& step) {
-          return step.broker == broker_id && step.kind == HealStep::Kind::kRestartPod && !step.blocked();
-        });
-  }
+  for (auto& [id, broker] : brokers_) broker.restarting = id == plan.restarted;
 }
 
 }  // namespace dohle::reconcile

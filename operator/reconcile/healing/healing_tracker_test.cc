@@ -12,15 +12,17 @@ class HealingTrackerTest : public ::testing::Test {
     input_.topology = &topology_;
     HealNode& broker = input_.brokers.emplace_back();
     broker.id = NodeId(0);
-    broker.pod = "demo-broker-0";
-    broker.pod_uid = "a";
-    broker.running = broker.started = true;
+    broker.pod.name = "demo-broker-0";
+    broker.pod.uid = "a";
+    broker.pod.phase = "Running";
+    broker.pod.started = true;
     topology_.quorum.leader = NodeId(1);
   }
   HealNode& broker() { return input_.brokers.front(); }
   // Advances the clock, runs the planner, and returns how many seconds the broker has been fenced.
   int64_t After(int64_t seconds) {
     now_ms_ += seconds * 1000;
+    broker().fenced = input_.topology != nullptr && topology_.brokers.front().fenced;
     watch_.Observe(now_ms_, &input_);
     plan_ = PlanHealing(input_);
     watch_.RecordPlan(plan_);
@@ -28,14 +30,15 @@ class HealingTrackerTest : public ::testing::Test {
   }
   bool Restarts() { return !plan_.steps.empty() && !plan_.steps.front().blocked(); }
   void Restart(const std::string& uid) {
-    broker().pod_uid = uid;
-    broker().started = false;
+    broker().pod.uid = uid;
+    broker().pod.started = false;
     After(1);
-    broker().started = true;
+    broker().pod.started = true;
   }
 
   HealingTracker watch_;
-  HealingInput input_;
+  ClusterResource cluster_;
+  HealingInput input_{cluster_};
   Topology topology_;
   HealPlan plan_;
   int64_t now_ms_ = 0;
@@ -57,12 +60,12 @@ TEST_F(HealingTrackerTest, MeasuresTimeWhileBrokerIsFenced) {
 TEST_F(HealingTrackerTest, ResetsTimerForNewProcess) {
   After(1);
   EXPECT_EQ(After(10), 10);
-  broker().restarts = 1;
+  broker().pod.restarts = 1;
   EXPECT_EQ(After(1), 0);
   EXPECT_EQ(After(10), 10);
-  broker().pod_uid = "b";
+  broker().pod.uid = "b";
   EXPECT_EQ(After(1), 0);
-  broker().started = false;
+  broker().pod.started = false;
   EXPECT_EQ(After(10), 0) << "a starting broker is not expected to send heartbeats";
 }
 

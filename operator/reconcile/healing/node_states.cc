@@ -3,12 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "operator/reconcile/healing/heal_plan.h"
-#include "operator/reconcile/state/live_objects.h"
-#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -24,36 +20,9 @@ bool HasTaint(const Json& node, std::string_view key) {
   return false;
 }
 
-// The Nodes and PersistentVolumes that need to be fetched.
-struct FetchList {
-  std::set<std::string> nodes;
-  struct Volume {
-    k8s::ObjectName claim;
-    std::string name, node;
-  };
-  std::vector<Volume> volumes;
-};
-
-FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
-  FetchList to_fetch;
-  // The IDs of the brokers and controllers whose Pods cannot be scheduled because of their volumes.
-  std::set<int32_t> unschedulable;
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
-    const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
-    const PodState& state = ReadPodState(*pod);
-    const bool down = state.kubelet_silent || (!state.ready && !state.deleting && state.ready_since_ms > 0 &&
-                                               now_ms - state.ready_since_ms >= kStuckMs);
-    if ((stuck || down) && !node.empty()) to_fetch.nodes.insert(node);
-    if (state.volume_affinity_conflict) unschedulable.insert(NodeOf(pod->meta));
-  }
-  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    const std::string_view node = claim->meta.Annotation(kSelectedNodeAnnotation);
-    std::string volume = k8s::FindString(*claim->body, "spec.volumeName");
-    if (node.empty() || volume.empty() || !unschedulable.contains(NodeOf(claim->meta))) continue;
-    to_fetch.volumes.push_back({name, std::move(volume), std::string(node)});
-  }
-  return to_fetch;
+bool IsStuckOrDown(const PodState& pod, int64_t now_ms) {
+  const int64_t since_ms = pod.deleting ? pod.deletion_time_ms : pod.ready_since_ms;
+  return pod.kubelet_silent || (!pod.ready && since_ms > 0 && now_ms - since_ms >= kStuckMs);
 }
 
 bool Names(const Json& expression, std::string_view node) {
@@ -70,14 +39,14 @@ NodeState ReadNodeState(const StatusOr<Json>& node) {
   return k8s::ReadyStatus(*node) == "True" ? NodeState::kReady : NodeState::kNotReady;
 }
 
-NodeState NodeStates::StateOf(const std::string& node) const {
-  const auto found = by_name.find(node);
-  return found == by_name.end() ? NodeState::kUnknown : found->second;
-}
-
-NodeState NodeStates::StateOfVolumeNode(const k8s::ObjectMeta& claim) const {
-  if (!local_claims.contains(claim.name)) return NodeState::kUnknown;
-  return StateOf(std::string(claim.Annotation(kSelectedNodeAnnotation)));
+void NodeStates::AddTo(Nodes* nodes) const {
+  for (auto& [id, node] : nodes->by_id) {
+    if (by_name.contains(node.pod.node)) node.pod.node_state = by_name.at(node.pod.node);
+    for (Claim& claim : node.claims) {
+      if (local_claims.contains(claim.name) && by_name.contains(claim.host))
+        claim.host_state = by_name.at(claim.host);
+    }
+  }
 }
 
 bool IsOnlyOn(const Json& volume, std::string_view node) {
@@ -89,17 +58,22 @@ bool IsOnlyOn(const Json& volume, std::string_view node) {
   });
 }
 
-env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms) {
+env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t now_ms) {
   NodeStates states;
-  FetchList to_fetch = ObjectsToFetch(live, now_ms);
-  for (const FetchList::Volume& volume : to_fetch.volumes) {
-    const k8s::ObjectName volume_name{"", volume.name};
-    const StatusOr<Json> found = co_await client->Get(k8s::kPersistentVolumes, volume_name);
-    if (!found.ok() || !IsOnlyOn(*found, volume.node)) continue;
-    states.local_claims.insert(volume.claim);
-    to_fetch.nodes.insert(volume.node);
+  std::set<std::string> hosts;
+  for (const auto& entry : nodes.by_id) {
+    const PodState& pod = entry.second.pod;
+    if (IsStuckOrDown(pod, now_ms) && !pod.node.empty()) hosts.insert(pod.node);
+    for (const Claim& claim : entry.second.claims) {
+      if (!pod.volume_affinity_conflict || claim.host.empty() || claim.volume_name.empty()) continue;
+      const k8s::ObjectName volume_name{"", claim.volume_name};
+      const StatusOr<Json> found = co_await client->Get(k8s::kPersistentVolumes, volume_name);
+      if (!found.ok() || !IsOnlyOn(*found, claim.host)) continue;
+      states.local_claims.insert(claim.name);
+      hosts.insert(claim.host);
+    }
   }
-  for (const std::string& node : to_fetch.nodes) {
+  for (const std::string& node : hosts) {
     const k8s::ObjectName node_name{"", node};
     const StatusOr<Json> found = co_await client->Get(k8s::kNodes, node_name);
     states.by_name[node] = ReadNodeState(found);

@@ -10,8 +10,7 @@
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/healing/healing_input.h"
-#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/node.h"
 
 namespace dohle::reconcile {
 
@@ -19,11 +18,10 @@ struct NodeStates {
   std::map<std::string, NodeState> by_name;  // The state of a Node that is not listed is unknown.
   // The claims whose volumes are accessible only on the Node for which they were provisioned. A network
   // volume is not listed, because it outlives that Node.
-  std::set<k8s::ObjectName> local_claims;
+  std::set<std::string> local_claims;
 
-  NodeState StateOf(const std::string& node) const;
-  // Returns the state of the Node that holds the volume of `claim`, or kUnknown if the volume is not local.
-  NodeState StateOfVolumeNode(const k8s::ObjectMeta& claim) const;
+  // Sets PodState::node_state and Claim::host_state.
+  void AddTo(Nodes* nodes) const;
 };
 
 // Converts the result of getting a Node. NotFound means kGone, and any other error means kUnknown.
@@ -32,14 +30,10 @@ NodeState ReadNodeState(const StatusOr<k8s::Json>& node);
 // Returns true if the node affinity of the PersistentVolume `volume` allows only `node`.
 bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
 
-// The annotation that names the Node for which the volume of a claim was provisioned (volumeBindingMode:
-// WaitForFirstConsumer).
-inline constexpr std::string_view kSelectedNodeAnnotation = "volume.kubernetes.io/selected-node";
-
 // Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, have not been ready for that
 // long or have a silent kubelet, and the Nodes of local volumes that keep a Pod from being scheduled.
 // `now_ms` is the wall-clock time. `client` must outlive the returned task. The task never fails. A Node that
 // cannot be read is kUnknown, and a PersistentVolume that cannot be read does not count as local.
-env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms);
+env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t now_ms);
 
 }  // namespace dohle::reconcile

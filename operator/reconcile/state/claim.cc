@@ -45,6 +45,7 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   claim.resource_version = meta.resource_version;
   claim.created_ms = meta.creation_time_ms;
   claim.volume_name = FindString(body, "spec.volumeName");
+  claim.host = meta.Annotation("volume.kubernetes.io/selected-node");
   claim.deleting = meta.deleting();
   claim.has_finalizer = meta.HasFinalizer(kClaimFinalizer);
   const std::string phase = FindString(body, "status.phase");

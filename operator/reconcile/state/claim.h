@@ -8,6 +8,7 @@
 
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/member.h"
 
 namespace dohle::reconcile {
@@ -36,10 +37,11 @@ struct Claim {
   std::optional<bool> foreign;  // It is unset if the node has never refused the volume.
   resources::Removal removal = resources::Removal::kNone;
   std::string recovery_request;  // See resources::kQuorumRecoveryAnnotation.
-  std::string storage_class;     // "" if the claim names no class.
-  bool has_class = false;        // True if spec.storageClassName is set, even to "".
-  int64_t requested = -1;        // The size that the claim requests.
-  int64_t capacity = -1;         // The capacity of the bound volume, or -1 while the claim is unbound.
+  std::string host;  // The Kubernetes Node for which the volume was provisioned, or "" if there is none.
+  std::string storage_class;  // "" if the claim names no class.
+  bool has_class = false;     // True if spec.storageClassName is set, even to "".
+  int64_t requested = -1;     // The size that the claim requests.
+  int64_t capacity = -1;      // The capacity of the bound volume, or -1 while the claim is unbound.
   // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).
   int64_t specified = -1;
   int64_t grown = -1;  // The size to which the volume was grown because it was full (kGrownAnnotation).
@@ -64,6 +66,10 @@ struct Claim {
   int32_t index =
       -1;  // The position of the volume in the spec, or -1. The first volume holds the metadata log.
   bool deleted_under_pod = false;  // True if the volume only still exists because the node's Pod uses it.
+  bool failed = false;             // True if the log directory is offline after an I/O error.
+  bool unwritable = false;         // True if it is offline because it is full or write-protected.
+  // The state of `host`. It is only known for a local volume that keeps its Pod from being scheduled.
+  NodeState host_state = NodeState::kUnknown;
 
   // Returns true if the claim is bound and requests more than its capacity.
   bool resize_pending() const { return capacity >= 0 && requested > capacity; }

@@ -89,6 +89,18 @@ void AddClaims(const ClusterResource& cluster, const LiveObjects& live, Nodes* n
   }
 }
 
+// The mount that holds a log directory (resources::LogDirs) is named after its volume, or after its claim in local mode.
+void ReadOfflineState(const BrokerInfo& broker, Claim* claim) {
+  for (const std::string& path : broker.failed_directories) {
+    const std::string parent = path.substr(0, path.rfind('/'));
+    if (!parent.ends_with("/" + claim->volume) && !parent.ends_with("/" + claim->name)) continue;
+    // A broker reports the size of an offline directory only if the disk itself has not failed.
+    claim->unwritable = std::ranges::any_of(
+        broker.log_dirs, [&](const LogDirInfo& dir) { return dir.path == path && dir.total_bytes >= 0; });
+    claim->failed = !claim->unwritable;
+  }
+}
+
 UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   using enum UnverifiedCopies;
   if (broker != nullptr && broker->unverified_copies)
@@ -147,6 +159,7 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     for (const BrokerInfo& broker : topology->brokers) {
       Node& node = nodes.by_id[broker.id.value()];
       (broker.fenced ? node.fenced : node.serving) = true;
+      for (Claim& claim : node.claims) ReadOfflineState(broker, &claim);
     }
     for (const QuorumVoter& voter : topology->quorum.voters) nodes.by_id[voter.id.value()].votes = true;
   }

@@ -19,6 +19,11 @@ inline constexpr int64_t kDiskFailureExitCode = 4;
 // On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
 inline constexpr std::string_view kWithheldAnnotation = "dohle.dev/withheld-revision";
 
+// The state of a Kubernetes Node. kGone means that the Node object was deleted. kOutOfService means that it
+// has the taint node.kubernetes.io/out-of-service, by which an administrator confirms that the machine is off.
+enum class NodeState { kUnknown, kReady, kNotReady, kGone, kOutOfService };
+inline bool IsOff(NodeState state) { return state == NodeState::kGone || state == NodeState::kOutOfService; }
+
 // All times are wall-clock times in milliseconds since the Unix epoch.
 struct PodState {
   NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
@@ -63,8 +68,11 @@ struct PodState {
   std::vector<std::string> secrets;  // The Secrets that the Pod mounts.
   std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
   std::string withheld_revision, recovery_request;  // The values of these annotations.
+  NodeState node_state = NodeState::kUnknown;       // See healing/node_states.h.
 
   bool exists() const { return !name.empty(); }
+  // Returns true if the broker container last exited with `code`, and has not been ready since.
+  bool ExitedWith(int64_t code) const { return !started && exit_code == code; }
   resources::Role role() const { return resources::RoleOf(id.value()); }
 };
 

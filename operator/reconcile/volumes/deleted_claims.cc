@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/volumes/heal_safety.h"
 #include "operator/resources/node_text.h"
@@ -63,13 +62,8 @@ bool IsDispensable(const StorageInput& input, int32_t id) {
 // Healing, or a user, deletes the claim of a broken volume on purpose, and that volume must not come back.
 bool HasBrokenVolume(const StorageInput& input, int32_t id) {
   const PodState& pod = input.nodes[id].pod;
-  if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
-    return true;
-  const BrokerInfo* broker = input.topology == nullptr ? nullptr : FindBroker(*input.topology, NodeId(id));
-  // A directory that is merely full still reports its size.
-  return broker != nullptr && std::ranges::any_of(broker->log_dirs, [](const LogDirInfo& dir) {
-           return !dir.online && dir.total_bytes < 0;
-         });
+  return pod.ExitedWith(kDamagedDataExitCode) || pod.ExitedWith(kDiskFailureExitCode) ||
+         std::ranges::any_of(input.nodes[id].claims, &Claim::failed);
 }
 
 PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& claim) {

@@ -31,12 +31,14 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 
 class HealingInputText {
  public:
   explicit HealingInputText(const std::string& text) {
+    cluster_.spec.healing.replace_after_seconds = 0;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) {
       std::istringstream in(line);
@@ -45,12 +47,16 @@ class HealingInputText {
       if (keyword == "mode") ReadMode(in);
       if (keyword == "broker") ReadBroker(in);
       if (keyword == "claims") ReadClaims(in);
-      if (keyword == "after") in >> input_.replace_after_ms, input_.replace_after_ms *= 1000;
+      if (keyword == "after") in >> cluster_.spec.healing.replace_after_seconds;
       if (keyword == "topic") ReadTopic(in);
       if (keyword == "quorum") ReadQuorum(in);
       if (keyword == "nobody") observable_ = false;
     }
     input_.topology = observable_ ? &topology_ : nullptr;
+    for (HealNode& node : input_.brokers) {
+      node.votes = observable_ && IsVoter(topology_, node.id);
+      if (!observable_) node.fenced = node.serving = false;
+    }
   }
   HealingInputText(const HealingInputText&) = delete;
   HealingInputText& operator=(const HealingInputText&) = delete;
@@ -68,7 +74,7 @@ class HealingInputText {
   void ReadMode(std::istringstream& in) {
     std::string mode;
     in >> mode;
-    input_.mode = mode == "Report" ? api::HealingMode::kReport : api::HealingMode::kAuto;
+    cluster_.spec.healing.mode = mode == "Report" ? api::HealingMode::kReport : api::HealingMode::kAuto;
   }
   void ReadBroker(std::istringstream& in) {
     int32_t id = 0;
@@ -76,11 +82,13 @@ class HealingInputText {
     HealNode broker;
     BrokerInfo info;
     broker.id = info.id = NodeId(id);
-    broker.pod = fmt::format("demo-broker-{}", id);
-    broker.pod_uid = fmt::format("uid-{}", id);
-    broker.running = broker.started = true;
-    broker.node = fmt::format("node-{}", id);
-    broker.node_state = NodeState::kReady;
+    broker.pod = {.id = broker.id,
+                  .name = fmt::format("demo-broker-{}", id),
+                  .uid = fmt::format("uid-{}", id),
+                  .node = fmt::format("node-{}", id),
+                  .phase = "Running",
+                  .started = true,
+                  .node_state = NodeState::kReady};
     bool registered = true;
     for (std::string word; in >> word;) {
       const size_t equals = word.find('=');
@@ -95,6 +103,8 @@ class HealingInputText {
         Set(key, value, broker);
       }
     }
+    broker.fenced = registered && info.fenced;
+    broker.serving = registered && !info.fenced;
     input_.brokers.push_back(std::move(broker));
     if (registered) topology_.brokers.push_back(std::move(info));
   }
@@ -104,21 +114,22 @@ class HealingInputText {
     const auto found = std::find_if(input_.brokers.begin(), input_.brokers.end(),
                                     [&](const HealNode& one) { return one.id == NodeId(broker); });
     DOHLE_CHECK(found != input_.brokers.end());
-    std::vector<HealClaim>& claims = found->claims;
+    std::vector<Claim>& claims = found->claims;
     claims.clear();
     for (std::string word; in >> word;) {
-      HealClaim& claim = claims.emplace_back();
+      Claim& claim = claims.emplace_back();
       claim.name = fmt::format("data{}-demo-{}", claims.size(), broker);
       claim.uid = fmt::format("claim-{}-{}", broker, claims.size());
-      claim.node = fmt::format("node-{}", broker);
-      claim.node_state = NodeState::kReady;
+      claim.index = static_cast<int32_t>(claims.size()) - 1;
+      claim.host = fmt::format("node-{}", broker);
+      claim.host_state = NodeState::kReady;
       claim.lost = word.find("lost") != std::string::npos;
       claim.failed = word.find("failed") != std::string::npos;
       claim.unwritable = word.find("unwritable") != std::string::npos;
-      if (word.find("replaced") != std::string::npos) claim.replaced_for = "DiskFailed";
+      if (word.find("replaced") != std::string::npos) input_.wipes[claim.name] = "DiskFailed earlier";
       claim.deleting = word.find("going") != std::string::npos;
-      if (word.find("gone") != std::string::npos) claim.node_state = NodeState::kGone;
-      if (word.find("off") != std::string::npos) claim.node_state = NodeState::kOutOfService;
+      if (word.find("gone") != std::string::npos) claim.host_state = NodeState::kGone;
+      if (word.find("off") != std::string::npos) claim.host_state = NodeState::kOutOfService;
     }
   }
   static void Set(const std::string& key, const std::string& value, HealNode& broker) {
@@ -126,26 +137,27 @@ class HealingInputText {
                                                             {"notready", NodeState::kNotReady},
                                                             {"off", NodeState::kOutOfService},
                                                             {"unknown", NodeState::kUnknown}};
-    if (key == "nopod") {
-      broker.pod.clear();
-      broker.pod_uid.clear();
-      broker.running = broker.started = false;
-    }
+    PodState& pod = broker.pod;
+    if (key == "nopod") pod = PodState();
     if (key == "unwanted") broker.wanted = false;
-    if (key == "starting") broker.started = false;
-    if (key == "pending") broker.running = broker.started = false, broker.stuck_pending = true;
-    if (key == "crash") broker.started = false, broker.crash_looping = true;
-    if (key == "damaged") broker.started = false, broker.crash_looping = broker.damaged = true;
-    if (key == "diskfailed") broker.started = false, broker.crash_looping = broker.disk_failed = true;
-    if (key == "unusable") broker.unusable_ms = std::stoll(value) * 1000;
-    if (key == "affinity") {
-      broker.running = broker.started = false;
-      broker.stuck_pending = broker.volume_affinity_conflict = true;
-      broker.node.clear();
+    if (key == "starting") pod.started = false;
+    if (key == "pending" || key == "affinity") {
+      pod.phase = "Pending";
+      pod.started = false;
+      pod.problem_reason = "Unschedulable";
     }
-    if (key == "deleting") broker.deleting = true, broker.overdue_ms = -10'000;
-    if (key == "overdue") broker.deleting = true, broker.overdue_ms = std::stoll(value) * 1000;
-    if (key == "node") broker.node_state = kNodes.at(value);
+    if (key == "crash" || key == "damaged" || key == "diskfailed") {
+      pod.started = false;
+      pod.crash_looping = true;
+      pod.problem_reason = "BrokerCrashLooping";
+    }
+    if (key == "damaged") pod.exit_code = kDamagedDataExitCode;
+    if (key == "diskfailed") pod.exit_code = kDiskFailureExitCode;
+    if (key == "unusable") broker.unusable_ms = std::stoll(value) * 1000;
+    if (key == "affinity") pod.volume_affinity_conflict = true, pod.node.clear();
+    if (key == "deleting") pod.deleting = true, pod.deletion_time_ms = kNowMs + 10'000;
+    if (key == "overdue") pod.deleting = true, pod.deletion_time_ms = kNowMs - std::stoll(value) * 1000;
+    if (key == "node") pod.node_state = kNodes.at(value);
     if (key == "healed") broker.hang_restarts = std::stoi(value);
     if (key == "backoff") broker.back_off_ms = std::stoll(value) * 1000;
   }
@@ -190,23 +202,25 @@ class HealingInputText {
     }
   }
 
-  HealingInput input_;
+  static constexpr int64_t kNowMs = 1'000'000'000;
+  ClusterResource cluster_;
+  HealingInput input_{cluster_, nullptr, kNowMs};
   Topology topology_;
   bool observable_ = true;
 };
 
 inline std::string ToText(const HealPlan& plan) {
   std::string text;
-  for (const HealStep& step : plan.steps) {
-    static const std::map<HealStep::Kind, const char*> kNames = {
-        {HealStep::Kind::kRestartPod, "Restart"},
-        {HealStep::Kind::kForceDeletePod, "ForceDelete"},
-        {HealStep::Kind::kDeleteClaim, "DeleteClaim"},
-        {HealStep::Kind::kReplacePod, "Replace"}};
-    text += fmt::format("{} {}{}: {}\n", kNames.at(step.kind), step.object,
-                        step.broker_serving ? " (serves)" : "", step.reason);
+  for (const PlannedStep& step : plan.steps) {
+    static const std::map<std::string, const char*> kNames = {{"RestartHungBroker", "Restart"},
+                                                              {"ForceDeletePod", "ForceDelete"},
+                                                              {"ReplaceClaim", "DeleteClaim"},
+                                                              {"ReplaceBroker", "Replace"},
+                                                              {"ReplaceController", "Replace"}};
+    text += fmt::format("{} {}{}: {}\n", kNames.at(step.description.action), step.object()->name.name,
+                        step.restart() != nullptr ? " (serves)" : "", step.description.reason);
     if (step.blocked())
-      text += fmt::format("  {}: {}\n", step.waiting ? "waits" : "blocked", step.blocked_by);
+      text += fmt::format("  {}: {}\n", step.needs_user() ? "blocked" : "waits", step.obstacle->text);
   }
   for (const NodeProblem& problem : plan.node_problems) text += fmt::format("! {}\n", problem.reason);
   return text.empty() ? "nothing\n" : text;

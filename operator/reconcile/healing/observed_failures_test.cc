@@ -1,9 +1,10 @@
-#include "operator/reconcile/healing/heal_steps.h"
-
+// Tests how failures appear in the records of the nodes.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
+#include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
 
@@ -17,16 +18,15 @@ class ClusterHealingTest : public ::testing::Test {
   ClusterHealingTest() : live_(ConvergedObjects(cluster_)), topology_({0, 1, 2}) {}
 
   HealNode Observe(size_t broker) {
-    const Membership membership = ComputeMembership(cluster_, live_, &*topology_);
-    return BuildHealingInput(cluster_, membership, NodePods(membership), live_, nodes_, &*topology_, kNowMs)
-        .brokers.at(broker);
+    Membership membership = ComputeMembership(cluster_, live_, &*topology_);
+    nodes_.AddTo(&membership.nodes);
+    return NodesToHeal(membership).at(broker);
   }
   void Change(const k8s::Resource& resource, const std::string& name, const std::string& patch) {
     const Json body = *live_[resource.plural].at({"ns", name})->body;
     Store(live_, resource, body, k8s::ReadJson(patch));
   }
 
-  static constexpr int64_t kNowMs = 1'000'000'000;
   ClusterResource cluster_ = TestCluster(
       R"({"brokers":3,"storage":{"volumes":[{"name":"data"},{"name":"more"}]},
           "healing":{"mode":"Report","replaceAfterSeconds":60}})");
@@ -37,9 +37,9 @@ class ClusterHealingTest : public ::testing::Test {
 
 TEST_F(ClusterHealingTest, ReportsHealthyCluster) {
   const HealNode broker = Observe(1);
-  EXPECT_EQ(broker.pod, "quickstart-broker-1");
-  EXPECT_TRUE(broker.wanted && broker.running && broker.started);
-  EXPECT_FALSE(broker.deleting || broker.crash_looping || broker.damaged || broker.stuck_pending);
+  EXPECT_EQ(broker.pod.name, "quickstart-broker-1");
+  EXPECT_TRUE(broker.wanted && broker.serving && broker.votes && broker.pod.started);
+  EXPECT_FALSE(broker.pod.deleting || broker.pod.crash_looping || broker.fenced);
   ASSERT_EQ(broker.claims.size(), 2U);
   EXPECT_EQ(broker.claims[1].name, "more-quickstart-1");
   EXPECT_EQ(broker.claims[1].uid, "uid-of-more-quickstart-1");
@@ -69,16 +69,16 @@ TEST_F(ClusterHealingTest, ReportsDamageUntilBrokerIsReady) {
     "containerStatuses":[{"name":"broker","started":false,"restartCount":2,
       "state":{"running":{}},"lastState":{"terminated":{"exitCode":3}}}]}})";
   Change(k8s::kPods, "quickstart-broker-1", kEnded);
-  EXPECT_TRUE(Observe(1).damaged) << "the container runs only briefly";
-  EXPECT_FALSE(Observe(0).damaged);
+  EXPECT_TRUE(Observe(1).pod.ExitedWith(kDamagedDataExitCode)) << "the container runs only briefly";
+  EXPECT_FALSE(Observe(0).pod.ExitedWith(kDamagedDataExitCode));
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"containerStatuses":[{"name":"broker","started":true,
             "lastState":{"terminated":{"exitCode":3}}}]}})");
-  EXPECT_FALSE(Observe(1).damaged);
+  EXPECT_FALSE(Observe(1).pod.ExitedWith(kDamagedDataExitCode));
   Change(k8s::kPods, "quickstart-broker-1",
          R"({"status":{"containerStatuses":[{"name":"broker","started":false,
             "lastState":{"terminated":{"exitCode":1}}}]}})");
-  EXPECT_FALSE(Observe(1).damaged);
+  EXPECT_FALSE(Observe(1).pod.ExitedWith(kDamagedDataExitCode));
 }
 
 TEST_F(ClusterHealingTest, OnlyTheLatestExitCodeCounts) {
@@ -86,8 +86,8 @@ TEST_F(ClusterHealingTest, OnlyTheLatestExitCodeCounts) {
          R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
             {"name":"broker","started":false,"state":{"terminated":{"exitCode":3}},
              "lastState":{"terminated":{"exitCode":4}}}]}})");
-  EXPECT_TRUE(Observe(1).damaged);
-  EXPECT_FALSE(Observe(1).disk_failed);
+  EXPECT_TRUE(Observe(1).pod.ExitedWith(kDamagedDataExitCode));
+  EXPECT_FALSE(Observe(1).pod.ExitedWith(kDiskFailureExitCode));
 }
 
 // A service mesh injects a sidecar that starts immediately, while the broker is still recovering its logs.
@@ -96,8 +96,8 @@ TEST_F(ClusterHealingTest, IgnoresStateOfSidecar) {
          R"({"status":{"conditions":[{"type":"Ready","status":"False"}],"containerStatuses":[
             {"name":"broker","started":false,"lastState":{"terminated":{"exitCode":3}}},
             {"name":"proxy","started":true}]}})");
-  EXPECT_FALSE(Observe(1).started);
-  EXPECT_TRUE(Observe(1).damaged);
+  EXPECT_FALSE(Observe(1).pod.started);
+  EXPECT_TRUE(Observe(1).pod.ExitedWith(kDamagedDataExitCode));
 }
 
 TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
@@ -105,47 +105,22 @@ TEST_F(ClusterHealingTest, DetectsLostVolumeAndLostNode) {
   EXPECT_TRUE(Observe(2).claims[1].lost);
   Change(k8s::kPersistentVolumeClaims, "data-quickstart-0",
          R"({"metadata":{"annotations":{"volume.kubernetes.io/selected-node":"n0"}}})");
-  EXPECT_EQ(Observe(0).claims[0].node, "n0");
-  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kUnknown);
+  EXPECT_EQ(Observe(0).claims[0].host, "n0");
+  EXPECT_EQ(Observe(0).claims[0].host_state, NodeState::kUnknown);
   nodes_.by_name["n0"] = NodeState::kGone;
-  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kUnknown)
+  EXPECT_EQ(Observe(0).claims[0].host_state, NodeState::kUnknown)
       << "the volume may be available on another Node";
-  nodes_.local_claims.insert({"ns", "data-quickstart-0"});
-  EXPECT_EQ(Observe(0).claims[0].node_state, NodeState::kGone);
-  EXPECT_FALSE(Observe(0).volume_affinity_conflict);
+  nodes_.local_claims.insert("data-quickstart-0");
+  EXPECT_EQ(Observe(0).claims[0].host_state, NodeState::kGone);
+  EXPECT_FALSE(Observe(0).pod.volume_affinity_conflict);
   for (const char* words : {"1 node(s) had volume node affinity conflict",
                             "1 node(s) didn't match PersistentVolume's node affinity"}) {
     Change(k8s::kPods, "quickstart-broker-0",
            fmt::format(R"({{"status":{{"conditions":[{{"type":"PodScheduled","status":"False",
                           "message":"0/3 nodes are available: {}."}}]}}}})",
                        words));
-    EXPECT_TRUE(Observe(0).volume_affinity_conflict) << words;
+    EXPECT_TRUE(Observe(0).pod.volume_affinity_conflict) << words;
   }
-}
-
-TEST_F(ClusterHealingTest, TurnsRepairsIntoDeletions) {
-  HealPlan plan;
-  HealStep& step = plan.steps.emplace_back();
-  step.kind = HealStep::Kind::kReplacePod;
-  step.broker = NodeId(1);
-  step.object = "quickstart-broker-1";
-  step.uid = "u1";
-  step.reason = "why";
-  plan.steps.push_back(step);
-  plan.steps.back().kind = HealStep::Kind::kForceDeletePod;
-  plan.steps.back().uid = "u2";
-  plan.steps.push_back(plan.steps.front());
-  plan.steps.back().broker_serving = true;
-  plan.steps.back().uid = "u3";
-  const PlannedSteps steps = HealingSteps(plan, cluster_, kNowMs);
-  ASSERT_EQ(steps.size(), 3U);
-  EXPECT_EQ(steps[0].deletion()->grace_s, kHungGraceSeconds);
-  EXPECT_EQ(steps[1].deletion()->grace_s, 0) << "the Pod is deleted by force";
-  EXPECT_EQ(steps[1].description.object, "Pod/quickstart-broker-1");
-  ASSERT_NE(steps[2].restart(), nullptr);
-  EXPECT_EQ(steps[2].restart()->node, NodeId(1));
-  EXPECT_TRUE(steps[2].restart()->permit) << "a serving broker needs a restart permit";
-  EXPECT_EQ(steps[2].deletion()->grace_s, std::nullopt);
 }
 
 TEST(ReadNodeStateTest, DerivesStateFromConditionsAndTaints) {
