@@ -5,6 +5,7 @@
 #include "operator/reconcile/adoption/adoption.h"
 #include "operator/reconcile/adoption/restore_record.h"
 #include "operator/reconcile/adoption/volume_identity.h"
+#include "operator/reconcile/kafka/testing/test_topology.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
 
 namespace dohle::reconcile {
@@ -101,10 +102,11 @@ TEST_F(AdoptionTest, NeverDeletesAForeignVolumeEvenAfterItsPodIsGone) {
   live_.erase("pods");
   ApplyClaims(Learn(0));
   PlannedSteps steps;
+  TestTopology elsewhere({0});
+  const Nodes nodes = Learn(0).nodes;
   for (const int32_t id : {1, 2})
-    steps.push_back(
-        DeleteStep(k8s::kPersistentVolumeClaims, FindClaim(cluster_, live_, "data", id)->meta, "Delete", ""));
-  KeepForeignVolumes(Learn(0).nodes, &steps);
+    steps.push_back(DeleteStep(Intent::kWipe, nodes[id].claims.at(0), "Delete", ""));
+  GrantWishes({cluster_.spec, nodes, &*elsewhere}, &steps);
   EXPECT_FALSE(steps[0].runnable());
   EXPECT_TRUE(steps[1].runnable());
 }

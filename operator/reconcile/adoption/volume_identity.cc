@@ -137,7 +137,7 @@ PlannedSteps PlanVolumeIdentity(const Membership& membership) {
     const std::string id = k8s::FindString(k8s::ReadJson(pod.settings), "quorum.id");
     if (recorded && recorded->formed && !id.empty() && id != recorded->cluster_id) {
       steps.push_back(
-          DeleteStep(pod, "AdoptClusterId",
+          DeleteStep(Intent::kStop, pod, "AdoptClusterId",
                      fmt::format("the volumes belong to the existing cluster {}", recorded->cluster_id)));
     } else if (const auto found = ForeignVolumeOf(membership, member.id)) {
       steps.push_back(
@@ -147,18 +147,6 @@ PlannedSteps PlanVolumeIdentity(const Membership& membership) {
     }
   }
   return steps;
-}
-
-void KeepForeignVolumes(const Nodes& nodes, PlannedSteps* steps) {
-  for (PlannedStep& step : *steps) {
-    if (step.deletion() == nullptr) continue;
-    const Claim* claim = nodes.FindClaim(step.object()->name.name);
-    if (claim == nullptr || claim->deleting || claim->foreign != true) continue;
-    step.obstacle = Obstacle::NeedsUser(
-        "the volume may hold the data of another cluster or node; delete the claim yourself if that data is "
-        "not needed",
-        kReasonForeignVolume);
-  }
 }
 
 }  // namespace dohle::reconcile

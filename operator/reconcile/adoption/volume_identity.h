@@ -19,8 +19,6 @@
 
 namespace dohle::reconcile {
 
-inline constexpr std::string_view kReasonForeignVolume = "ForeignVolume";
-
 // Replaces a provisional cluster id in `membership` with the id that most volumes have, as soon as the nodes
 // that have not examined their volumes yet can no longer change the result. `now_ms` is the wall-clock time.
 void LearnClusterId(int64_t now_ms, Membership* membership);
@@ -33,8 +31,5 @@ void ProtectExistingData(const Membership& membership, int64_t now_ms, std::vect
 // Returns a blocked step for each node with a foreign or unlisted volume, and steps that delete the Pods
 // with a provisional id.
 PlannedSteps PlanVolumeIdentity(const Membership& membership);
-
-// Blocks every step that would delete the claim of a foreign volume.
-void KeepForeignVolumes(const Nodes& nodes, PlannedSteps* steps);
 
 }  // namespace dohle::reconcile

@@ -15,6 +15,7 @@
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/tiering/object_storage_report.h"
 #include "operator/resources/objects.h"
 #include "operator/resources/pod.h"
@@ -165,6 +166,7 @@ env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjec
     if (new_spec || !report_.status)
       report_ = {kReasonRestoring, "The operator is selecting the restore point.", api::RestoreStatus()};
     co_await RunPlanPod(cluster, live);
+    GrantWishes({cluster->spec, Nodes()}, &report_.preparation);
   }
   if (report_.in_progress() && report_.preparation.empty()) cluster->restore_point = report_.status->point;
 }
@@ -193,9 +195,7 @@ env::Task<void> RestoreDriver::RunPlanPod(const ClusterResource* cluster, const 
       cluster->spec.paused)
     co_return;
 
-  const auto remove = [&](const char* reason) {
-    steps = {DeleteStep(k8s::kPods, pod->meta, "Prune", reason)};
-  };
+  const auto remove = [&](const char* reason) { steps = {PruneStep(k8s::kPods, pod->meta, reason)}; };
   if (!objects.restarts.empty()) co_return remove("the spec has changed");
   if (report_.status->point >= 0) co_return remove("the restore point has been selected");
   const PodState state = ReadPodState(*pod);

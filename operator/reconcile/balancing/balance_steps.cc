@@ -133,10 +133,9 @@ class Steps {
     }
     const BalanceBlock* block = DrainBlock(plan);
     const bool stalled = wave.waiting > 0 && wave.in_progress == 0;
-    std::string blocker = block != nullptr ? block->message
-                          : stalled        ? wave.wait_reason
-                                           : StopBlocker(topology, broker);
-    if (!blocker.empty()) steps_.push_back(WaitingReplacement(broker.value(), reason, std::move(blocker)));
+    std::optional<std::string> blocker = DrainBlocker(topology, broker);
+    if (block != nullptr || stalled) blocker = block != nullptr ? block->message : wave.wait_reason;
+    if (blocker) steps_.push_back(WaitingReplacement(broker.value(), reason, Obstacle::Brief(*blocker)));
   }
 
   void RequestApproval(const BalancePlan& plan, const std::string& id) {
@@ -337,7 +336,7 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
       goals.drained.push_back(id);
     }
   }
-  // The broker may only stop when no registered broker can take one of its replicas (see StopBlocker()).
+  // The broker may only stop when no registered broker can take one of its replicas (see DrainBlocker()).
   if (goals.temporary_drain) goals.brokers.clear();
   return goals;
 }

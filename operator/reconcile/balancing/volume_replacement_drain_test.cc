@@ -36,6 +36,7 @@ class VolumeReplacementStepsTest : public testing::Test {
     moves_ = balancer_.Plan({cluster, membership, pods, &*topology_}).steps;
     steps = Concatenate(Concatenate(std::move(steps), moves_),
                         VolumeReplacementSteps(cluster, membership, &*topology_));
+    GrantWishes({cluster.spec, membership.nodes, &*topology_}, &steps);
     for (const PlannedStep& step : steps) {
       if (!step.runnable() || step.object() == nullptr) continue;
       if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);

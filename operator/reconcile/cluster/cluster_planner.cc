@@ -45,16 +45,13 @@ struct DesiredState {
   PlannedSteps storage;  // The result of PlanStorage().
 };
 
-StorageInput StorageInputOf(const ClusterSnapshot& observed, int64_t now_ms) {
-  const ClusterObservation& observation = observed.observation;
-  return {*observation.cluster, observation.membership.members,  observation.membership.nodes,
-          observed.storage,     observation.observed_topology(), now_ms};
-}
-
 // Plans for deleted claims, unbound claims, trial claims and object storage, and adjusts `desired` to them.
 PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
                          std::vector<DesiredObject>* desired) {
-  const StorageInput input = StorageInputOf(observed, now_ms);
+  const ClusterObservation& observation = observed.observation;
+  const StorageInput input{
+      *observation.cluster, observation.membership.members,  observation.membership.nodes,
+      observed.storage,     observation.observed_topology(), now_ms};
   std::vector<int32_t> checking;
   for (const Role role : {Role::kBroker, Role::kController}) {
     if (const auto node = observed.observation.membership.replacement(role).checking)
@@ -67,22 +64,6 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
                                                           input.nodes, desired));
   steps = Concatenate(std::move(steps), ReportKeptVolumes(input.cluster));
   return Concatenate(std::move(steps), PlanVolumeTrials(input, checking, desired));
-}
-
-// Applies the rules that hold for the steps of all concerns: no Pod takes a volume with it, and the revision
-// of the Pods is recorded before any of them restarts.
-void ProtectNodes(const DesiredState& desired, const ProvenRevision& revision, const Expectations& expected,
-                  const ClusterSnapshot& observed, ClusterPlan* plan) {
-  const ClusterObservation& observation = observed.observation;
-  KeepPods(*observation.cluster, UnprotectedNodes(StorageInputOf(observed, 0)), &plan->steps);
-  revision.Record(observation.observed_topology() != nullptr,
-                  expected.Pending(k8s::kConfigMaps, revision.key().name), &plan->steps);
-  // These causes are certain, so they are reported at once and ahead of their symptoms.
-  for (const PlannedStep& step : desired.storage) {
-    if (step.obstacle &&
-        (step.obstacle->reason == kReasonClaimDeleted || step.obstacle->reason == kReasonClassNotFound))
-      plan->node_problems.push_back(ProblemOf(*step.obstacle));
-  }
 }
 
 // Blocks each Pod in `desired` that mounts an unusable Secret. Such a Pod is neither created nor restarted.
@@ -150,7 +131,7 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   // A serving node with a deleted claim gets its new Pod after the replacement of its volumes.
 
   std::erase_if(needed.pending, [&](const PendingRestart& restart) {
-    const Node& node = nodes[restart.action.node.value()];
+    const Node& node = nodes[restart.wish.node.value()];
     return node.has_claim_deleted_under_pod() && node.pod.ready;
   });
   // A volume that grows only when it is remounted could be full before the window opens.
@@ -200,7 +181,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
 
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, topology, options.addressing);
-  PlannedSteps stops = PlanStops(cluster, membership, topology, now_ms);
+  PlannedSteps stops = PlanStops(cluster, membership);
   clients_.Hold(&stops);
   // The sizes of the partitions mean nothing until they are restored.
   const BalanceSteps moves =
@@ -238,27 +219,30 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
   // Combine the steps into one plan, and publish the other results for the status.
-  plan.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, membership.nodes),
-                           .refused_scaling = RefusedScaling(cluster, membership),
-                           .storage = desired.storage,
-                           .healing = repairs.steps,
-                           .elections = roll.elections,
-                           .updates = objects.updates,
-                           .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
-                           .stops = Concatenate(stops, roll.requested),
-                           .prunes = objects.prunes,
-                           .replication_defaults = defaults.change,
-                           .settings = desired.settings,
-                           .scaling = Concatenate(scaling, claim_removals),
-                           .moves = moves.steps,
-                           .volume_replacements = replacements,
-                           .upgrade = upgrade.steps,
-                           .growth = growth,
-                           .refused_controllers = RefusedControllers(cluster, membership),
-                           .certificates = AwaitCertificates(observation.certificates),
-                           .deferred_restarts = needed.deferred},
-                          OrderContextOf(observation, desired, dependencies_.expected));
-  KeepForeignVolumes(membership.nodes, &plan.steps);
+  plan.steps =
+      OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, membership.nodes),
+                  .refused_scaling = RefusedScaling(cluster, membership),
+                  .storage = desired.storage,
+                  .healing = repairs.steps,
+                  .elections = roll.elections,
+                  .updates = objects.updates,
+                  .restarts = roll.restarts,
+                  .stops = Concatenate(Concatenate(defaults.delayed_restarts, stops), roll.requested),
+                  .prunes = objects.prunes,
+                  .replication_defaults = defaults.change,
+                  .settings = desired.settings,
+                  .scaling = Concatenate(scaling, claim_removals),
+                  .moves = moves.steps,
+                  .volume_replacements = replacements,
+                  .upgrade = upgrade.steps,
+                  .growth = growth,
+                  .refused_controllers = RefusedControllers(cluster, membership),
+                  .certificates = AwaitCertificates(observation.certificates),
+                  .deferred_restarts = needed.deferred},
+                 OrderContextOf(observation, desired, dependencies_.expected),
+                 {cluster.spec, membership.nodes, topology, now_ms});
+  revision.Record(topology != nullptr, dependencies_.expected.Pending(k8s::kConfigMaps, revision.key().name),
+                  &plan.steps);
   plan.balance = moves.status;
   plan.moves = moves.remaining;
   const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
@@ -271,7 +255,12 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   plan.node_problems = repairs.node_problems;
   plan.upgrade = upgrade.status;
   plan.quorum_recovery = ReportedRecovery(recovery.status, membership);
-  ProtectNodes(desired, revision, dependencies_.expected, observed, &plan);
+  // These causes are certain, so they are reported at once and ahead of their symptoms.
+  for (const PlannedStep& step : desired.storage) {
+    if (step.obstacle &&
+        (step.obstacle->reason == kReasonClaimDeleted || step.obstacle->reason == kReasonClassNotFound))
+      plan.node_problems.push_back(ProblemOf(*step.obstacle));
+  }
   return plan;
 }
 

@@ -23,7 +23,7 @@ namespace dohle::reconcile {
 namespace {
 
 bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
-  return step.restart() != nullptr && step.restart()->permit &&
+  return step.deletion() != nullptr && step.deletion()->permit() &&
          kafka::client::KafkaError(result) == kafka::ErrorCode::kPolicyViolation;
 }
 
@@ -142,10 +142,7 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
     co_return co_await Apply(cluster, alternative);
   }
   DOHLE_CHECK(step.deletion() != nullptr);
-  if (step.restart() != nullptr) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await PrepareRestart(bootstrap, *step.restart()));
-  }
-  co_return co_await Delete(*step.deletion());
+  co_return co_await Delete(bootstrap, *step.deletion());
 }
 
 env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
@@ -199,29 +196,27 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
       key.resource.kind);
 }
 
-env::Task<Status> StepExecutor::PrepareRestart(const KafkaAddress& bootstrap, const RestartNode& restart) {
+env::Task<Status> StepExecutor::Delete(const KafkaAddress& bootstrap, const Deletion& deletion) {
+  const Wish& wish = deletion.wish();
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
-  if (restart.replacement != nullptr) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await DryRunPod(&dependencies_.client, restart.replacement));
-    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, restart.replacement));
+  if (wish.replacement != nullptr) {
+    DOHLE_CO_RETURN_IF_ERROR(co_await DryRunPod(&dependencies_.client, wish.replacement));
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, wish.replacement));
   }
-  if (!restart.permit) co_return OkStatus();
-  const KafkaAction permit = *restart.permit;
-  co_return co_await Send(bootstrap, permit);
-}
-
-env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
-  k8s::DeleteOptions options{deletion.uid, deletion.resource_version, deletion.grace_s};
+  if (deletion.permit()) {
+    const KafkaAction permit = *deletion.permit();
+    DOHLE_CO_RETURN_IF_ERROR(co_await Send(bootstrap, permit));
+  }
+  k8s::DeleteOptions options = deletion.options();
   Status deleted;
   // The finalizer goes first, so that no later pass mistakes this deletion for an accident.
-  if (deletion.key.resource == k8s::kPersistentVolumeClaims)
-    deleted = co_await ReleaseClaim(&dependencies_.client, deletion.key.name, &options);
-  if (deleted.ok())
-    deleted = co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
+  if (wish.key.resource == k8s::kPersistentVolumeClaims)
+    deleted = co_await ReleaseClaim(&dependencies_.client, wish.key.name, &options);
+  if (deleted.ok()) deleted = co_await dependencies_.client.Delete(wish.key.resource, wish.key.name, options);
   // The object has changed or has been replaced, so the next pass decides again.
   if (absl::IsAborted(deleted)) co_return OkStatus();
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
-  dependencies_.expected.Expect(deletion.key.resource, deletion.key.name, Expectations::kGone);
+  dependencies_.expected.Expect(wish.key.resource, wish.key.name, Expectations::kGone);
   co_return OkStatus();
 }
 

@@ -45,9 +45,8 @@ class StepExecutor {
   // Returns OK if the object may be applied, and kFailedPrecondition if a foreign object has its name.
   // Returns kAlreadyExists for a Pod or a claim of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply);
-  // Validates the replacement Pod of a restart and obtains its permit.
-  env::Task<Status> PrepareRestart(const KafkaAddress& bootstrap, const RestartNode& restart);
-  env::Task<Status> Delete(const DeleteObject& deletion);
+  // Validates the replacement Pod and obtains the permit first, if the deletion has them.
+  env::Task<Status> Delete(const KafkaAddress& bootstrap, const Deletion& deletion);
   env::Task<Status> Send(KafkaAddress bootstrap, KafkaAction request);
 
   const Dependencies dependencies_;

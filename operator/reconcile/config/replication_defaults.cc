@@ -113,14 +113,12 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
   if (std::optional<PlannedStep> change = ChangeInternalTopic(input))
     steps.change.push_back(*std::move(change));
   for (PendingRestart& restart : restarts) {
-    if (wait.empty() || !Has(outdated, restart.action.node)) {
+    if (wait.empty() || !Has(outdated, restart.wish.node)) {
       steps.due_restarts.push_back(std::move(restart));
       continue;
     }
     steps.delayed_restarts.push_back(
-        {.description = {"RestartBroker", ObjectText(restart.action.pod.key), restart.reason},
-         .action = restart.action.pod,
-         .obstacle = Obstacle::Brief(wait)});
+        BlockedStep(RestartStep(std::move(restart)).description, Obstacle::Brief(wait)));
   }
   return steps;
 }

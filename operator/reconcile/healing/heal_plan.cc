@@ -10,8 +10,7 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
-#include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/volumes/heal_safety.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
@@ -56,11 +55,6 @@ class HealPlanner {
     step.obstacle = std::move(obstacle);
     plan_.steps.push_back(std::move(step));
   }
-  static PlannedStep EndPod(const PodState& pod, std::string action, std::string reason, int64_t grace_s) {
-    PlannedStep step = DeleteStep(pod, std::move(action), std::move(reason));
-    std::get<DeleteObject>(step.action).grace_s = grace_s;
-    return step;
-  }
 
   bool IsStuck(const PodState& pod) const {
     return pod.deleting && input_.now_ms - pod.deletion_time_ms >= kStuckMs;
@@ -78,8 +72,7 @@ class HealPlanner {
 
   std::optional<Obstacle> RestartObstacle(const HealNode& broker) const {
     if (auto report = ReportOnly()) return report;
-    if (std::string blocker = RestartBlocker(*input_.topology, broker.id); !blocker.empty())
-      return Obstacle::Brief(blocker);
+    if (auto refusal = Judge(Intent::kRestartHung, broker, input_.topology)) return refusal;
     for (const HealNode& other : input_.brokers) {
       if (other.id != broker.id && IsRestarting(other))
         return Obstacle::Brief(NodeName(other) + " is being started");
@@ -91,7 +84,6 @@ class HealPlanner {
   }
 
   void Restart(const HealNode& broker) {
-    if (input_.topology == nullptr) return;
     std::string reason =
         fmt::format("the quorum has had no heartbeat from {} for {}, although its Pod {} is running",
                     NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod.name);
@@ -99,7 +91,7 @@ class HealPlanner {
       reason += fmt::format(" (earlier restarts for this reason: {})", broker.hang_restarts);
     const std::optional<Obstacle> obstacle = RestartObstacle(broker);
     if (!obstacle) plan_.restarted = broker.id;
-    Add(EndPod(broker.pod, "RestartHungBroker", reason, kHungGraceSeconds), obstacle);
+    Add(DeleteStep(Intent::kRestartHung, broker.pod, "RestartHungBroker", reason), obstacle);
     plan_.node_problems.push_back({"BrokerHung", ProblemText(reason, obstacle)});
   }
 
@@ -110,21 +102,20 @@ class HealPlanner {
     if (IsOff(pod.node_state))
       reason += fmt::format(", and Node {} is {}", pod.node,
                             pod.node_state == NodeState::kGone ? "gone" : "out of service");
-    std::optional<Obstacle> obstacle = ForceDeleteObstacle(broker);
+    std::optional<Obstacle> obstacle = Judge(Intent::kForceDelete, broker, input_.topology);
     if (!obstacle) obstacle = ReportOnly();
-    Add(EndPod(pod, "ForceDeletePod", reason, 0), obstacle);
+    Add(DeleteStep(Intent::kForceDelete, pod, "ForceDeletePod", reason), obstacle);
     plan_.node_problems.push_back({"PodStuckTerminating", ProblemText(reason, obstacle)});
   }
 
-  std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, const DiskFailure& failure) const {
+  std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, Intent intent) const {
     if (auto report = ReportOnly()) return report;
-    if (input_.topology == nullptr)
-      return Obstacle::Brief("no broker answers, so the operator cannot check whether other replicas exist");
-    WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
-    if (failure.problem == "NodeLost" && !broker.votes) scope = WipeScope::kLostNode;
-    if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty())
+    if (auto refusal = Judge(intent, broker, input_.topology)) {
+      if (input_.topology == nullptr) return refusal;
       return Obstacle::NeedsUser(
-          blocker + "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
+          refusal->text +
+          "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
+    }
     if (const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
         broker.unusable_ms < seconds * 1000)
       return Obstacle::Brief(
@@ -188,7 +179,9 @@ class HealPlanner {
 
   void ReplaceVolumes(const HealNode& broker, const DiskFailure& failure) {
     if (RefuseRepeatedWipe(broker, failure)) return;
-    std::optional<Obstacle> obstacle = ReplacementObstacle(broker, failure);
+    Intent intent = failure.all_claims ? Intent::kWipe : Intent::kWipeDirectory;
+    if (failure.problem == "NodeLost") intent = Intent::kWipeLostNode;
+    std::optional<Obstacle> obstacle = ReplacementObstacle(broker, intent);
     const char* outlook =
         obstacle ? "" : " The operator replaces the volume, and the data is copied from the other nodes.";
     plan_.node_problems.push_back({failure.problem, ProblemText(failure.description, obstacle) + outlook});
@@ -200,60 +193,14 @@ class HealPlanner {
     if (permitted && plan_.wipes != input_.wipes)
       obstacle = Obstacle::Brief("the operator must record the replacement first");
     for (const Claim* claim : failure.claims) {
-      if (!claim->deleting) Add(DeleteStep(*claim, "ReplaceClaim", failure.description), obstacle);
+      if (!claim->deleting) Add(DeleteStep(intent, *claim, "ReplaceClaim", failure.description), obstacle);
     }
     // Kubernetes keeps a claim for as long as a scheduled Pod uses it.
     if (const PodState& pod = broker.pod; pod.exists() && !pod.deleting && !pod.node.empty()) {
       const char* action = resources::IsDedicated(broker.id.value()) ? "ReplaceController" : "ReplaceBroker";
-      PlannedStep step = EndPod(pod, action, failure.description, kHungGraceSeconds);
-      step.discards_data = true;
-      if (pod.started && broker.serving) {
-        step.action = RestartNode{.node = broker.id,
-                                  .pod = {PodKey(pod), pod.uid},
-                                  .permit = RestartPermit(broker.id, input_.cluster.spec, input_.now_ms)};
-      }
-      Add(std::move(step), obstacle);
+      Add(DeleteStep(intent, pod, action, failure.description), obstacle);
     }
     wiping_ = wiping_ || (permitted && plan_.steps.size() > earlier_steps);
-  }
-
-  std::optional<Obstacle> ForceDeleteObstacle(const HealNode& broker) const {
-    if (input_.topology == nullptr)
-      return Obstacle::Brief(
-          "no broker answers, so the operator cannot check whether the node is still running");
-    if (broker.serving) {
-      return Obstacle::Brief(
-          fmt::format("the quorum still gets heartbeats from {}, so Node {} has not stopped the Pod; check "
-                      "the Node's kubelet",
-                      NodeName(broker), broker.pod.node));
-    }
-    if (IsOff(broker.pod.node_state)) return std::nullopt;
-    return Obstacle::NeedsUser(ForceDeleteBlocker(broker));
-  }
-
-  static std::string ForceDeleteBlocker(const HealNode& broker) {
-    switch (broker.pod.node_state) {
-      case NodeState::kGone:
-      case NodeState::kOutOfService:
-        return "";
-      case NodeState::kNotReady:
-        return fmt::format(
-            "Node {0} is not responding, so the Pod may still be writing to its volume; if you are sure that "
-            "the machine is off, run `kubectl taint nodes {0} "
-            "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node",
-            broker.pod.node);
-      case NodeState::kReady:
-        return fmt::format(
-            "Node {} is ready but does not terminate the Pod; see `kubectl describe pod {}` and the log of "
-            "the Node's kubelet",
-            broker.pod.node, broker.pod.name);
-      case NodeState::kUnknown:
-        break;
-    }
-    return fmt::format(
-        "the operator cannot read Node {}; grant it `get` on Nodes (rbac.readNodes in the Helm chart), or, "
-        "if you are sure that the machine is off, run `kubectl delete pod {} --force`",
-        broker.pod.node, broker.pod.name);
   }
 
   const HealingInput& input_;

@@ -23,7 +23,7 @@
 // on an empty volume and copies its replicas from the other brokers. If the first claim is replaced, all
 // others are replaced too, because a broker does not format a new metadata directory next to old log
 // directories. Healing first waits for spec.healing.replaceAfterSeconds, because the volume may come back. A
-// replacement that heal_safety.h forbids is only reported. The ConfigMap CLUSTER-healing records each replacement
+// replacement that plan/safety.h forbids is only reported. The ConfigMap CLUSTER-healing records each replacement
 // before it happens. Its keys are the names of claims, and its values are "CAUSE UID" of the claim that was deleted.
 //
 // The lost disks and Nodes of dedicated controllers are handled like those of brokers, except that only the
@@ -49,10 +49,6 @@ namespace dohle::reconcile {
 // The time for which a running broker must be fenced to count as hung. This comes on top of
 // the time that the controller needs to fence it, which is at most broker.session.timeout.ms.
 inline constexpr int64_t kHungMs = 15'000;
-// The termination grace period for a hung broker. It is short, because the broker leads no partitions and may
-// not even handle the signal. It also applies when the volumes of a broker that no longer serves are
-// replaced.
-inline constexpr int64_t kHungGraceSeconds = 5;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
 

@@ -8,6 +8,7 @@
 
 #include "operator/reconcile/common/testing/test_plan_cases.h"
 #include "operator/reconcile/healing/testing/test_input.h"
+#include "operator/reconcile/plan/safety.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -21,12 +22,15 @@ TEST(HealPlanTest, MatchesGoldenFile) {
       EXPECT_FALSE(step.description.action == "ReplaceClaim" && step.runnable())
           << "the wipe is not recorded yet";
     input.wipes = first.wipes;
-    const HealPlan plan = PlanHealing(input);
+    HealPlan plan = PlanHealing(input);
+    Nodes nodes;
+    for (const HealNode& node : input.brokers) nodes.by_id[node.id.value()] = node;
+    GrantWishes({input.cluster.spec, nodes, input.topology}, &plan.steps);
     const auto taken = std::ranges::count_if(plan.steps, [](const PlannedStep& step) {
       return step.description.action == "RestartHungBroker" && step.runnable();
     });
     EXPECT_LE(taken, 1) << one.name;
-    return ToText(plan);
+    return ToText(plan, nodes);
   });
 }
 

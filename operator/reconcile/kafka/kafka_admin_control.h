@@ -19,7 +19,7 @@ namespace dohle::reconcile {
 //
 // With a stale value, a planner may wrongly conclude that a partition can spare a broker. The restart permit
 // guards against that: before the active controller grants a permit, it checks the broker's partitions
-// against their current min.insync.replicas (see RestartPermit() in plan/planned_step.h). A step that
+// against their current min.insync.replicas (see plan/safety.h). A step that
 // requests no permit relies on the cached value.
 inline constexpr absl::Duration kTopicConfigCacheTtl = absl::Seconds(30);
 

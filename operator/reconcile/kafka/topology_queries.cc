@@ -1,14 +1,14 @@
 #include "operator/reconcile/kafka/topology_queries.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-
-#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 
 const BrokerInfo* FindBroker(const Topology& topology, NodeId id) {
+  // The IDs usually have no gaps, and the safety rules look up every replica.
+  const auto position = static_cast<size_t>(id.value());
+  if (position < topology.brokers.size() && topology.brokers[position].id == id)
+    return &topology.brokers[position];
   const auto it = std::find_if(topology.brokers.begin(), topology.brokers.end(),
                                [&](const BrokerInfo& broker) { return broker.id == id; });
   return it == topology.brokers.end() ? nullptr : &*it;
@@ -27,20 +27,6 @@ bool IsServing(const Topology& topology, NodeId id) {
 const QuorumVoter* FindVoter(const Topology& topology, NodeId id) {
   const auto voter = std::ranges::find(topology.quorum.voters, id, &QuorumVoter::id);
   return voter == topology.quorum.voters.end() ? nullptr : &*voter;
-}
-
-size_t OtherVotersCaughtUp(const Topology& topology, NodeId id, int64_t limit_ms) {
-  return static_cast<size_t>(std::ranges::count_if(topology.quorum.voters, [&](const QuorumVoter& voter) {
-    return voter.id != id && CaughtUpWithin(voter, limit_ms);
-  }));
-}
-
-std::string RestartBlocker(const Topology& topology, NodeId id) {
-  const size_t voters = topology.quorum.voters.size(), majority = voters / 2 + 1;
-  const size_t caught_up = OtherVotersCaughtUp(topology, id, kVoterLagLimitMs);
-  if (!IsVoter(topology, id) || caught_up >= majority) return "";
-  return fmt::format("the quorum needs {} of its {}, but would have {} caught up without this node", majority,
-                     CountText(voters, "voter"), caught_up);
 }
 
 int64_t ReplicasOn(const Topology& topology, NodeId id) {

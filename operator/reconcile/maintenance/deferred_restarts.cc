@@ -10,10 +10,10 @@ PlannedSteps DeferRestarts(const std::string& blocker, std::span<const PodState>
   PlannedSteps deferred;
   if (blocker.empty()) return deferred;
   for (PendingRestart& restart : std::exchange(*pending, {})) {
-    const NodeId node = restart.action.node;
+    const NodeId node = restart.wish.node;
     const auto pod = std::ranges::find(pods, node, &PodState::id);
     const bool is_urgent =
-        std::ranges::any_of(urgent, [&](const PendingRestart& other) { return other.action.node == node; });
+        std::ranges::any_of(urgent, [&](const PendingRestart& other) { return other.wish.node == node; });
     if (is_urgent || restart.repairs_listener || (pod != pods.end() && !pod->ready)) {
       pending->push_back(std::move(restart));
       continue;

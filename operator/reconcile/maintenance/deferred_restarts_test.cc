@@ -6,7 +6,7 @@ namespace dohle::reconcile {
 namespace {
 
 PendingRestart RestartOf(int32_t id) {
-  return {{.node = NodeId(id), .pod = {{k8s::kPods, {"ns", "broker-" + std::to_string(id)}}, "uid"}}, "why"};
+  return {{.node = NodeId(id), .key = {k8s::kPods, {"ns", "broker-" + std::to_string(id)}}}, "why"};
 }
 
 TEST(DeferRestartsTest, DefersOnlyHealthyNodesWhileTheWindowIsClosed) {
@@ -23,8 +23,8 @@ TEST(DeferRestartsTest, DefersOnlyHealthyNodesWhileTheWindowIsClosed) {
   EXPECT_EQ(deferred[0].Published().blocked_by, "closed");
   EXPECT_FALSE(HasRestart(deferred)) << "a deferred restart must not pause other work";
   ASSERT_EQ(pending.size(), 2U);
-  EXPECT_EQ(pending[0].action.node, NodeId(1));
-  EXPECT_EQ(pending[1].action.node, NodeId(2));
+  EXPECT_EQ(pending[0].wish.node, NodeId(1));
+  EXPECT_EQ(pending[1].wish.node, NodeId(2));
 }
 
 TEST(DeferRestartsTest, DoesNotDeferTheRepairOfAListener) {

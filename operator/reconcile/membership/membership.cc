@@ -12,6 +12,7 @@
 #include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/state/internal_topics.h"
+#include "operator/reconcile/volumes/deleted_claims.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -272,6 +273,7 @@ const Member* Membership::Find(int32_t id) const {
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology, const StorageState* storage) {
   Membership membership{.nodes = ObserveNodes(cluster, live, topology)};
+  if (storage != nullptr) MarkRetainedVolumes(*storage, &membership.nodes);
   const Nodes& nodes = membership.nodes;
   Members recorded = RecordedMembers(nodes, Role::kBroker);
   if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &recorded);

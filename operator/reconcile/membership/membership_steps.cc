@@ -11,6 +11,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/voters.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -28,11 +29,7 @@ class ScalePlanner {
  public:
   ScalePlanner(const ClusterResource& cluster, const Membership& membership, const Topology& topology,
                resources::Addressing addressing)
-      : cluster_(cluster),
-        membership_(membership),
-
-        topology_(topology),
-        addressing_(addressing) {}
+      : cluster_(cluster), membership_(membership), topology_(topology), addressing_(addressing) {}
 
   std::vector<PlannedStep> Plan() {
     for (const Member& member : membership_.brokers()) Cordon(member);
@@ -125,7 +122,6 @@ class ScalePlanner {
 
   const ClusterResource& cluster_;
   const Membership& membership_;
-
   const Topology& topology_;
   const resources::Addressing addressing_;
   std::vector<PlannedStep> steps_;
@@ -155,43 +151,26 @@ std::string RemovalReason(const Member& member, const Membership& membership) {
   return "";
 }
 
-PlannedStep StopStep(const ClusterResource& cluster, const Membership& membership, const Member& member,
-                     const PodState& pod, const Topology* topology, int64_t now_ms) {
-  const NodeId id(member.id);
+PlannedStep StopStep(const ClusterResource& cluster, const Membership& membership, const Member& member) {
   const bool broker = member.role() == Role::kBroker;
-  PlannedStep step = DeleteStep(pod, broker ? "StopBroker" : "StopController", "");
-  std::string& reason = step.description.reason;
-  bool needs_permit = false;
+  const auto stop = [&](Intent intent, std::string reason) {
+    return DeleteStep(intent, membership.nodes[member.id].pod, broker ? "StopBroker" : "StopController",
+                      std::move(reason));
+  };
   if (std::ranges::count(membership.fenced, member.id) > 0 && (broker || !cluster.spec.hibernated)) {
-    reason = fmt::format("the annotation {} lists this node", resources::kFenceAnnotation);
-    if (!broker) {
-      // The controller is still a voter, so the others must form a majority. The active controller makes the
-      // final check.
-      needs_permit = true;
-      const std::string blocker = topology == nullptr
-                                      ? "no broker answers, so the operator cannot check the quorum"
-                                      : RestartBlocker(*topology, id);
-      if (!blocker.empty()) step.obstacle = Obstacle::Brief(blocker);
-    }
-  } else if (cluster.spec.hibernated) {
-    reason = "spec.hibernated is set";
-  } else if (membership.IsReplacingVolumes(member.id)) {
-    reason =
-        membership.replacement(member.role()).reason +
-        (broker ? ", and no partition depends on the broker" : ", and the controller has left the quorum");
-    step.discards_data = true;
-    // The broker may still hold replicas or be a voter.
-    needs_permit = broker && topology != nullptr && IsServing(*topology, id);
-  } else {
-    DOHLE_CHECK(membership.IsLeaving(member.id));
-    step.discards_data = true;
-    reason = broker ? "the broker has been drained and is being removed"
-                    : "the controller has left the quorum and is being removed";
+    return stop(broker ? Intent::kStop : Intent::kFenceController,
+                fmt::format("the annotation {} lists this node", resources::kFenceAnnotation));
   }
-  if (needs_permit)
-    step.action =
-        RestartNode{.node = id, .pod = *step.deletion(), .permit = RestartPermit(id, cluster.spec, now_ms)};
-  return step;
+  if (cluster.spec.hibernated) return stop(Intent::kStop, "spec.hibernated is set");
+  if (membership.IsReplacingVolumes(member.id)) {
+    const VolumeReplacementPlan& plan = membership.replacement(member.role());
+    if (!broker) return stop(Intent::kRemove, plan.reason + ", and the controller has left the quorum");
+    return stop(plan.down ? Intent::kGiveUp : Intent::kStopDrained,
+                plan.reason + ", and no partition depends on the broker");
+  }
+  DOHLE_CHECK(membership.IsLeaving(member.id));
+  return stop(Intent::kRemove, broker ? "the broker has been drained and is being removed"
+                                      : "the controller has left the quorum and is being removed");
 }
 
 // Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes
@@ -218,13 +197,11 @@ std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Members
   return ScalePlanner(cluster, membership, *topology, addressing).Plan();
 }
 
-PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
-                       int64_t now_ms) {
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership) {
   PlannedSteps steps;
   for (const Member& member : membership.members) {
     const PodState& pod = membership.nodes[member.id].pod;
-    if (!member.runs && pod.owned && !pod.deleting)
-      steps.push_back(StopStep(cluster, membership, member, pod, topology, now_ms));
+    if (!member.runs && pod.owned && !pod.deleting) steps.push_back(StopStep(cluster, membership, member));
   }
   return steps;
 }
@@ -252,7 +229,8 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
                              ? "the claim's controller has left the quorum and has been removed"
                              : "its broker has been removed, and spec.storage.scaleDownPolicy is Delete";
     for (const Claim& claim : membership.nodes[id].claims) {
-      if (claim.index >= 0 && !claim.deleting) steps.push_back(DeleteStep(claim, "DeleteClaim", reason));
+      if (claim.index >= 0 && !claim.deleting)
+        steps.push_back(DeleteStep(Intent::kDeleteRemoved, claim, "DeleteClaim", reason));
     }
   }
   return steps;

@@ -22,12 +22,9 @@ namespace dohle::reconcile {
 PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
                        resources::Addressing addressing);
 
-// Returns the steps that delete the Pods of the members that should not run. Two kinds of stop need a restart
-// permit: that of a controller in the fence annotation, and that of a serving broker whose volumes are being
-// replaced. A broker in the fence annotation and the nodes of a hibernated Cluster stop without one, even if
-// partitions go offline. `now_ms` is the wall-clock time.
-PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
-                       int64_t now_ms);
+// Returns the steps that delete the Pods of the members that should not run. A broker in the fence annotation and
+// the nodes of a hibernated Cluster stop even if partitions go offline.
+PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& membership);
 
 // Returns the steps that delete the claims of removed nodes, if spec.storage.scaleDownPolicy is Delete. A step
 // explains each wait for a broker that may hold unverified tiered copies.

@@ -25,7 +25,7 @@ std::vector<int32_t> NextBrokersToStop(const std::vector<int32_t>& running, cons
   next = running;
   if (next.size() > 1) std::erase(next, topology->quorum.leader.value());
   // Stop one voter at a time while the remaining ones still form a majority.
-  if (running.size() > topology->quorum.voters.size() / 2 + 1) next.resize(1);
+  if (running.size() > Majority(topology->quorum.voters.size())) next.resize(1);
   return next;
 }
 

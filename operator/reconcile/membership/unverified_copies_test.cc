@@ -28,6 +28,7 @@ class UnverifiedCopiesTest : public testing::Test {
           PlanMembers(cluster_, membership, SizedObjects(cluster_, membership, live_), live_, &*topology_);
       steps = Concatenate(steps, PlanClaimRemoval(cluster_, membership, &*topology_));
       steps = Concatenate(steps, VolumeReplacementSteps(cluster_, membership, &*topology_));
+      GrantWishes({cluster_.spec, membership.nodes, &*topology_}, &steps);
       for (const PlannedStep& step : steps) {
         if (!step.runnable()) continue;
         if (step.apply() != nullptr) Store(live_, step.object()->resource, *step.apply()->body);

@@ -22,10 +22,10 @@ class VolumeStepsTest : public testing::Test {
         FindVolumes(cluster, membership.members, membership.nodes, topology, kNowMs);
     std::vector<DesiredObject> desired = DesiredObjects(cluster, live_, {});
     SizeClaims(cluster, volume_states, &desired);
-    const ObjectSteps objects = PlanObjects(cluster, desired, live_);
-    ConcernSteps steps = ConcernsOf(objects);
+    ObjectSteps objects = PlanObjects(cluster, desired, live_);
     for (const PendingRestart& remount : PlanRemounts(volume_states, membership.nodes, objects))
-      steps.restarts.push_back(RestartStep(remount));
+      objects.restarts.push_back(remount);
+    ConcernSteps steps = ConcernsOf(objects);
     steps.growth = PlanVolumeGrowth(volume_states, desired);
     steps_ = InOrder(std::move(steps), desired);
     return ToText(steps_);
@@ -86,7 +86,7 @@ TEST_F(VolumeStepsTest, RestartsBrokerForPendingFileSystemResize) {
             "GrowVolume PersistentVolumeClaim/data-quickstart-0: the volume grows from 10Gi to 20Gi | "
             "blocked: the file system grows only when it is remounted, so the broker must restart\n");
   EXPECT_EQ(steps_.at(0).restart()->node, NodeId(0));
-  EXPECT_EQ(steps_.at(0).deletion()->uid, "uid-of-quickstart-broker-0");
+  EXPECT_EQ(steps_.at(0).wish()->uid, "uid-of-quickstart-broker-0");
 }
 
 TEST_F(VolumeStepsTest, GrowsAFullVolumeUpToItsLimit) {

@@ -7,6 +7,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/reconcile/volumes/volume_trial.h"
@@ -19,58 +20,44 @@ namespace {
 using resources::Member;
 using resources::Removal;
 
-// Returns why no replacement for `role` may start or continue, or "".
-std::string HoldReason(const ClusterResource& cluster, const Membership& membership, Role role,
-                       const Topology* topology) {
-  const std::string hibernated = cluster.spec.hibernated ? "spec.hibernated is set" : "";
-  const std::string fenced = cluster.meta.Annotation(resources::kFenceAnnotation).empty()
-                                 ? ""
-                                 : fmt::format("the annotation {} is set", resources::kFenceAnnotation);
-  if (role == Role::kBroker) {
-    if (membership.leaving.empty()) return fenced.empty() ? hibernated : fenced;
+// Returns why no replacement for `role` may start or continue.
+std::optional<std::string> HoldReason(const ClusterResource& cluster, const Membership& membership, Role role,
+                                      const Topology* topology) {
+  if (role == Role::kBroker && !membership.leaving.empty())
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
-  }
-  if (!hibernated.empty() || !fenced.empty()) return hibernated.empty() ? fenced : hibernated;
-  const bool quorum_known = topology != nullptr && !topology->quorum.voters.empty();
-  return quorum_known ? "" : "no broker answers, so the operator cannot check the quorum";
-}
-
-// Returns why the claims of `member` cannot be deleted yet, or "" if they can.
-std::string ClaimDeletionBlocker(const Member& member, bool has_pod, const Topology* topology) {
-  if (topology == nullptr) return "no broker answers, so the operator cannot check where the replicas are";
-  if (member.runs) {
-    return member.role() == Role::kBroker
-               ? "the broker must be cordoned first, so that it gets no new replicas"
-               : "the controller must leave the quorum first";
-  }
-  if (has_pod) return fmt::format("the {} must stop first", resources::ComponentOf(member.id));
-  return DeletionBlocker(*topology, NodeId(member.id));
-}
-
-PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const Nodes& nodes,
-                          const std::string& reason) {
-  DOHLE_CHECK(!member.runs && !nodes[member.id].pod.exists());
-  const char* safety = member.role() == Role::kBroker ? "no partition depends on the old volume"
-                                                      : "the controller has left the quorum";
-  PlannedSteps steps;
-  for (const VolumeState& state : VolumesToReplace(cluster, member, nodes)) {
-    steps.push_back(DeleteStep(state.claim, "DeleteClaim", fmt::format("{}, and {}", reason, safety)));
-  }
-  return steps;
+  if (!cluster.meta.Annotation(resources::kFenceAnnotation).empty())
+    return fmt::format("the annotation {} is set", resources::kFenceAnnotation);
+  if (cluster.spec.hibernated) return "spec.hibernated is set";
+  if (role == Role::kController && (topology == nullptr || topology->quorum.voters.empty()))
+    return "no broker answers, so the operator cannot check the quorum";
+  return std::nullopt;
 }
 
 PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
-                                     const std::string& reason, const Nodes& nodes,
+                                     const VolumeReplacementPlan& plan, const Nodes& nodes,
                                      const Topology* topology) {
-  // The balance planner drains the broker and reports its progress.
-  if (topology != nullptr && member.role() == Role::kBroker && member.runs &&
-      RejectsNewReplicas(*topology, NodeId(member.id))) {
-    if (!MayExist(member.copies) || !StopBlocker(*topology, NodeId(member.id)).empty()) return {};
-    return {WaitingReplacement(member.id, reason, std::string(kCopiesNotVerified))};
+  const Node& node = nodes[member.id];
+  const bool broker = member.role() == Role::kBroker;
+  const Intent intent = plan.down ? Intent::kDeleteGivenUp : Intent::kDeleteDrained;
+  std::optional<Obstacle> obstacle;
+  if (topology == nullptr || !member.runs) {
+    obstacle = Judge(intent, node, topology);
+  } else if (!broker || !RejectsNewReplicas(*topology, node.id)) {
+    obstacle = Obstacle::Brief(broker ? "the broker must be cordoned first, so that it gets no new replicas"
+                                      : "the controller must leave the quorum first");
+  } else {
+    // The balance planner drains the broker and reports its progress.
+    if (DrainBlocker(*topology, node.id)) return {};
+    obstacle = Judge(Intent::kStopDrained, node, topology).value_or(Obstacle{});
   }
-  std::string blocker = ClaimDeletionBlocker(member, nodes[member.id].pod.exists(), topology);
-  if (blocker.empty()) return DeleteClaims(cluster, member, nodes, reason);
-  return {WaitingReplacement(member.id, reason, std::move(blocker))};
+  if (obstacle) return {WaitingReplacement(member.id, plan.reason, *obstacle)};
+  const char* safety =
+      broker ? "no partition depends on the old volume" : "the controller has left the quorum";
+  PlannedSteps steps;
+  for (const VolumeState& state : VolumesToReplace(cluster, member, nodes))
+    steps.push_back(
+        DeleteStep(intent, state.claim, "DeleteClaim", fmt::format("{}, and {}", plan.reason, safety)));
+  return steps;
 }
 
 }  // namespace
@@ -119,15 +106,12 @@ Removal NextReplacementState(const Member& member, const Membership& membership,
   // broker is down too. A broker that still runs is not stopped without a check.
   if (topology == nullptr)
     return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
-  const NodeId id(member.id);
-  if (stopping) {
-    const bool back = has_pod ? !StopBlocker(*topology, id, member.copies).empty()
-                              : HoldsLastInSyncReplica(*topology, id) || MayExist(member.copies);
-    return back ? Removal::kDraining : Removal::kStopping;
-  }
-  const bool draining = member.removal == Removal::kDraining;
-  return draining && StopBlocker(*topology, id, member.copies).empty() ? Removal::kStopping
-                                                                       : Removal::kDraining;
+  const Node& node = membership.nodes[member.id];
+  if (member.removal != Removal::kDraining && !stopping) return Removal::kDraining;
+  const bool needed = stopping && !has_pod
+                          ? Judge(Intent::kStayStopped, node, topology).has_value()
+                          : DrainBlocker(*topology, node.id) || Judge(Intent::kStopDrained, node, topology);
+  return needed ? Removal::kDraining : Removal::kStopping;
 }
 
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
@@ -139,22 +123,19 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
       const Member* member = membership.Find(*plan.node);
       DOHLE_CHECK(member != nullptr);
       steps = Concatenate(std::move(steps),
-                          CurrentReplacementSteps(cluster, *member, plan.reason, membership.nodes, topology));
+                          CurrentReplacementSteps(cluster, *member, plan, membership.nodes, topology));
     }
     for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
-      PlannedStep& step =
-          steps.emplace_back(WaitingReplacement(waiting.node, waiting.reason, waiting.blocked_by));
-      if (waiting.transient) continue;
-      step.obstacle = Obstacle::NeedsUser(waiting.blocked_by, kReasonBlocked);
-      step.priority = Priority::kBackground;
+      steps.push_back(WaitingReplacement(waiting.node, waiting.reason, waiting.obstacle));
+      if (steps.back().needs_user()) steps.back().priority = Priority::kBackground;
     }
   }
   return steps;
 }
 
-PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by) {
+PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstacle) {
   return BlockedStep({"RenewVolumes", resources::NodeObjectText(node), std::move(reason)},
-                     Obstacle::Brief(std::move(blocked_by)));
+                     std::move(obstacle));
 }
 
 }  // namespace dohle::reconcile

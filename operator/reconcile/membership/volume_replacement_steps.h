@@ -42,6 +42,6 @@ PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Member
                                     const Topology* topology);
 
 // Returns the step that shows in status.plan that the replacement of the volumes of `node` is waiting.
-PlannedStep WaitingReplacement(int32_t node, std::string reason, std::string blocked_by);
+PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstacle);
 
 }  // namespace dohle::reconcile

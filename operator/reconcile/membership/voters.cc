@@ -106,7 +106,7 @@ class Chooser {
       ++voters;
       if (CaughtUp(voter) || voter.id == quorum_.leader) ++caught_up_voters;
     }
-    return caught_up_voters >= voters / 2 + 1;
+    return caught_up_voters >= Majority(voters);
   }
   VoterChange Add(const QuorumVoter& observer, size_t remaining) const {
     VoterChange change{Kind::kAdd, observer.id, observer.directory,

@@ -132,9 +132,10 @@ class ObjectPlanner {
   }
 
   void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
-    const std::string& phase = ReadPodState(pod).phase;
+    const PodState& state = ReadPodState(pod);
+    const std::string& phase = state.phase;
     if (phase == "Failed" || phase == "Succeeded") {
-      steps_.updates.push_back(DeleteStep(k8s::kPods, pod.meta, "ReplacePod",
+      steps_.updates.push_back(DeleteStep(Intent::kStop, state, "ReplacePod",
                                           fmt::format("the Pod has terminated in phase {}", phase)));
       return;
     }
@@ -145,9 +146,10 @@ class ObjectPlanner {
       // Keep the old Pod, because its replacement could not be created yet.
       Apply(desired, std::move(changes)).description.action = "RestartBroker";
     } else {
-      RestartNode restart{.node = NodeId(NodeOf(desired)),
-                          .pod = {KeyOf(desired), pod.meta.uid},
-                          .replacement = std::make_shared<const Json>(desired.body)};
+      Wish restart{.node = NodeId(NodeOf(desired)),
+                   .key = KeyOf(desired),
+                   .uid = pod.meta.uid,
+                   .replacement = std::make_shared<const Json>(desired.body)};
       const bool repairs_listener = resources::BreaksListener(
           pod.meta.Annotation(resources::kPodSettingsAnnotation),
           k8s::ReadJson(AnnotationOf(desired.body, resources::kPodSettingsAnnotation)));
@@ -163,8 +165,7 @@ class ObjectPlanner {
         // The versions of a kind share one entry in `live_`, and the API server may serve only one of them.
         const std::string version = resource->ApiVersion();
         if (k8s::FindString(*object->body, "apiVersion", version) != version) continue;
-        steps_.prunes.push_back(
-            DeleteStep(*resource, object->meta, "Prune", "the Cluster no longer needs the object"));
+        steps_.prunes.push_back(PruneStep(*resource, object->meta, "the Cluster no longer needs the object"));
       }
     }
   }

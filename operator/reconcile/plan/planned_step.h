@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "operator/k8s/client.h"
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/node.h"
@@ -47,31 +48,70 @@ struct ApplyObject {
   std::shared_ptr<const k8s::Json> alternative;
 };
 
-struct DeleteObject {
-  ObjectKey key;
-  std::string uid;  // The UID that the object must have.
-  // A grace period in seconds that overrides the Pod's own. A value of 0 forces the deletion.
-  std::optional<int64_t> grace_s;
-  std::optional<std::string> resource_version;  // If it is set, an object that has changed is not deleted.
+// The purpose for which a concern wants to delete an object. Each has a row in the table in safety.cc.
+enum class Intent : uint8_t {
+  kRestart,         // Restarts a serving node.
+  kRestartUnready,  // Restarts a serving node whose Pod stays unready.
+  kRestartDown,     // Restarts a node that does not serve.
+  kRestartAtOnce,   // Restarts the only broker, or a node that is down if the user requests it.
+  kFenceController,  // Stops a dedicated controller at the user's request. It is the last one that counts as a restart.
+  kRestartHung,
+  kStop,  // Stops a fenced broker or a hibernating node, or replaces a Pod that cannot work.
+  kForceDelete,
+  kWipeDirectory,  // Replaces a failed volume that does not hold the metadata log.
+  kWipe,           // Replaces all volumes after a failure.
+  kWipeLostNode,   // Replaces all volumes, because their Node is lost.
+  kDiscard,        // Lets the volume of a claim that a user has deleted disappear.
+  kGiveUp,         // Stops a node that is down, because the user has given up its volumes.
+  kDeleteGivenUp,  // Deletes the claims of that node.
+  kStartDrain,     // Only asks whether a broker could stop after a drain for new volumes.
+  kStopDrained,    // Stops that broker.
+  kStayStopped,    // Only asks whether it may stay stopped.
+  kDeleteDrained,  // Deletes its claims, or those of a controller that has left the quorum.
+  kRemove,         // Stops a node that has neither replicas nor a vote any more.
+  kDeleteRemoved,  // Deletes the claims of a removed node.
+  kDeleteUnbound,
+  kRelease,  // Ends the deletion of a claim whose volume is retained or holds nothing that is needed.
+  kPrune,    // Deletes an object that the Cluster no longer needs, but never the claim of a node.
+  kFail,     // Only asks whether clients would survive the failure of a broker.
 };
 
-// Deletes the Pod of a node that clients or the quorum may depend on. It also stops a node that needs a
-// permit to stop, such as a fenced controller. The Pod is not recreated in that case.
-struct RestartNode {
-  NodeId node = kNoNode;
-  DeleteObject pod;
-  // The Pod that will replace the deleted one, or null. This step only validates it in a dry run, and a later
+// A deletion that a concern wants. It has no effect until GrantWishes() has turned it into a Deletion.
+struct Wish {
+  Intent intent = Intent::kRestart;
+  NodeId node = kNoNode;  // The node of the Pod or claim, if it has one.
+  ObjectKey key;
+  std::string uid;  // The UID that the object must have.
+  // The Pod that will replace the deleted one, or null. The step only validates it in a dry run, and a later
   // pass creates it. The old Pod stays if Kubernetes rejects the new one.
   std::shared_ptr<const k8s::Json> replacement;
-  // The request for a restart permit. It is sent after the dry run, and the Pod is not deleted if the request
-  // fails.
-  std::optional<AlterConfigs> permit;
+};
+
+struct PlannedStep;
+struct SafetyInput;
+
+// The only action that deletes an object. Only GrantWishes() in safety.h can construct it.
+class Deletion {
+ public:
+  const Wish& wish() const { return wish_; }
+  const k8s::DeleteOptions& options() const { return options_; }
+  // The request for a restart permit. It is sent after the dry run, and the Pod is not deleted if it fails.
+  const std::optional<AlterConfigs>& permit() const { return permit_; }
+
+ private:
+  friend void GrantWishes(const SafetyInput& input, std::vector<PlannedStep>* steps);
+  explicit Deletion(Wish wish) : wish_(std::move(wish)) { options_.uid = wish_.uid; }
+
+  Wish wish_;
+  k8s::DeleteOptions options_;
+  std::optional<AlterConfigs> permit_;
 };
 
 // The reasons of the Degraded condition that steps can cause. Scripts and alerts depend on these values.
 inline constexpr std::string_view kReasonBlocked = "StepBlocked";
 inline constexpr std::string_view kReasonVolumeFull = "VolumeFull";
 inline constexpr std::string_view kReasonResizeFailed = "VolumeResizeFailed";
+inline constexpr std::string_view kReasonForeignVolume = "ForeignVolume";
 
 // The reason why a step is not taken in this pass.
 struct Obstacle {
@@ -103,11 +143,9 @@ struct StepDescription {
 struct PlannedStep {
   StepDescription description;
   // A step without an action only reports an obstacle, and must have one.
-  std::variant<std::monostate, ApplyObject, DeleteObject, RestartNode, KafkaAction> action;
+  std::variant<std::monostate, ApplyObject, Wish, Deletion, KafkaAction> action;
   std::optional<Obstacle> obstacle;
   Priority priority = Priority::kForeground;
-  // True if the step deletes a Pod after its planner has checked that the data of the node is not needed.
-  bool discards_data = false;
 
   bool runnable() const { return !obstacle; }
   bool blocked() const { return obstacle && obstacle->kind != Obstacle::Kind::kInProgress; }
@@ -125,10 +163,15 @@ struct PlannedStep {
     return {description.action, description.object, description.reason, obstacle ? obstacle->text : ""};
   }
 
-  // These return the action if it is of the given kind, and otherwise null. A restart is also a deletion.
+  // These return the action if it is of the given kind, and otherwise null. A granted wish is still a wish.
   const ApplyObject* apply() const { return std::get_if<ApplyObject>(&action); }
-  const RestartNode* restart() const { return std::get_if<RestartNode>(&action); }
-  const DeleteObject* deletion() const;
+  const Deletion* deletion() const { return std::get_if<Deletion>(&action); }
+  const Wish* wish() const {
+    return deletion() != nullptr ? &deletion()->wish() : std::get_if<Wish>(&action);
+  }
+  const Wish* restart() const {
+    return wish() != nullptr && wish()->intent <= Intent::kFenceController ? wish() : nullptr;
+  }
   template <typename Request>
   const Request* request() const {
     return std::get_if<Request>(std::get_if<KafkaAction>(&action));
@@ -151,32 +194,25 @@ PlannedSteps Concatenate(PlannedSteps first, PlannedSteps second);
 
 // Returns true if one of `steps` changes the object `key`.
 bool ChangesObject(const PlannedSteps& steps, const ObjectKey& key);
-// Returns true if the action of one of `steps` is a RestartNode, even if that step is not runnable.
+// Returns true if one of `steps` is a restart, even if that step is not runnable.
 bool HasRestart(const PlannedSteps& steps);
 
 // These return a text such as "Pod/quickstart-broker-0" or "Cluster/quickstart" for api::PlanStep::object.
 std::string ObjectText(const ObjectKey& key);
 std::string ObjectText(const ClusterResource& cluster);
 
-// Returns a step that deletes the existing object `meta`. `action` and `reason` describe the step.
-PlannedStep DeleteStep(const k8s::Resource& resource, const k8s::ObjectMeta& meta, std::string action,
-                       std::string reason);
-PlannedStep DeleteStep(const PodState& pod, std::string action, std::string reason);
-PlannedStep DeleteStep(const Claim& claim, std::string action, std::string reason);
+// These return a step with the wish to delete an existing object. `action` and `reason` describe the step.
+PlannedStep DeleteStep(Intent intent, const PodState& pod, std::string action, std::string reason);
+PlannedStep DeleteStep(Intent intent, const Claim& claim, std::string action, std::string reason);
+PlannedStep PruneStep(const k8s::Resource& resource, const k8s::ObjectMeta& meta, std::string reason);
 
 // A restart that a node needs. The rolling restart decides when it happens (see rolling/roll_steps.h).
 struct PendingRestart {
-  RestartNode action;  // It has no permit yet.
+  Wish wish;
   std::string reason;
   bool repairs_listener = false;  // True if a listener of the node may not work until the restart.
 };
 
-// Returns the runnable step for `restart`.
 PlannedStep RestartStep(PendingRestart restart);
-
-// Returns the request for a restart permit, with which the active controller confirms that `node` may stop
-// (see dohle.restart.permit.until.ms). `now_ms` is the wall-clock time. The permit lasts for the termination
-// grace period plus one minute, but for at most 14 minutes.
-AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec, int64_t now_ms);
 
 }  // namespace dohle::reconcile

@@ -28,23 +28,12 @@ PlannedSteps Interleave(PlannedSteps updates, PlannedSteps restarts,
   PlannedSteps merged;
   auto update = updates.begin();
   for (PlannedStep& restart : restarts) {
-    DOHLE_CHECK(restart.deletion() != nullptr && restart.object()->resource == k8s::kPods);
+    DOHLE_CHECK(restart.wish() != nullptr && restart.object()->resource == k8s::kPods);
     while (update != updates.end() && rank(*update) < rank(restart)) merged.push_back(std::move(*update++));
     merged.push_back(std::move(restart));
   }
   std::move(update, updates.end(), std::back_inserter(merged));
   return merged;
-}
-
-// Returns the `healing` steps without those for objects that one of the `others` deletes now.
-PlannedSteps WithoutRepeatedDeletions(PlannedSteps healing, const PlannedSteps& others) {
-  std::erase_if(healing, [&](const PlannedStep& repair) {
-    return repair.deletion() != nullptr && std::ranges::any_of(others, [&](const PlannedStep& other) {
-             return other.deletion() != nullptr && other.deletion()->uid == repair.deletion()->uid &&
-                    !other.blocked();
-           });
-  });
-  return healing;
 }
 
 // Returns the `moves` that may run now. `paused` is true during a rolling restart, and `elects` is true if
@@ -59,16 +48,12 @@ PlannedSteps AllowedMoves(PlannedSteps moves, bool paused, bool elects) {
 
 }  // namespace
 
-PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
+PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context, const SafetyInput& safety) {
   // A setting must be recorded before it is applied. Otherwise the operator would mistake its own throttle
   // for that of another tool, and copy without throttling the topics.
   if (context.write_pending(context.settings_record) &&
       ChangesObject(steps.updates, context.settings_record)) {
     for (PlannedStep& setting : steps.settings) setting.Postpone();
-  }
-  for (const PlannedStep& prune : steps.prunes) {
-    // A claim holds data, so it is never deleted merely because it is no longer desired.
-    DOHLE_CHECK(prune.deletion() != nullptr && prune.object()->resource != k8s::kPersistentVolumeClaims);
   }
   const bool rolling = HasRestart(steps.restarts) || HasRestart(steps.stops);
   PlannedSteps moves =
@@ -77,24 +62,28 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
                                     std::move(steps.restarts), context.creation_order);
   PlannedSteps prunes = WithoutSuperseded(std::move(steps.prunes), steps.stops);
 
-  PlannedSteps changes;
-  for (PlannedSteps* part :
-       {&steps.elections, &objects, &steps.stops, &prunes, &steps.replication_defaults, &steps.settings,
-        &steps.scaling, &moves, &steps.volume_replacements, &steps.upgrade, &steps.growth,
-        &steps.refused_controllers, &steps.certificates, &steps.deferred_restarts}) {
-    changes = Concatenate(std::move(changes), std::move(*part));
-  }
-  PlannedSteps healing = WithoutRepeatedDeletions(std::move(steps.healing), changes);
-  healing = Concatenate(std::move(steps.storage), std::move(healing));
   PlannedSteps plan =
-      Concatenate(Concatenate(std::move(steps.refused_scaling), std::move(healing)), std::move(changes));
-  plan = Concatenate(std::move(steps.quorum_recovery), std::move(plan));
+      Concatenate(Concatenate(std::move(steps.quorum_recovery), std::move(steps.refused_scaling)),
+                  std::move(steps.storage));
+  const ptrdiff_t first_repair = std::ssize(plan), repairs = std::ssize(steps.healing);
+  for (PlannedSteps* part :
+       {&steps.healing, &steps.elections, &objects, &steps.stops, &prunes, &steps.replication_defaults,
+        &steps.settings, &steps.scaling, &moves, &steps.volume_replacements, &steps.upgrade, &steps.growth,
+        &steps.refused_controllers, &steps.certificates, &steps.deferred_restarts}) {
+    plan = Concatenate(std::move(plan), std::move(*part));
+  }
+  GrantWishes(safety, &plan);
+  const auto changes = plan.begin() + first_repair + repairs;
+  const auto repeated = [&](const PlannedStep& repair) {
+    return repair.wish() != nullptr && std::any_of(changes, plan.end(), [&](const PlannedStep& other) {
+             return other.deletion() != nullptr && other.wish()->uid == repair.wish()->uid;
+           });
+  };
+  plan.erase(std::remove_if(plan.begin() + first_repair, changes, repeated), changes);
 
   for (PlannedStep& step : plan) {
     DOHLE_CHECK(!step.description.action.empty() && !step.description.object.empty());
     DOHLE_CHECK(!step.runnable() || !std::holds_alternative<std::monostate>(step.action));
-    // A node that others depend on gets its full grace period for a controlled shutdown.
-    DOHLE_CHECK(step.restart() == nullptr || !step.restart()->pod.grace_s);
     if (step.object() != nullptr && context.write_pending(*step.object())) step.Postpone();
   }
   return plan;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/plan/safety.h"
 
 namespace dohle::reconcile {
 
@@ -44,15 +45,15 @@ struct OrderContext {
 };
 
 // Returns the plan. Conflicts are resolved by these rules:
+// - GrantWishes() grants or refuses every deletion.
 // - The growth of a claim replaces its update, and the stop of a node replaces the pruning of its Pod.
 // - Healing does not delete an object that another step deletes, unless that step is blocked.
-// - Reassignments and elections in `moves` are left out while `restarts` or `stops` contain a RestartNode,
+// - Reassignments and elections in `moves` are left out while `restarts` or `stops` contain a restart,
 //   unless a broker is being drained. Elections in `moves` are also left out if `elections` is not empty.
 // - A step waits while an earlier write to its object is pending. If that holds back the update of
 //   OrderContext::settings_record, all `settings` wait too.
 //
-// Each step in `updates` must change a Kubernetes object, each step in `restarts` must delete a Pod, and each
-// step in `prunes` must delete an object other than a claim. Otherwise the process may abort.
-PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context);
+// Each step in `updates` and `prunes` must change a Kubernetes object, and each one in `restarts` must delete a Pod.
+PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context, const SafetyInput& safety);
 
 }  // namespace dohle::reconcile

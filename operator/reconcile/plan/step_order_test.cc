@@ -11,11 +11,11 @@ ObjectKey Key(const std::string& name) { return {k8s::kPods, {"ns", name}}; }
 PlannedStep Update(const std::string& label, const std::string& name) {
   return {{label, name}, ApplyObject{Key(name)}};
 }
-PlannedStep Deletion(const std::string& label, const std::string& name) {
-  return {{label, name}, DeleteObject{Key(name), name}};
+PlannedStep StopOf(const std::string& label, const std::string& name) {
+  return {{label, name}, Wish{Intent::kStop, NodeId(0), Key(name), name}};
 }
 PlannedStep Restart(const std::string& label, const std::string& name) {
-  return {{label, name}, RestartNode{NodeId(0), {Key(name), name}}};
+  return {{label, name}, Wish{Intent::kRestartAtOnce, NodeId(0), Key(name), name}};
 }
 PlannedStep Request(const std::string& label, KafkaAction request = AlterConfigs{}) {
   return {{label, "Cluster"}, std::move(request)};
@@ -24,7 +24,7 @@ PlannedStep Request(const std::string& label, KafkaAction request = AlterConfigs
 // Returns the labels in the order of the plan. A question mark follows the label of a waiting step.
 std::string Order(ConcernSteps steps, const OrderContext& context = {}) {
   std::string text;
-  for (const PlannedStep& step : OrderSteps(std::move(steps), context))
+  for (const PlannedStep& step : OrderSteps(std::move(steps), context, {api::ClusterSpec(), Nodes()}))
     text +=
         (text.empty() ? "" : " ") + step.description.action + (step.runnable() || step.blocked() ? "" : "?");
   return text;
@@ -37,12 +37,12 @@ PlannedSteps Moves() {
 
 TEST(StepOrderTest, OrdersTheConcerns) {
   EXPECT_EQ(Order({.refused_scaling = {Request("scale")},
-                   .healing = {Deletion("heal", "a")},
+                   .healing = {StopOf("heal", "a")},
                    .elections = {Request("elect")},
                    .updates = {Update("update", "b")},
                    .restarts = {Restart("restart", "c")},
-                   .stops = {Deletion("stop", "d")},
-                   .prunes = {Deletion("prune", "e")},
+                   .stops = {StopOf("stop", "d")},
+                   .prunes = {StopOf("prune", "e")},
                    .replication_defaults = {Request("isr")},
                    .settings = {Request("set")},
                    .scaling = {Request("cordon")},
@@ -67,14 +67,14 @@ TEST(StepOrderTest, RestartsKeepTheirOrderAndFollowEarlierObjects) {
 
 TEST(StepOrderTest, SpecificStepsReplaceGeneralOnes) {
   EXPECT_EQ(Order({.updates = {Update("update", "claim"), Update("other", "b")},
-                   .stops = {Deletion("stop", "pod")},
-                   .prunes = {Deletion("prune", "pod")},
+                   .stops = {StopOf("stop", "pod")},
+                   .prunes = {StopOf("prune", "pod")},
                    .growth = {Update("grow", "claim")}}),
             "other stop grow");
 }
 
 TEST(StepOrderTest, HealingSkipsObjectsThatAnotherStepDeletesNow) {
-  const PlannedSteps healing = {Deletion("heal-a", "a"), Deletion("heal-b", "b")};
+  const PlannedSteps healing = {StopOf("heal-a", "a"), StopOf("heal-b", "b")};
   PlannedStep restart = Restart("restart", "a");
   EXPECT_EQ(Order({.healing = healing, .restarts = {restart}}), "heal-b restart");
   restart.obstacle = Obstacle::Brief("it is not the broker's turn");

@@ -43,9 +43,9 @@ void ClientReconnects::Hold(PlannedSteps* steps) const {
   std::vector<PlannedStep*> stops;
   NodeId awaited = kNoNode;
   for (PlannedStep& step : *steps) {
-    if (!step.runnable() || step.deletion() == nullptr) continue;
+    if (!step.runnable() || step.wish() == nullptr) continue;
     const auto stopped = std::ranges::find_if(
-        ready_, [&](const auto& broker) { return broker.second.pod_uid == step.deletion()->uid; });
+        ready_, [&](const auto& broker) { return broker.second.pod_uid == step.wish()->uid; });
     if (stopped == ready_.end()) continue;
     stops.push_back(&step);
     for (const NodeId id : returned_) {

@@ -24,7 +24,7 @@ class ClientReconnectsTest : public testing::Test {
   int64_t Stoppable(int64_t elapsed_ms, const std::vector<size_t>& brokers) {
     clients_.Observe(cluster_, pods_, elapsed_ms, kStartMs + elapsed_ms);
     PlannedSteps steps;
-    for (const size_t id : brokers) steps.emplace_back().action = DeleteObject{.uid = pods_[id].uid};
+    for (const size_t id : brokers) steps.emplace_back().action = Wish{.uid = pods_[id].uid};
     clients_.Hold(&steps);
     return std::ranges::count_if(steps, &PlannedStep::runnable);
   }

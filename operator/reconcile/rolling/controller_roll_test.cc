@@ -35,17 +35,18 @@ class ControllerRollTest : public testing::Test {
     }
     // An outdated broker shows whether the brokers have to wait for the controllers.
     std::vector<PendingRestart> pending = objects.restarts;
-    pending.push_back({{.node = NodeId(0), .pod = {{k8s::kPods, {"ns", "quickstart-broker-0"}}}}, "test"});
-    const RestartSteps roll = PlanRestarts(
+    pending.push_back({{.node = NodeId(0), .key = {k8s::kPods, {"ns", "quickstart-broker-0"}}}, "test"});
+    RestartSteps roll = PlanRestarts(
         {cluster_, membership, pods, topology, [](NodeId) { return false; }, hold, pause, 1'000'000},
         pending);
+    GrantWishes({cluster_.spec, membership.nodes, topology}, &roll.restarts);
     std::string now, later, why;
     for (const PlannedStep& step : std::span(roll.restarts).first(roll.restarts.size() - 1)) {
       EXPECT_EQ(step.description.action, "RestartController");
       (step.blocked() ? later : now) += fmt::format("{} ", step.restart()->node.value());
       if (step.blocked()) why = step.Published().blocked_by;
       EXPECT_FALSE(step.needs_user());
-      permits_ += step.restart()->permit ? 1 : 0;
+      permits_ += step.deletion() != nullptr && step.deletion()->permit() ? 1 : 0;
     }
     return fmt::format("{}| {}| {} | {} | {}", now, later, why, roll.restarts.back().Published().blocked_by,
                        roll.halted);
@@ -107,13 +108,15 @@ TEST_F(ControllerRollTest, RestartsUnreadyControllersFirst) {
 
 // A faulty sidecar keeps the Pod unready although its controller votes. Only a restart removes the sidecar.
 TEST_F(ControllerRollTest, RestartsVoterThatStaysUnready) {
-  const std::vector<RollNode> nodes = {{.id = NodeId(1000), .ready = true},
-                                       {.id = NodeId(1001), .ready = true},
-                                       {.id = NodeId(1002), .since_ms = 1'000, .restart = true}};
+  std::vector<RollNode> nodes;
+  for (const int32_t id : {1000, 1001, 1002}) {
+    const PodState pod{.id = NodeId(id), .name = "pod", .ready = id != 1002, .ready_since_ms = 1'000};
+    nodes.push_back({pod, /*restart=*/id == 1002});
+  }
   EXPECT_TRUE(PlanRoll(nodes, &*topology_, {}, 2'000).wave.empty()) << "the Pod may still become ready";
   const RollPlan plan = PlanRoll(nodes, &*topology_, {}, 60'000);
   EXPECT_EQ(plan.wave, std::vector<NodeId>{NodeId(1002)});
-  EXPECT_TRUE(plan.needs_permit);
+  EXPECT_TRUE(plan.needs_permit());
   topology_.SetLag(1001, 60'000);
   EXPECT_TRUE(PlanRoll(nodes, &*topology_, {}, 60'000).wave.empty()) << "the quorum needs the controller";
 }

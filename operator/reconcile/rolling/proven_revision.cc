@@ -171,12 +171,12 @@ std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, cons
     if (entry != next.end() && entry->second != node.pod.uid) next.erase(entry);
   }
   for (const PlannedStep& step : plan) {
-    const RestartNode* restart = step.restart();
+    const Wish* restart = step.restart();
     if (!proven_ || restart == nullptr || restart->replacement == nullptr) continue;
-    if (step.runnable()) next[restart->pod.key.name.name] = restart->pod.uid;
+    if (step.runnable()) next[restart->key.name.name] = restart->uid;
     // A restart that was announced may have been refused, and its Pod must not follow a failing one.
     if (!step.runnable() && std::ranges::any_of(updated_, [](const PodState& pod) { return !pod.ready; }))
-      next.erase(restart->pod.key.name.name);
+      next.erase(restart->key.name.name);
   }
   return next;
 }

@@ -11,6 +11,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/rolling/wave.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
@@ -44,7 +45,7 @@ class RollPlanner {
     }
     if (!controllers_ && nodes_.size() == 1 && !nodes_.front().keep && !nodes_.front().changing &&
         !nodes_.front().deleting) {
-      return SetWave({nodes_.front().id}, false, "this is the only broker");
+      return SetWave({nodes_.front().id}, Intent::kRestartAtOnce, "this is the only broker");
     }
     SelectDownNodes();
     plan_.wait_reason = WaitReason();
@@ -63,17 +64,19 @@ class RollPlanner {
     } else {
       SelectBrokers();
     }
-    DOHLE_CHECK(!plan_.wait_reason.empty() && (plan_.wave.empty() || plan_.needs_permit));
+    DOHLE_CHECK(!plan_.wait_reason.empty() && (plan_.wave.empty() || plan_.needs_permit()));
   }
 
  private:
-  void SetWave(std::vector<NodeId> wave, bool needs_permit, std::string reason) {
+  void SetWave(std::vector<NodeId> wave, Intent intent, std::string reason) {
     plan_.wave = std::move(wave);
-    plan_.needs_permit = needs_permit;
+    plan_.intent = intent;
     if (!controllers_) plan_.wave_reason = std::move(reason);
   }
-  int64_t Age(const RollNode& node) const { return node.since_ms > 0 ? now_ms_ - node.since_ms : 0; }
-  static bool IsChanging(const RollNode& node) { return node.deleting || node.changing || !node.pod; }
+  int64_t Age(const RollNode& node) const {
+    return node.ready_since_ms > 0 ? now_ms_ - node.ready_since_ms : 0;
+  }
+  static bool IsChanging(const RollNode& node) { return node.deleting || node.changing || !node.exists(); }
 
   bool IsCaughtUpVoter(NodeId id) const {
     const QuorumVoter* voter = FindVoter(*topology_, id);
@@ -96,7 +99,7 @@ class RollPlanner {
     if (down.empty()) return;
     if (topology_ != nullptr) {
       if (!controllers_) down = NextWave(*topology_, down, down.size()).brokers;
-      return SetWave(std::move(down), false, "the broker serves no clients");
+      return SetWave(std::move(down), Intent::kRestartDown, "the broker serves no clients");
     }
     // Without a topology, it is unknown whether these nodes serve. Restart all of them if no node is ready,
     // and otherwise one at a time.
@@ -104,7 +107,7 @@ class RollPlanner {
       if (std::ranges::any_of(nodes_, IsChanging)) return;
       down.resize(1);
     }
-    SetWave(std::move(down), false, "the Pod is not ready");
+    SetWave(std::move(down), Intent::kRestartDown, "the Pod is not ready");
   }
 
   // Selects an outdated node whose Pod has been unready for a while. Its old configuration, such as a faulty
@@ -113,8 +116,9 @@ class RollPlanner {
     if (topology_ == nullptr || std::ranges::any_of(nodes_, IsChanging)) return;
     for (const RollNode& node : nodes_) {
       if (!node.restart || node.keep || node.ready || Age(node) < kSettleMs) continue;
-      if (controllers_ && !QuorumBlocker(node.id).empty()) continue;
-      return SetWave({node.id}, true, "the Pod is not ready, which the new configuration may fix");
+      if (Judge(Intent::kRestartUnready, {.id = node.id}, topology_)) continue;
+      return SetWave({node.id}, Intent::kRestartUnready,
+                     "the Pod is not ready, which the new configuration may fix");
     }
   }
 
@@ -123,7 +127,7 @@ class RollPlanner {
       const std::string name = resources::NodeText(node.id.value());
       if (node.deleting) return fmt::format("{} is being restarted", name);
       if (node.changing) return fmt::format("the Pod of {} is changing", name);
-      if (!node.pod) return fmt::format("{} has no Pod yet", name);
+      if (!node.exists()) return fmt::format("{} has no Pod yet", name);
       if (!node.ready) return fmt::format("{} is not ready", name);
     }
     if (controllers_)
@@ -154,7 +158,7 @@ class RollPlanner {
   std::string HaltReason() const {
     for (const RollNode& node : nodes_) {
       if (node.ready) continue;
-      if (!node.problem.empty()) return node.problem;
+      if (!node.problem_message.empty()) return node.problem_message;
       if (Age(node) > limits_.ready_timeout_ms)
         return fmt::format("{} has not been ready for {}", resources::NodeText(node.id.value()),
                            RoughDuration(Age(node)));
@@ -167,7 +171,8 @@ class RollPlanner {
   void PlanPreferredElections(bool all) {
     absl::flat_hash_set<NodeId> due;
     for (const RollNode& node : nodes_) {
-      if (all || (node.since_ms > 0 && Age(node) < limits_.leader_restore_window_ms)) due.insert(node.id);
+      if (all || (node.ready_since_ms > 0 && Age(node) < limits_.leader_restore_window_ms))
+        due.insert(node.id);
     }
     for (const PartitionInfo& partition : topology_->partitions) {
       if (partition.replicas.empty() || partition.reassigned()) continue;
@@ -202,7 +207,7 @@ class RollPlanner {
       reason = wave.brokers.size() == 1 ? "the active controller restarts last"
                                         : reason + ", and the active controller restarts last";
     }
-    SetWave(std::move(wave.brokers), true, std::move(reason));
+    SetWave(std::move(wave.brokers), Intent::kRestart, std::move(reason));
     std::string ids;
     for (const NodeId id : plan_.wave) ids += fmt::format("{}{}", ids.empty() ? "" : ", ", id.value());
     plan_.wait_reason = fmt::format("{} {} must restart first (remaining batches: {})",
@@ -220,25 +225,15 @@ class RollPlanner {
     return ids;
   }
 
-  // Returns why the quorum cannot spare the controller `id`, or "". A quorum of one or two voters never can,
-  // so its voters restart as soon as the others are caught up.
-  std::string QuorumBlocker(NodeId id) const {
-    const std::vector<QuorumVoter>& voters = topology_->quorum.voters;
-    if (voters.size() > 2) return RestartBlocker(*topology_, id);
-    for (const QuorumVoter& voter : voters) {
-      if (voter.id != id && !IsCaughtUpVoter(voter.id))
-        return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
-    }
-    return "";
-  }
-
   void SelectController() {
     const std::vector<NodeId> outdated = Outdated();
     const NodeId next =
         outdated.size() > 1 && outdated[0] == topology_->quorum.leader ? outdated[1] : outdated[0];
-    plan_.wait_reason = QuorumBlocker(next);
-    if (!plan_.wait_reason.empty()) return;
-    SetWave({next}, true, "");
+    if (const std::optional<Obstacle> refusal = Judge(Intent::kRestart, {.id = next}, topology_)) {
+      plan_.wait_reason = refusal->text;
+      return;
+    }
+    SetWave({next}, Intent::kRestart, "");
     plan_.wait_reason = fmt::format("controller {} must restart first (remaining controllers: {})",
                                     next.value(), outdated.size() - 1);
   }
@@ -261,11 +256,11 @@ RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, 
     const auto node = std::ranges::find(nodes, id, &RollNode::id);
     DOHLE_CHECK(node != nodes.end() && node->restart);
     DOHLE_CHECK(!node->deleting && !node->changing);
-    DOHLE_CHECK(!node->ready || !plan.needs_permit || (hold.empty() && pause.empty()));
+    DOHLE_CHECK(!node->ready || !plan.needs_permit() || (hold.empty() && pause.empty()));
     // Only a cluster's sole broker restarts while it is ready without asking the active controller.
-    DOHLE_CHECK(!node->ready || plan.needs_permit || nodes.size() == 1);
+    DOHLE_CHECK(!node->ready || plan.needs_permit() || nodes.size() == 1);
   }
-  DOHLE_CHECK(!plan.needs_permit || std::ssize(plan.wave) <= std::max(1, limits.max_unavailable));
+  DOHLE_CHECK(!plan.needs_permit() || std::ssize(plan.wave) <= std::max(1, limits.max_unavailable));
   DOHLE_CHECK(plan.wave.empty() || plan.preferred_elections.empty());
   return plan;
 }

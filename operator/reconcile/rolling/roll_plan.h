@@ -12,21 +12,15 @@
 #include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/plan/planned_step.h"
 
 namespace dohle::reconcile {
 
-struct RollNode {
-  NodeId id = kNoNode;
-  bool pod = true;        // True if the node has a Pod.
-  bool ready = false;     // True if the Pod is ready and is not being deleted.
-  bool deleting = false;  // True if the Pod is being deleted.
-  int64_t since_ms = 0;   // The wall-clock time at which `ready` last changed, or 0 if unknown.
+struct RollNode : PodState {
   bool restart = false;   // True if the Pod differs from the desired state and needs a restart.
   bool changing = false;  // True if the operator has changed the Pod but has not observed the change yet.
-  // The reason why the node will not become ready without help, or "" if no reason is known.
-  std::string problem;
-  bool first = false;  // True if the node restarts before the other ready nodes that need a restart.
-  bool keep = false;   // True if the node must not restart out of turn (see proven_revision.h).
+  bool first = false;     // True if the node restarts before the other ready nodes that need a restart.
+  bool keep = false;      // True if the node must not restart out of turn (see proven_revision.h).
 };
 
 struct RollLimits {
@@ -40,9 +34,7 @@ struct RollLimits {
 
 struct RollPlan {
   std::vector<NodeId> wave;  // The nodes to restart now, in this order.
-  // True if each node of the wave needs a restart permit from the active controller. It is false for nodes
-  // that are already down and for the only broker of a cluster.
-  bool needs_permit = false;
+  Intent intent = Intent::kRestart;
   std::string wave_reason;  // The reason why these brokers were chosen, or "" for controllers.
   std::string wait_reason;  // The reason why the remaining nodes may not restart yet.
   // The partitions (topic and index) whose preferred leader must be elected before the next wave starts. Such
@@ -51,6 +43,9 @@ struct RollPlan {
   // A problem that must be resolved before the rolling restart can continue, or "" if there is none. `wave`
   // must be carried out even during a halt, because restarting an unready node may repair it.
   std::string halted;
+
+  // Returns true if the wave has nodes that serve, and is not just the only broker.
+  bool needs_permit() const { return !wave.empty() && intent <= Intent::kRestartUnready; }
 };
 
 // Returns the next step. Nodes that are already down restart first, and the active controller restarts last.

@@ -115,7 +115,7 @@ TEST_F(RollPlanTest, RestoresPreferredLeadersBeforeNextWave) {
   // Leaders are also restored after the last wave, but only for brokers that restarted recently.
   Restarted({1, 2, 4, 5});
   EXPECT_EQ(Plan(), "");
-  broker(0).since_ms = kNowMs - 5'000;
+  broker(0).ready_since_ms = kNowMs - 5'000;
   EXPECT_EQ(Plan(), "elect t-0\n");
 }
 
@@ -136,9 +136,9 @@ TEST_F(RollPlanTest, RestartsFencedBrokersFirst) {
 
 TEST_F(RollPlanTest, RestartsUnreadyServingBrokerAfterDelay) {
   broker(4).ready = false;
-  broker(4).since_ms = kNowMs - 5'000;
+  broker(4).ready_since_ms = kNowMs - 5'000;
   EXPECT_EQ(Plan(), "others: broker 4 is not ready\n");
-  broker(4).since_ms = kNowMs - 40'000;
+  broker(4).ready_since_ms = kNowMs - 40'000;
   EXPECT_EQ(Plan(),
             "restart 4: the Pod is not ready, which the new configuration may fix\n"
             "others: broker 4 is not ready\n");
@@ -170,11 +170,11 @@ TEST_F(RollPlanTest, ReportsWhyRollIsHalted) {
             "others: the cluster has 1 under-replicated partition, such as t-0\n"
             "halted: none catches up\n");
   broker(5).ready = broker(5).restart = false;
-  broker(5).since_ms = kNowMs - limits_.ready_timeout_ms - 1'000;
+  broker(5).ready_since_ms = kNowMs - limits_.ready_timeout_ms - 1'000;
   EXPECT_EQ(Plan(),
             "others: broker 5 is not ready\n"
             "halted: broker 5 has not been ready for 10 min\n");
-  broker(5).problem = "the broker in Pod x crashes";
+  broker(5).problem_message = "the broker in Pod x crashes";
   EXPECT_EQ(Plan(),
             "others: broker 5 is not ready\n"
             "halted: the broker in Pod x crashes\n");

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "lib/env/posix/testing/test_seed.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/rolling/roll_plan.h"
 #include "operator/reconcile/rolling/testing/test_topology.h"
 #include "operator/reconcile/rolling/wave.h"
@@ -38,8 +39,13 @@ class RolledCluster {
         if (topology_.topics[p.topic].name == topic && p.index == index) p.leader = p.replicas.front();
       }
     }
+    for (size_t i = 0; i < plan.wave.size(); ++i) {
+      const auto refusal =
+          Judge(plan.intent, {.id = plan.wave[i]}, &topology_, {.stopping = std::span(plan.wave).first(i)});
+      ASSERT_FALSE(refusal) << refusal->text;
+    }
     for (const NodeId id : plan.wave) Stop(id, /*restart_done=*/true);
-    if (plan.needs_permit) Check(plan);
+    if (plan.needs_permit()) Check(plan);
   }
   void Crash(NodeId id) { Stop(id, /*restart_done=*/false); }
 
@@ -168,7 +174,7 @@ TEST(RollPropertyTest, PreservesAvailabilityAndFinishes) {
         cluster.Crash(NodeId(cluster.Chance(static_cast<int>(cluster.brokers().size()))));
       }
       const RollPlan plan = PlanRoll(cluster.brokers(), &cluster.topology(), limits, 1'000);
-      if (plan.needs_permit) {
+      if (plan.needs_permit()) {
         ASSERT_LE(plan.wave.size(), static_cast<size_t>(limits.max_unavailable));
         CheckControllerIsLast(cluster, plan);
         if (::testing::Test::HasFatalFailure()) return;

@@ -11,6 +11,7 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/rolling/template_trial.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_requests.h"
@@ -32,8 +33,8 @@ PlannedStep Election(const RollPlan& roll, const ClusterResource& cluster) {
 // Plans the trial of the template that the replacements in `pending` have. All of them must have `role`.
 TemplateTrial TrialOf(const RestartInput& input, Role role, const std::vector<PendingRestart>& pending) {
   for (const PendingRestart& restart : pending) {
-    if (restart.action.replacement == nullptr) continue;
-    const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*restart.action.replacement);
+    if (restart.wish.replacement == nullptr) continue;
+    const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*restart.wish.replacement);
     if (!meta.ok()) continue;
     return PlanTemplateTrial(
         WithRole(input.pods, role),
@@ -46,7 +47,7 @@ TemplateTrial TrialOf(const RestartInput& input, Role role, const std::vector<Pe
 RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vector<PendingRestart> pending,
                                 const std::string& pause) {
   std::erase_if(pending, [&](const PendingRestart& restart) {
-    const int32_t id = restart.action.node.value();
+    const int32_t id = restart.wish.node.value();
     return resources::RoleOf(id) != role || (role == Role::kController && input.membership.IsLeaving(id));
   });
   const TemplateTrial trial = TrialOf(input, role, pending);
@@ -64,26 +65,18 @@ RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vecto
   const RollPlan roll =
       PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold.empty() ? trial.hold : input.hold,
                pause.empty() ? trial.pause : pause);
-  DOHLE_CHECK(role == Role::kBroker || !roll.needs_permit || roll.wave.size() == 1);
-  return StepsOfRoll(roll, pending, input.cluster, input.now_ms);
+  DOHLE_CHECK(role == Role::kBroker || !roll.needs_permit() || roll.wave.size() == 1);
+  return StepsOfRoll(roll, pending, input.cluster);
 }
 
-// Returns why the cluster cannot spare the serving node `id`, or "" if it can.
-std::string RequestBlocker(const RestartInput& input, NodeId id) {
-  if (!input.pause.empty()) return input.pause;
+// Returns why the serving node `id` cannot restart now.
+std::optional<Obstacle> RequestObstacle(const RestartInput& input, NodeId id) {
+  if (!input.pause.empty()) return Obstacle::Brief(input.pause);
   for (const PodState& other : input.pods) {
     if (other.id != id && (!other.ready || input.changing(other.id)))
-      return fmt::format("{} is not ready", resources::NodeText(other.id.value()));
+      return Obstacle::Brief(fmt::format("{} is not ready", resources::NodeText(other.id.value())));
   }
-  if (input.topology == nullptr)
-    return "no broker answers, so the operator cannot check whether the replicas are in sync";
-  for (const PartitionInfo& partition : input.topology->partitions) {
-    if (Has(partition.in_sync, id) && std::ssize(partition.in_sync) < partition.replication_factor())
-      return fmt::format("partition {} has other replicas that are not in sync",
-                         NameOf(*input.topology, partition));
-  }
-  // A quorum of one or two voters can never spare a voter, so waiting would not help.
-  return input.topology->quorum.voters.size() > 2 ? RestartBlocker(*input.topology, id) : "";
+  return Judge(Intent::kRestart, input.membership.nodes[id.value()], input.topology);
 }
 
 // Plans the restarts of single nodes that users request with `kubectl dohle restart`. Unlike a rolling restart,
@@ -94,25 +87,21 @@ std::string RequestBlocker(const RestartInput& input, NodeId id) {
 // RestartInput::hold and RestartInput::kept are ignored.
 PlannedSteps PlanRequestedRestarts(const RestartInput& input, const PlannedSteps& others) {
   bool busy = std::ranges::any_of(
-      others, [](const PlannedStep& step) { return step.runnable() && step.deletion() != nullptr; });
+      others, [](const PlannedStep& step) { return step.runnable() && step.wish() != nullptr; });
   PlannedSteps steps;
   for (const PodState& pod : input.pods) {
     const std::string annotation = resources::RestartAnnotation(pod.id.value());
     if (pod.uid.empty() || pod.deleting || input.cluster.meta.Annotation(annotation) != pod.uid) continue;
     const bool serves = pod.ready || (input.topology != nullptr && IsServing(*input.topology, pod.id));
     const bool only_broker = pod.role() == Role::kBroker && input.membership.brokers().size() == 1;
-    RestartNode restart{.node = pod.id,
-                        .pod = {{k8s::kPods, {input.cluster.meta.name.ns, pod.name}}, pod.uid}};
-    std::string blocker;
+    const Intent intent = serves && !only_broker ? Intent::kRestart : Intent::kRestartAtOnce;
+    PlannedStep step = RestartStep({{intent, pod.id, PodKey(pod), pod.uid},
+                                    fmt::format("the annotation {} requests a restart", annotation)});
     if (busy) {
-      blocker = "another restart comes first";
-    } else if (serves && !only_broker) {
-      blocker = RequestBlocker(input, pod.id);
-      restart.permit = RestartPermit(pod.id, input.cluster.spec, input.now_ms);
+      step.obstacle = Obstacle::Brief("another restart comes first");
+    } else if (intent == Intent::kRestart) {
+      step.obstacle = RequestObstacle(input, pod.id);
     }
-    PlannedStep step =
-        RestartStep({std::move(restart), fmt::format("the annotation {} requests a restart", annotation)});
-    if (!blocker.empty()) step.obstacle = Obstacle::Brief(std::move(blocker));
     // A waiting restart must not suspend the moves that may remove its obstacle.
     if (step.blocked()) step.action = std::monostate();
     busy = busy || step.runnable();
@@ -140,37 +129,30 @@ std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vecto
   std::vector<RollNode> nodes;
   for (const PodState& pod : pods) {
     const bool outdated = std::ranges::any_of(
-        pending, [&](const PendingRestart& restart) { return restart.action.node == pod.id; });
-    nodes.push_back({.id = pod.id,
-                     .pod = !pod.name.empty(),
-                     .ready = pod.ready,
-                     .deleting = pod.deleting,
-                     .since_ms = pod.ready_since_ms,
-                     .restart = outdated,
-                     .changing = changing(pod.id),
-                     .problem = pod.problem_message});
+        pending, [&](const PendingRestart& restart) { return restart.wish.node == pod.id; });
+    nodes.push_back({pod, outdated, changing(pod.id)});
   }
   return nodes;
 }
 
 RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
-                         const ClusterResource& cluster, int64_t now_ms) {
+                         const ClusterResource& cluster) {
   std::vector<PendingRestart> wave;
   for (const NodeId id : roll.wave) {
     std::ranges::copy_if(pending, std::back_inserter(wave),
-                         [&](const PendingRestart& restart) { return restart.action.node == id; });
+                         [&](const PendingRestart& restart) { return restart.wish.node == id; });
   }
   RestartSteps steps{.halted = roll.halted};
   if (!roll.preferred_elections.empty()) steps.elections.push_back(Election(roll, cluster));
   auto next = wave.begin();
   for (const PendingRestart& restart : pending) {
-    if (!Has(roll.wave, restart.action.node)) {
+    if (!Has(roll.wave, restart.wish.node)) {
       PlannedStep& step = steps.restarts.emplace_back(RestartStep(restart));
       step.obstacle = roll.wait_reason.empty() ? Obstacle{} : Obstacle::Brief(roll.wait_reason);
       continue;
     }
     if (!roll.wave_reason.empty()) next->reason += "; " + roll.wave_reason;
-    if (roll.needs_permit) next->action.permit = RestartPermit(next->action.node, cluster.spec, now_ms);
+    next->wish.intent = roll.intent;
     steps.restarts.push_back(RestartStep(std::move(*next++)));
   }
   DOHLE_CHECK(next == wave.end());

@@ -46,10 +46,9 @@ RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRe
 std::vector<RollNode> RollNodes(std::span<const PodState> pods, const std::vector<PendingRestart>& pending,
                                 const std::function<bool(NodeId)>& changing);
 
-// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave, and they
-// request restart permits if RollPlan::needs_permit is set. All other `pending` restarts keep their positions
-// and wait. `now_ms` is the wall-clock time.
+// Returns the steps that carry out `roll`. The restarts of its wave are in the order of the wave. All other `pending`
+// restarts keep their positions and wait.
 RestartSteps StepsOfRoll(const RollPlan& roll, const std::vector<PendingRestart>& pending,
-                         const ClusterResource& cluster, int64_t now_ms);
+                         const ClusterResource& cluster);
 
 }  // namespace dohle::reconcile

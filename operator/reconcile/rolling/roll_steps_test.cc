@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/rolling/testing/test_topology.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -25,14 +26,16 @@ class ClusterRollTest : public testing::Test {
   }
 
   std::string Applied(const RollPlan& roll) const {
-    const RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_, 1'000'000);
+    RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_);
+    const Topology topology = RollTestTopology(3, 0);
+    GrantWishes({cluster_.spec, ObserveNodes(cluster_, live_), &topology, 1'000'000}, &steps.restarts);
     std::string text;
     for (const PlannedStep& step : Concatenate(steps.elections, steps.restarts)) {
       text +=
           fmt::format("{} {}: {}", step.description.action, step.description.object, step.description.reason);
       if (step.blocked()) text += " | " + step.Published().blocked_by;
-      if (step.restart() != nullptr && step.restart()->permit) {
-        const AlterConfigs::Change& change = step.restart()->permit->changes.at(0);
+      if (step.deletion() != nullptr && step.deletion()->permit()) {
+        const AlterConfigs::Change& change = step.deletion()->permit()->changes.at(0);
         text += fmt::format(" | {} of broker {}: {}", change.key, change.name, change.value.value_or("-"));
       }
       text += "\n";
@@ -48,7 +51,7 @@ TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
   const std::vector<RollNode> brokers = Brokers();
   ASSERT_EQ(brokers.size(), 3u);
   for (const RollNode& broker : brokers) {
-    EXPECT_TRUE(broker.restart && broker.ready && broker.pod && !broker.deleting) << broker.id.value();
+    EXPECT_TRUE(broker.restart && broker.ready && broker.exists() && !broker.deleting) << broker.id.value();
   }
   cluster_ = TestCluster(kThree);
   for (const RollNode& broker : Brokers()) EXPECT_FALSE(broker.restart) << broker.id.value();
@@ -57,7 +60,7 @@ TEST_F(ClusterRollTest, MarksBrokersThatNeedRestart) {
 TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   RollPlan roll;
   roll.wave = {NodeId(0), NodeId(2)};
-  roll.needs_permit = true;
+
   roll.wave_reason = "two at once";
   roll.wait_reason = "its turn comes";
   EXPECT_EQ(Applied(roll),
@@ -76,7 +79,7 @@ TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
 TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
   RollPlan roll;
   roll.wave = {NodeId(1), NodeId(2), NodeId(0)};
-  const RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_, 1'000'000);
+  const RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_);
   std::vector<NodeId> order;
   for (const PlannedStep& step : steps.restarts) order.push_back(step.restart()->node);
   EXPECT_EQ(order, roll.wave);
@@ -85,6 +88,7 @@ TEST_F(ClusterRollTest, OrdersStepsLikeWave) {
 TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
   RollPlan roll;
   roll.wave = {NodeId(1)};
+  roll.intent = Intent::kRestartDown;
   roll.wave_reason = "the broker serves no clients";
   roll.wait_reason = "not now";
   EXPECT_NE(Applied(roll).find(

@@ -18,7 +18,7 @@ class TemplateTrialTest : public testing::Test {
     std::vector<PendingRestart> pending =
         PlanObjects(cluster_, DesiredObjects(cluster_, live_, {}), live_).restarts;
     std::erase_if(pending, [&](const PendingRestart& restart) {
-      return pods_[static_cast<size_t>(restart.action.node.value())].template_digest == Wanted();
+      return pods_[static_cast<size_t>(restart.wish.node.value())].template_digest == Wanted();
     });
     const Membership membership = ComputeMembership(cluster_, live_, nullptr);
     return PlanRestarts({.cluster = cluster_,

@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -23,8 +22,8 @@ constexpr int kRefinements = 6;
 
 using Waves = std::vector<std::vector<size_t>>;
 
-bool IsCurrent(const QuorumInfo& quorum, const QuorumVoter& voter) {
-  return voter.id == quorum.leader || (voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs));
+bool IsCurrent(const QuorumVoter& voter) {
+  return voter.log_end_offset >= 0 && CaughtUpWithin(voter, kVoterLagLimitMs);
 }
 
 // Tracks which brokers may be down together. A broker is identified by its index in `candidates`.
@@ -86,12 +85,11 @@ class Conflicts {
  private:
   void AddVoters(const Topology& topology) {
     const QuorumInfo& quorum = topology.quorum;
-    const auto caught_up = static_cast<size_t>(std::ranges::count_if(
-        quorum.voters, [&](const QuorumVoter& voter) { return IsCurrent(quorum, voter); }));
-    const size_t majority = quorum.voters.size() / 2 + 1;
+    const auto caught_up = static_cast<size_t>(std::ranges::count_if(quorum.voters, IsCurrent));
+    const size_t majority = Majority(quorum.voters.size());
     std::string behind;
     for (const QuorumVoter& voter : quorum.voters) {
-      const bool current = IsCurrent(quorum, voter);
+      const bool current = IsCurrent(voter);
       if (!current && behind.empty())
         behind = fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
       // The quorum does not need a lagging voter, unless it can only reach a majority with lagging voters.
@@ -254,32 +252,6 @@ Waves OrderWaves(Conflicts& conflicts, Waves waves, size_t width, std::optional<
   return waves;
 }
 
-// The next two functions verify the promises of NextWave() independently of the search. A broker that a list
-// names twice counts once.
-bool KeepsMinInSyncReplicas(const Topology& topology, const std::vector<NodeId>& wave) {
-  const absl::flat_hash_set<NodeId> stopped(wave.begin(), wave.end());
-  return std::ranges::all_of(topology.partitions, [&](const PartitionInfo& partition) {
-    Replicas down;
-    for (const NodeId id : partition.in_sync) {
-      if (stopped.contains(id) && !Has(down, id)) down.push_back(id);
-    }
-    const int32_t min_isr = std::max(1, topology.topics[partition.topic].min_in_sync_replicas);
-    return down.empty() || std::ssize(partition.in_sync) - std::ssize(down) >= min_isr;
-  });
-}
-
-bool KeepsMajority(const QuorumInfo& quorum, const std::vector<NodeId>& wave) {
-  size_t current = 0;
-  Replicas down;
-  for (const QuorumVoter& voter : quorum.voters) {
-    if (!IsCurrent(quorum, voter)) continue;
-    ++current;
-    if (Has(wave, voter.id) && !Has(down, voter.id)) down.push_back(voter.id);
-  }
-  const bool unavoidable = quorum.voters.size() <= 2 && current == quorum.voters.size() && wave.size() == 1;
-  return down.empty() || unavoidable || current - down.size() > quorum.voters.size() / 2;
-}
-
 }  // namespace
 
 Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, size_t width, NodeId last) {
@@ -315,8 +287,6 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
   result.waves_after = best.size() - 1;
   DOHLE_CHECK(!result.brokers.empty() && result.brokers.size() <= width);
   DOHLE_CHECK(!Has(result.brokers, last) || result.waves_after == 0);
-  DOHLE_CHECK(result.brokers.size() == 1 || KeepsMinInSyncReplicas(topology, result.brokers));
-  DOHLE_CHECK(KeepsMajority(topology.quorum, result.brokers));
   return result;
 }
 

@@ -2,7 +2,8 @@
 //
 // Two brokers conflict if some partition needs one of them while the other is down. The waves are the colours
 // of a greedy colouring of this conflict graph. The colouring is improved by repeating it with the vertices
-// ordered by colour (iterated greedy colouring), which never increases the number of colours.
+// ordered by colour (iterated greedy colouring), which never increases the number of colours. This is only
+// a search, and plan/safety.h checks its result.
 #pragma once
 
 #include <cstddef>

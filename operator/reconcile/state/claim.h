@@ -66,8 +66,10 @@ struct Claim {
   int32_t index =
       -1;  // The position of the volume in the spec, or -1. The first volume holds the metadata log.
   bool deleted_under_pod = false;  // True if the volume only still exists because the node's Pod uses it.
-  bool failed = false;             // True if the log directory is offline after an I/O error.
-  bool unwritable = false;         // True if it is offline because it is full or write-protected.
+  bool retained =
+      false;  // True if the operator is known to have retained the volume (see volumes/deleted_claims.h).
+  bool failed = false;      // True if the log directory is offline after an I/O error.
+  bool unwritable = false;  // True if it is offline because it is full or write-protected.
   // The state of `host`. It is only known for a local volume that keeps its Pod from being scheduled.
   NodeState host_state = NodeState::kUnknown;
 

@@ -262,7 +262,7 @@ class ProblemFinder {
     if (!lacks_majority && !IsNoQuorumLeader(s_.observe_status)) return;
     const std::string evidence =
         lacks_majority
-            ? fmt::format("It needs {} of its {}, but {} {} not ready. {}", voters.size() / 2 + 1,
+            ? fmt::format("It needs {} of its {}, but {} {} not ready. {}", Majority(voters.size()),
                           CountText(voters.size(), "voter"), JoinWithAnd(missing),
                           missing.size() == 1 ? "is" : "are", first_step)
             : fmt::format(

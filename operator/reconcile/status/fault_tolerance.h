@@ -1,4 +1,5 @@
-// Finds the topics that would not survive the failure of one broker. The function is pure.
+// Finds the topics that would not survive the failure of one broker. The rules are those of plan/safety.h. The function
+// is pure.
 #pragma once
 
 #include "operator/api/cluster.h"

@@ -18,7 +18,7 @@ class ProgressTest : public ::testing::Test {
   // Plans restarts of the nodes `ids`.
   void PlanRestarts(const std::vector<int32_t>& ids) {
     observed_.plan.steps.clear();
-    for (const int32_t id : ids) observed_.plan.steps.emplace_back().action = RestartNode{.node = NodeId(id)};
+    for (const int32_t id : ids) observed_.plan.steps.emplace_back().action = Wish{.node = NodeId(id)};
     observed_.operation = CurrentOperation(observed_);
   }
 

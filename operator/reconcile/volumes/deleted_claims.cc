@@ -10,7 +10,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/ownership/finalizers.h"
-#include "operator/reconcile/volumes/heal_safety.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
@@ -52,8 +52,7 @@ Json PolicyPatch(std::string_view policy, Json owner, Json previous_policy) {
 
 // The topology can lag behind the Pods, so all other nodes must also be ready.
 bool IsDispensable(const StorageInput& input, int32_t id) {
-  return input.topology != nullptr && WipeBlocker(*input.topology, NodeId(id), WipeScope::kBroker).empty() &&
-         input.nodes[id].copies != resources::UnverifiedCopies::kPossible &&
+  return input.nodes.by_id.contains(id) && !Judge(Intent::kDiscard, input.nodes[id], input.topology) &&
          std::ranges::all_of(input.members, [&](const resources::Member& other) {
            return other.id == id || input.nodes[other.id].pod.ready;
          });
@@ -132,36 +131,32 @@ bool IsNeeded(const StorageInput& input, const Claim& claim, const std::vector<D
          std::ranges::count(desired, ClaimKey(claim), &KeyOf) > 0;
 }
 
-// Returns why the end of the deleted `claim` erases no data that should stay, or "" if it may do that.
-std::string ReleaseReason(const StorageInput& input, const Claim& claim) {
-  const auto endangered = input.storage.endangered.find(claim.uid);
-  const OwnedObject* volume = endangered != input.storage.endangered.end()
-                                  ? &endangered->second
-                                  : RetainedVolumeOf(input.storage, claim);
-  if (volume != nullptr && volume->meta.deleting()) return "its PersistentVolume was deleted too";
-  if (volume != nullptr && PolicyOf(*volume) == "Retain") return "its volume is retained";
-  return IsDispensable(input, claim.node) ? "the other nodes have all of its data" : "";
-}
-
 // Returns the next step for a deleted `claim` that only the finalizer keeps.
 PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim,
                            const std::vector<DesiredObject>& desired) {
   DOHLE_CHECK(claim.deleting && claim.has_finalizer);
-  std::string reason = "the Cluster needs no data from it";
-  if (IsNeeded(input, claim, desired)) {
-    if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
-    if (std::optional<PlannedStep> retain = RetainUnverifiedCopies(input, claim)) return *std::move(retain);
-    reason = ReleaseReason(input, claim);
-  }
-  const std::string& name = claim.name;
-  if (!reason.empty()) {
-    return DeleteStep(claim, "ReleaseClaim", fmt::format("claim {} was deleted, and {}", name, reason));
-  }
+  const auto release = [&](Intent intent, std::string_view reason) {
+    return DeleteStep(intent, claim, "ReleaseClaim",
+                      fmt::format("claim {} was deleted, and {}", claim.name, reason));
+  };
+  if (!IsNeeded(input, claim, desired)) return release(Intent::kRelease, "the Cluster needs no data from it");
+  if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
+  if (std::optional<PlannedStep> retain = RetainUnverifiedCopies(input, claim)) return *std::move(retain);
+  const auto endangered = input.storage.endangered.find(claim.uid);
+  const OwnedObject* volume = endangered != input.storage.endangered.end()
+                                  ? &endangered->second
+                                  : RetainedVolumeOf(input.storage, claim);
+  if (volume != nullptr && volume->meta.deleting())
+    return release(Intent::kRelease, "its PersistentVolume was deleted too");
+  if (volume != nullptr && PolicyOf(*volume) == "Retain")
+    return release(Intent::kRelease, "its volume is retained");
+  if (IsDispensable(input, claim.node))
+    return release(Intent::kDiscard, "the other nodes have all of its data");
   const bool forbidden = input.storage.observed && !input.storage.reads_volumes;
   const std::string obstacle = fmt::format(
       "claim {} was deleted, so its node cannot start, and only the finalizer {} keeps its data. The "
       "operator {}",
-      name, kClaimFinalizer,
+      claim.name, kClaimFinalizer,
       forbidden
           ? "may not retain its PersistentVolume. Set the chart's value rbac.retainVolumes, or reattach the "
             "volume by hand, as docs/how-to/recover.md describes"
@@ -242,23 +237,11 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
   return steps;
 }
 
-std::set<int32_t> UnprotectedNodes(const StorageInput& input) {
-  std::set<int32_t> nodes;
-  for (const Claim* claim : input.nodes.AllClaims()) {
-    const OwnedObject* volume = RetainedVolumeOf(input.storage, *claim);
-    if (claim->deleted_under_pod && (volume == nullptr || PolicyOf(*volume) != "Retain"))
-      nodes.insert(claim->node);
-  }
-  return nodes;
-}
-
-void KeepPods(const ClusterResource& cluster, const std::set<int32_t>& nodes, PlannedSteps* steps) {
-  for (const int32_t id : nodes) {
-    const ObjectKey pod{k8s::kPods, {cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)}};
-    for (PlannedStep& step : *steps) {
-      if (step.deletion() == nullptr || step.deletion()->key != pod || step.discards_data) continue;
-      step.obstacle = Obstacle::Brief("a claim of the Pod was deleted, so its volume must be replaced first");
-      step.action = std::monostate();
+void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes) {
+  for (auto& [id, node] : nodes->by_id) {
+    for (Claim& claim : node.claims) {
+      const OwnedObject* volume = RetainedVolumeOf(storage, claim);
+      claim.retained = volume != nullptr && PolicyOf(*volume) == "Retain";
     }
   }
 }

@@ -8,8 +8,6 @@
 // is never reattached, and it is retained only if it may hold a last copy.
 #pragma once
 
-#include <cstdint>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -27,11 +25,7 @@ void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired)
 // `desired`, it forbids evictions and points new claims to the retained volumes.
 PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired);
 
-// Returns the nodes that would lose a volume with their Pod, because its claim is deleted and it is not retained.
-std::set<int32_t> UnprotectedNodes(const StorageInput& input);
-
-// Blocks each of `steps` that deletes the Pod of one of `nodes`, and removes its action. Steps with
-// PlannedStep::discards_data are exempt.
-void KeepPods(const ClusterResource& cluster, const std::set<int32_t>& nodes, PlannedSteps* steps);
+// Sets Claim::retained. Until then, plan/safety.h keeps every Pod that has a deleted claim.
+void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes);
 
 }  // namespace dohle::reconcile

@@ -20,11 +20,8 @@ bool IsOutdated(const api::StorageVolume& volume, const Claim& claim) {
 }
 
 PlannedStep DeleteUnbound(const Claim& claim) {
-  PlannedStep step =
-      DeleteStep(claim, "DeleteClaim", "the claim no longer matches the spec, and it has never had a volume");
-  // The claim may have been bound since it was observed.
-  std::get<DeleteObject>(step.action).resource_version = claim.resource_version;
-  return step;
+  return DeleteStep(Intent::kDeleteUnbound, claim, "DeleteClaim",
+                    "the claim no longer matches the spec, and it has never had a volume");
 }
 
 // Plans for the claim `key` of `node`, if it is missing or unbound.

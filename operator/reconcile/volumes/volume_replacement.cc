@@ -12,7 +12,7 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/volumes/heal_safety.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -29,48 +29,8 @@ bool HasOtherDestination(const Topology& topology, const PartitionInfo& partitio
   });
 }
 
-// Returns the number of in-sync replicas on brokers other than `id`.
-int32_t OthersInSync(const PartitionInfo& partition, NodeId id) {
-  return static_cast<int32_t>(std::count_if(partition.in_sync.begin(), partition.in_sync.end(),
-                                            [&](NodeId replica) { return replica != id; }));
-}
-
-// Returns why `partition` cannot tolerate the temporary loss of its replica on broker `id`, or "" if it can.
-std::string PartitionWipeBlocker(const Topology& topology, const PartitionInfo& partition, NodeId id) {
-  const int32_t others = OthersInSync(partition, id);
-  if (others == 0) {
-    return fmt::format("partition {} has no other in-sync replica, and no other broker can take its replica",
-                       NameOf(topology, partition));
-  }
-  const int32_t min_isr = topology.topics[partition.topic].min_in_sync_replicas;
-  // A partition that already rejects writes is not made worse.
-  if (others >= min_isr || static_cast<int32_t>(partition.in_sync.size()) < min_isr) return "";
-  return fmt::format(
-      "partition {} would have {} while the broker is down, fewer than its min.insync.replicas of {}, and no "
-      "other broker can take its replica",
-      NameOf(topology, partition), CountText(others, "in-sync replica"), min_isr);
-}
-
-// Returns true if another broker could replace broker `id` as a voter.
-bool HasSubstitute(const Topology& topology, NodeId id) {
-  return std::ranges::any_of(topology.quorum.observers, [&](const QuorumVoter& observer) {
-    return observer.id != id && !IsVoter(topology, observer.id) && IsServing(topology, observer.id);
-  });
-}
-
-std::string QuorumBlocker(const Topology& topology, NodeId id) {
-  const std::vector<QuorumVoter>& voters = topology.quorum.voters;
-  if (!IsVoter(topology, id)) return "";
-  if (HasSubstitute(topology, id)) return "another broker must first replace this one as a voter";
-  const size_t others = OtherVotersCaughtUp(topology, id, kCaughtUpMs);
-  if (others >= voters.size() / 2 + 1) return "";
-  return fmt::format(
-      "the quorum would lose its majority without this broker, with only {} of {} voters caught up", others,
-      voters.size());
-}
-
-// Returns a temporary reason not to start replacing a broker's volumes, or "" if there is none.
-std::string BrokerStartBlocker(const Topology& topology, const std::vector<int32_t>& members) {
+// Returns a temporary reason not to start replacing a broker's volumes.
+std::optional<std::string> BrokerStartBlocker(const Topology& topology, const std::vector<int32_t>& members) {
   for (const int32_t id : members) {
     const BrokerInfo* broker = FindBroker(topology, NodeId(id));
     if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
@@ -91,7 +51,7 @@ std::string BrokerStartBlocker(const Topology& topology, const std::vector<int32
         return fmt::format("voter {} has not joined the quorum with its new volume", voter.id.value());
     }
   }
-  return "";
+  return std::nullopt;
 }
 
 // Returns the number of bytes that the other brokers can still accept, or -1 if unknown.
@@ -106,23 +66,26 @@ double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
   return room;
 }
 
-// Returns why the volumes of a broker cannot be replaced in this cluster, or "" if they can.
-std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement, size_t members) {
+// Returns why the volumes of a broker cannot be replaced in this cluster.
+std::optional<std::string> BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement,
+                                          size_t members) {
   const NodeId id(replacement.node);
   if (members < 2)
     return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
            "the storage change";
-  // Without directory IDs, the quorum cannot detect that a voter has lost its disk and forgotten its votes.
-  if (const QuorumVoter* voter = FindVoter(topology, id); voter != nullptr && voter->directory.is_zero())
-    return "the broker is a voter in a static quorum and cannot lose its disk; revert the storage change";
+  const Node node{.id = id};
+  const auto judge = [&](std::span<const PartitionInfo> staying) {
+    return Judge(Intent::kStartDrain, node, &topology, {.partitions = staying});
+  };
+  if (const auto obstacle = judge({})) return obstacle->text + "; revert the storage change";
   int64_t moving = 0, held = 0;
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
     held += partition.bytes;
     if (HasOtherDestination(topology, partition, id)) {
       moving += partition.bytes;
-    } else if (std::string blocker = PartitionWipeBlocker(topology, partition, id); !blocker.empty()) {
-      return blocker + "; add a broker, or revert the storage change";
+    } else if (const auto obstacle = judge({&partition, 1})) {
+      return obstacle->text + "; add a broker, or revert the storage change";
     }
   }
   if (replacement.new_bytes >= 0 &&
@@ -140,31 +103,29 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
         "broker",
         BytesText(static_cast<double>(moving)), BytesText(room));
   }
-  return "";
+  return std::nullopt;
 }
 
-// Returns an obstacle that the user must remove before the replacement can start, or "" if none is known.
-std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement, size_t members) {
+// Returns an obstacle that the user must remove before the replacement can start.
+std::optional<std::string> PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement,
+                                            size_t members) {
   if (replacement.down && members > 1) {
-    if (replacement.copies == resources::UnverifiedCopies::kPossible) {
-      return fmt::format("{}; repair the node, or remove the annotation {} from its claims to give them up",
-                         kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation);
-    }
-    const NodeId id(replacement.node);
-    const std::string blocker =
-        WipeBlocker(*topology, id, IsVoter(*topology, id) ? WipeScope::kBroker : WipeScope::kLostNode);
-    return blocker.empty() ? "" : blocker + "; bring back the other nodes, or repair this one";
+    const auto obstacle =
+        Judge(Intent::kGiveUp, {.id = NodeId(replacement.node), .copies = replacement.copies}, topology);
+    return obstacle ? std::optional(obstacle->text + "; bring back the other nodes, or repair this one")
+                    : std::nullopt;
   }
   if (!resources::IsDedicated(replacement.node))
-    return topology == nullptr ? "" : BrokerObstacle(*topology, replacement, members);
-  if (members > 1) return "";
+    return topology == nullptr ? std::nullopt : BrokerObstacle(*topology, replacement, members);
+  if (members > 1) return std::nullopt;
   return "the controller holds the only copy of the metadata; set spec.controllers.replicas to 3, "
          "or revert the storage change";
 }
 
-// Returns a temporary reason not to start replacing a controller's volume, or "" if there is none.
-std::string ControllerStartBlocker(const Topology& topology, const std::vector<int32_t>& members,
-                                   std::optional<int32_t> departing) {
+// Returns a temporary reason not to start replacing a controller's volume.
+std::optional<std::string> ControllerStartBlocker(const Topology& topology,
+                                                  const std::vector<int32_t>& members,
+                                                  std::optional<int32_t> departing) {
   for (const QuorumVoter& voter : topology.quorum.voters) {
     if (!resources::IsDedicated(voter.id.value()))
       return "the quorum has not moved to the dedicated controllers yet";
@@ -174,7 +135,8 @@ std::string ControllerStartBlocker(const Topology& topology, const std::vector<i
     if (voter == nullptr) return fmt::format("controller {} has not joined the quorum yet", id);
     if (!CaughtUp(*voter)) return fmt::format("controller {} has not caught up with the quorum leader", id);
   }
-  return departing ? fmt::format("controller {} must be removed first", *departing) : "";
+  return departing ? std::optional(fmt::format("controller {} must be removed first", *departing))
+                   : std::nullopt;
 }
 
 }  // namespace
@@ -192,36 +154,36 @@ std::string ReplacementReason(const api::StorageVolume& volume, const Claim& cla
 
 VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> cases,
                                              const std::vector<int32_t>& members, const Topology* topology,
-                                             const std::string& hold, std::optional<int32_t> departing) {
+                                             std::optional<std::string> hold,
+                                             std::optional<int32_t> departing) {
   const int32_t leader = topology == nullptr ? -1 : topology->quorum.leader.value();
   std::ranges::stable_sort(cases, {}, [&](const VolumeReplacement& one) {
     return std::tuple(!one.down, !one.in_progress, one.node == leader);
   });
   VolumeReplacementPlan plan;
-  std::string wait = hold;
+  std::optional<std::string> wait = std::move(hold);
   for (const VolumeReplacement& one : cases) {
     const bool dedicated = resources::IsDedicated(one.node);
     DOHLE_CHECK(!one.reason.empty() && dedicated == resources::IsDedicated(cases.front().node));
-    const bool continues = wait.empty() && one.in_progress && !one.down;
-    if (std::string obstacle = continues ? "" : PermanentBlocker(topology, one, members.size());
-        !obstacle.empty()) {
-      plan.waiting.push_back({one.node, one.reason, std::move(obstacle), /*transient=*/false});
+    const bool continues = !wait && one.in_progress && !one.down;
+    if (const auto blocker = continues ? std::nullopt : PermanentBlocker(topology, one, members.size())) {
+      plan.waiting.push_back({one.node, one.reason, Obstacle::NeedsUser(*blocker, kReasonBlocked)});
       continue;
     }
-    if (wait.empty() && !continues && !one.down) {
-      wait = topology == nullptr ? "no broker answers, so the operator cannot check where the replicas are"
-             : dedicated         ? ControllerStartBlocker(*topology, members, departing)
-                                 : BrokerStartBlocker(*topology, members);
-    }
-    if (wait.empty() && !one.checked) {
+    if (!wait && topology == nullptr && !continues)
+      wait = "no broker answers, so the operator cannot check where the replicas are";
+    if (!wait && !continues && !one.down)
+      wait = dedicated ? ControllerStartBlocker(*topology, members, departing)
+                       : BrokerStartBlocker(*topology, members);
+    if (!wait && !one.checked) {
       plan.checking = one.node;
       wait = "the operator first checks that the new volumes can be provisioned";
     }
-    if (!wait.empty()) {
-      plan.waiting.push_back({one.node, one.reason, wait, /*transient=*/true});
+    if (wait) {
+      plan.waiting.push_back({one.node, one.reason, Obstacle::Brief(*wait)});
       continue;
     }
-    DOHLE_CHECK(!plan.node && hold.empty() && (topology != nullptr || one.in_progress));
+    DOHLE_CHECK(!plan.node && (topology != nullptr || one.in_progress));
     DOHLE_CHECK(one.in_progress || members.size() > 1);
     plan.node = one.node;
     plan.reason = one.reason;
@@ -233,7 +195,7 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
   return plan;
 }
 
-std::string StopBlocker(const Topology& topology, NodeId id, resources::UnverifiedCopies copies) {
+std::optional<std::string> DrainBlocker(const Topology& topology, NodeId id) {
   if (!RejectsNewReplicas(topology, id)) return "the broker has not been cordoned yet";
   int64_t left = 0, moving = 0;
   for (const PartitionInfo& partition : topology.partitions) {
@@ -243,36 +205,7 @@ std::string StopBlocker(const Topology& topology, NodeId id, resources::Unverifi
   }
   if (moving > 0) return fmt::format("the brokers are still copying {}", CountText(moving, "replica"));
   if (left > 0) return fmt::format("{} must still move to other brokers", CountText(left, "replica"));
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (!Has(partition.replicas, id)) continue;
-    if (std::string blocker = PartitionWipeBlocker(topology, partition, id); !blocker.empty()) return blocker;
-  }
-  DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
-  return MayExist(copies) ? std::string(kCopiesNotVerified) : QuorumBlocker(topology, id);
-}
-
-std::string DeletionBlocker(const Topology& topology, NodeId id) {
-  if (IsServing(topology, id)) return "the controller has not fenced the broker yet";
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (!Has(partition.replicas, id)) continue;
-    if (Has(partition.in_sync, id) || OthersInSync(partition, id) == 0)
-      return fmt::format("partition {} still depends on the broker's replica", NameOf(topology, partition));
-  }
-  DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
-  // While the quorum leader lists the old disk as a caught-up observer, that disk could be added as a voter.
-  // After its deletion, such a voter would never respond.
-  const auto& observers = topology.quorum.observers;
-  const bool remembered = std::any_of(observers.begin(), observers.end(), [&](const QuorumVoter& observer) {
-    return observer.id == id && CaughtUp(observer);
-  });
-  return remembered ? "the quorum leader has not yet noticed that the node has stopped"
-                    : QuorumBlocker(topology, id);
-}
-
-bool HoldsLastInSyncReplica(const Topology& topology, NodeId id) {
-  return std::ranges::any_of(topology.partitions, [&](const PartitionInfo& partition) {
-    return Has(partition.replicas, id) && OthersInSync(partition, id) == 0;
-  });
+  return std::nullopt;
 }
 
 }  // namespace dohle::reconcile

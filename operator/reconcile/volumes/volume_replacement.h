@@ -18,20 +18,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/claim.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/member.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kCopiesNotVerified =
-    "the broker has not reported that the object store has intact copies of the tiered records that it has "
-    "set aside";
 
 // Returns why the volume of `claim` must be replaced, or "" if it need not be. `size` is the result of
 // DesiredVolumeSize() for that claim.
@@ -44,7 +40,7 @@ struct VolumeReplacement {
   int64_t new_bytes = -1;    // The total size of the new volumes, or -1 if unknown.
   bool in_progress = false;  // True if the node is being drained, has left the quorum or has stopped.
   // True if the node is down and the user has given up its volumes. It is not drained then, and
-  // volumes/heal_safety.h decides whether its data may be discarded.
+  // plan/safety.h decides whether its data may be discarded.
   bool down = false;
   bool checked = true;  // False until the new volumes are known to be available (see volume_trial.h).
   resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
@@ -58,8 +54,8 @@ struct VolumeReplacementPlan {
   // A node whose replacement cannot proceed yet.
   struct Waiting {
     int32_t node = 0;
-    std::string reason, blocked_by;
-    bool transient = false;  // True if the obstacle is temporary, and false if the user has to act.
+    std::string reason;
+    Obstacle obstacle;
   };
   std::vector<Waiting> waiting;
 };
@@ -68,24 +64,15 @@ struct VolumeReplacementPlan {
 // progress, and the active controller comes last.
 //
 // `members` lists the nodes of one role that the cluster should have, and `cases` those of them that need new
-// volumes. `topology` is null if the cluster could not be observed, and no replacement starts in that case. A
-// non-empty `hold` is a reason why no replacement may start or continue. `departing` is a dedicated
+// volumes. `topology` is null if the cluster could not be observed, and no replacement starts in that case. `hold`
+// is a reason why no replacement may start or continue. `departing` is a dedicated
 // controller that is being removed, and no replacement starts before that has finished.
 VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> cases,
                                              const std::vector<int32_t>& members, const Topology* topology,
-                                             const std::string& hold,
+                                             std::optional<std::string> hold,
                                              std::optional<int32_t> departing = std::nullopt);
 
-// Returns why broker `id` may not be stopped for the replacement yet, or "" if it may. The broker must be
-// cordoned, all movable replicas must have moved, and neither the remaining partitions nor the quorum may
-// depend on it. It must also have reported that it holds no unverified copies.
-std::string StopBlocker(const Topology& topology, NodeId id,
-                        resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered);
-// Returns why the volumes of the stopped node `id` may not be deleted yet, or "" if neither a partition nor
-// the quorum needs them.
-std::string DeletionBlocker(const Topology& topology, NodeId id);
-// Returns true if some partition of broker `id` has no in-sync replica on another broker. The broker must
-// then be started again on its old volumes.
-bool HoldsLastInSyncReplica(const Topology& topology, NodeId id);
+// Returns why the drain of broker `id` has not ended. It must be cordoned, and all movable replicas must have moved.
+std::optional<std::string> DrainBlocker(const Topology& topology, NodeId id);
 
 }  // namespace dohle::reconcile

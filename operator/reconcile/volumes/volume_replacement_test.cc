@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/kafka/testing/test_topology.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/reconcile/volumes/testing/test_claims.h"
 
 namespace dohle::reconcile {
@@ -18,15 +19,23 @@ VolumeReplacement Case(int32_t broker, bool in_progress = false) {
 }
 
 std::string Plan(const std::vector<VolumeReplacement>& cases, const Topology* topology,
-                 const std::vector<int32_t>& members = kThree, const std::string& hold = "") {
+                 const std::vector<int32_t>& members = kThree,
+                 const std::optional<std::string>& hold = std::nullopt) {
   const VolumeReplacementPlan plan = PlanVolumeReplacements(cases, members, topology, hold);
   std::string text;
   if (plan.node) text += fmt::format("{}: {}\n", *plan.node, plan.reason);
   for (const auto& waiting : plan.waiting) {
-    text += fmt::format("{}: {} | {}{}\n", waiting.node, waiting.reason, waiting.blocked_by,
-                        waiting.transient ? "" : " (permanent)");
+    text += fmt::format("{}: {} | {}{}\n", waiting.node, waiting.reason, waiting.obstacle.text,
+                        waiting.obstacle.kind == Obstacle::Kind::kBrief ? "" : " (permanent)");
   }
   return text;
+}
+
+std::string RefusalOf(Intent intent, const Topology& topology, NodeId id) {
+  return Judge(intent, {.id = id}, &topology).value_or(Obstacle{}).text;
+}
+std::string StopBlocker(const Topology& topology, NodeId id) {
+  return DrainBlocker(topology, id).value_or(RefusalOf(Intent::kStopDrained, topology, id));
 }
 
 TEST(VolumeReplacementTest, ReportsWhyVolumeMustBeReplaced) {
@@ -134,9 +143,9 @@ TEST(VolumeReplacementTest, StopsBrokerOnlyWhenNothingDependsOnIt) {
   topology->partitions[1].in_sync = {k1};
   EXPECT_EQ(StopBlocker(*topology, k1),
             "partition three-0 has no other in-sync replica, and no other broker can take its replica");
-  EXPECT_TRUE(HoldsLastInSyncReplica(*topology, k1));
+  EXPECT_NE(RefusalOf(Intent::kStayStopped, *topology, k1), "");
   topology->partitions[1].in_sync = {k0, k1, k2};
-  EXPECT_FALSE(HoldsLastInSyncReplica(*topology, k1));
+  EXPECT_EQ(RefusalOf(Intent::kStayStopped, *topology, k1), "");
   topology.SetLag(0, 60'000);
   EXPECT_EQ(StopBlocker(*topology, k1),
             "the quorum would lose its majority without this broker, with only 1 of 3 voters caught up");
@@ -154,14 +163,16 @@ TEST(VolumeReplacementTest, DeletesVolumesOnlyWhenNoPartitionNeedsThem) {
   TestTopology topology({0, 1, 2});
   topology.Topic("three", {{0, 1, 2}});
   topology.Cordon(1);
-  EXPECT_EQ(DeletionBlocker(*topology, k1), "the controller has not fenced the broker yet");
+  EXPECT_EQ(RefusalOf(Intent::kDeleteDrained, *topology, k1), "the controller has not fenced the broker yet");
   topology.Fence(1);
-  EXPECT_EQ(DeletionBlocker(*topology, k1), "partition three-0 still depends on the broker's replica")
+  EXPECT_EQ(RefusalOf(Intent::kDeleteDrained, *topology, k1),
+            "partition three-0 still depends on the broker's replica")
       << "the replica is still listed as in sync";
   topology->partitions[0].in_sync = {k0, k2};
-  EXPECT_EQ(DeletionBlocker(*topology, k1), "");
+  EXPECT_EQ(RefusalOf(Intent::kDeleteDrained, *topology, k1), "");
   topology->partitions[0].in_sync = {};
-  EXPECT_EQ(DeletionBlocker(*topology, k1), "partition three-0 still depends on the broker's replica");
+  EXPECT_EQ(RefusalOf(Intent::kDeleteDrained, *topology, k1),
+            "partition three-0 still depends on the broker's replica");
 }
 
 }  // namespace

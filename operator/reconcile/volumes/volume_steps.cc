@@ -211,7 +211,7 @@ PlannedSteps ReportKeptVolumes(const ClusterResource& cluster) {
 std::vector<PendingRestart> PlanRemounts(const VolumeStates& volumes, const Nodes& nodes,
                                          const ObjectSteps& objects) {
   std::set<NodeId> restarting;
-  for (const PendingRestart& restart : objects.restarts) restarting.insert(restart.action.node);
+  for (const PendingRestart& restart : objects.restarts) restarting.insert(restart.wish.node);
   std::vector<PendingRestart> remounts;
   for (const VolumeState& state : volumes) {
     if (!state.progress.remount || resources::IsDedicated(state.node)) continue;
@@ -221,7 +221,7 @@ std::vector<PendingRestart> PlanRemounts(const VolumeStates& volumes, const Node
     if (ChangesObject(objects.updates, key) || ChangesObject(objects.prunes, key)) continue;
     if (!restarting.insert(NodeId(state.node)).second) continue;
     remounts.push_back(
-        {{.node = NodeId(state.node), .pod = {key, pod.uid}},
+        {{.node = NodeId(state.node), .key = key, .uid = pod.uid},
          fmt::format("the file system of volume {} grows only when it is remounted", state.volume.name)});
   }
   return remounts;

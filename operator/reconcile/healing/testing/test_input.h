@@ -121,6 +121,7 @@ class HealingInputText {
       claim.name = fmt::format("data{}-demo-{}", claims.size(), broker);
       claim.uid = fmt::format("claim-{}-{}", broker, claims.size());
       claim.index = static_cast<int32_t>(claims.size()) - 1;
+      claim.node = broker;
       claim.host = fmt::format("node-{}", broker);
       claim.host_state = NodeState::kReady;
       claim.lost = word.find("lost") != std::string::npos;
@@ -209,7 +210,7 @@ class HealingInputText {
   bool observable_ = true;
 };
 
-inline std::string ToText(const HealPlan& plan) {
+inline std::string ToText(const HealPlan& plan, const Nodes& nodes) {
   std::string text;
   for (const PlannedStep& step : plan.steps) {
     static const std::map<std::string, const char*> kNames = {{"RestartHungBroker", "Restart"},
@@ -218,7 +219,10 @@ inline std::string ToText(const HealPlan& plan) {
                                                               {"ReplaceBroker", "Replace"},
                                                               {"ReplaceController", "Replace"}};
     text += fmt::format("{} {}{}: {}\n", kNames.at(step.description.action), step.object()->name.name,
-                        step.restart() != nullptr ? " (serves)" : "", step.description.reason);
+                        step.description.action == "ReplaceBroker" && nodes[step.wish()->node.value()].serving
+                            ? " (serves)"
+                            : "",
+                        step.description.reason);
     if (step.blocked())
       text += fmt::format("  {}: {}\n", step.needs_user() ? "blocked" : "waits", step.obstacle->text);
   }

@@ -55,14 +55,18 @@ inline ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector
 // Returns the result of PlanObjects() as input for OrderSteps(), without a rolling restart that delays restarts.
 inline ConcernSteps ConcernsOf(const ObjectSteps& objects) {
   ConcernSteps steps{.updates = objects.updates, .prunes = objects.prunes};
-  for (const PendingRestart& restart : objects.restarts) steps.restarts.push_back(RestartStep(restart));
+  for (PendingRestart restart : objects.restarts) {
+    restart.wish.intent = Intent::kRestartAtOnce;
+    steps.restarts.push_back(RestartStep(restart));
+  }
   return steps;
 }
 
-inline PlannedSteps InOrder(ConcernSteps steps, const std::vector<DesiredObject>& desired) {
+inline PlannedSteps InOrder(ConcernSteps steps, const std::vector<DesiredObject>& desired,
+                            const Nodes& nodes = Nodes(), const Topology* topology = nullptr) {
   OrderContext context;
   for (const DesiredObject& object : desired) context.creation_order.push_back(KeyOf(object));
-  return OrderSteps(std::move(steps), context);
+  return OrderSteps(std::move(steps), context, {api::ClusterSpec(), nodes, topology, 1'000'000});
 }
 
 // Returns the steps that turn `live` into `desired`.
@@ -77,8 +81,8 @@ inline PlannedSteps PlanMembers(const ClusterResource& cluster, const Membership
                                 const Topology* topology) {
   ConcernSteps steps =
       ConcernsOf(PlanObjects(cluster, desired, live, membership.nodes, RemovalReasons(membership)));
-  steps.stops = PlanStops(cluster, membership, topology, 1'000'000);
-  return InOrder(std::move(steps), desired);
+  steps.stops = PlanStops(cluster, membership);
+  return InOrder(std::move(steps), desired, membership.nodes, topology);
 }
 
 // Returns the desired objects with the sizes of their claims.

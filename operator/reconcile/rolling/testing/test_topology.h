@@ -63,6 +63,7 @@ inline std::vector<RollNode> TestBrokers(int brokers) {
   for (int id = 0; id < brokers; ++id) {
     RollNode broker;
     broker.id = NodeId(id);
+    broker.name = "pod";
     broker.ready = broker.restart = true;
     all.push_back(std::move(broker));
   }
@@ -78,7 +79,7 @@ inline std::string ToText(const std::vector<NodeId>& brokers) {
 inline std::string ToText(const RollPlan& plan) {
   std::string text;
   if (!plan.wave.empty()) {
-    text += fmt::format("restart {}{}: {}\n", ToText(plan.wave), plan.needs_permit ? "" : " (no permit)",
+    text += fmt::format("restart {}{}: {}\n", ToText(plan.wave), plan.needs_permit() ? "" : " (no permit)",
                         plan.wave_reason);
   }
   for (const auto& [topic, index] : plan.preferred_elections)

@@ -1,0 +1,48 @@
+// Decides whether a node may stop or lose its data. One table in safety.cc holds the rules for replicas, voters and
+// last copies. The concerns only decide what they want, and when. The functions are pure.
+//
+// The topology can be outdated by the time that a Pod is deleted. A serving node therefore also needs a restart permit,
+// with which the active controller checks the partitions and the quorum again.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "operator/reconcile/kafka/topology.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/node.h"
+
+namespace dohle::reconcile {
+
+// The termination grace period of a broken node. It is short, because the node may not even handle the signal.
+inline constexpr int64_t kHungGraceSeconds = 5;
+
+inline constexpr char kCopiesNotVerified[] =
+    "the broker has not reported that the object store has intact copies of the tiered records that it has "
+    "set aside";
+
+struct JudgeScope {
+  std::span<const NodeId> stopping;  // The nodes that stop at the same time.
+  std::optional<std::span<const PartitionInfo>>
+      partitions;  // If it is set, the other partitions are ignored.
+};
+
+// Returns why the rules forbid `intent` for `node`, or nothing if they allow it. `topology` is null if the cluster
+// could not be observed. A concern calls this to choose its wishes and to explain why it waits.
+std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* topology,
+                              const JudgeScope& scope = {});
+
+// The referenced objects must outlive this struct.
+struct SafetyInput {
+  const api::ClusterSpec& spec;
+  const Nodes& nodes;
+  const Topology* topology = nullptr;
+  int64_t now_ms = 0;  // The wall-clock time.
+};
+
+// Judges the wishes in `steps` together and in their order, so that each one counts the nodes of the earlier ones as
+// stopped. Afterwards, each of these steps has either an obstacle or a Deletion.
+void GrantWishes(const SafetyInput& input, PlannedSteps* steps);
+
+}  // namespace dohle::reconcile
