@@ -124,6 +124,35 @@ def check_mentioned_pages(texts):
                 yield Finding("links", path, _line(text, mention.start()), f"{mention[0]} does not exist.")
 
 
+def check_conditions(texts):
+    """Compares the declared types and reasons of conditions with their page, kind by kind."""
+    header, page = "operator/reconcile/common/conditions.h", "docs/reference/conditions.md"
+    parts = re.split(r"^namespace \w+_reason \{", texts[header], flags=re.M)
+    cluster, topic, user = (set(re.findall(r'"(\w+)"', part)) for part in parts)
+    types = set(re.findall(r'Condition\[\] = "(\w+)"', parts[0]))
+    sections = re.split(r"^## Conditions of a ", texts[page], flags=re.M)[1:]
+    for declared, section in zip((cluster - types, topic, user), sections, strict=True):
+        for name in sorted(declared - set(re.findall(r"`(\w+)`", section))):
+            yield Finding(
+                "conditions", page, 1, f"The reason {name} of a {section.split()[0]} is not explained."
+            )
+    for name in sorted(types - set(re.findall(r"`(\w+)`", texts[page]))):
+        yield Finding("conditions", page, 1, f"The condition {name} is not explained.")
+    # The table of unknown values belongs to the Cluster, but it also has reasons of Topics and of the tool.
+    for declared, section in zip(
+        (cluster | {"ClusterNotReady", "StatusStale"}, topic, user), sections, strict=True
+    ):
+        for table in re.findall(r"^\| (?:Reason|Condition) \|.*\n((?:\|.*\n)+)", section, re.M):
+            names = re.findall(r"`(\w+)`", " ".join(row.split("|")[1] for row in table.splitlines()))
+            for name in sorted(set(names) - declared):
+                yield Finding(
+                    "conditions",
+                    header,
+                    1,
+                    f"{name} is documented for a {section.split()[0]}, but not declared.",
+                )
+
+
 def check_all(texts, names):
     """Returns all findings. `names` lists the files of the tree, including those that are not text."""
     return [
@@ -131,4 +160,5 @@ def check_all(texts, names):
         *check_source_paths(texts, names),
         *check_links(texts, names),
         *check_mentioned_pages(texts),
+        *check_conditions(texts),
     ]

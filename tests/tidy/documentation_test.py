@@ -14,6 +14,27 @@ NAMES = [
 GUIDE = "# Guide\n\n## A `node` is down\n\n```sh\n# No heading\n```\n"
 
 
+class Conditions(unittest.TestCase):
+    HEADER = 'kUpCondition[] = "Up" "A"\nnamespace topic_reason {"B"\nnamespace user_reason {"C"'
+    PAGE = "".join(
+        f"## Conditions of a {kind}\n`Up`\n| Reason | Meaning |\n|---|---|\n| `{reason}` | `Other` |\n"
+        for kind, reason in (("Cluster", "A"), ("Topic", "B"), ("User", "C"))
+    )
+
+    def count(self, header=HEADER, page=PAGE):
+        texts = {"operator/reconcile/common/conditions.h": header, "docs/reference/conditions.md": page}
+        return len(list(documentation.check_conditions(texts)))
+
+    def test_each_side_needs_the_names_of_the_other(self):
+        self.assertEqual(self.count(), 0)
+        self.assertEqual(self.count(header=self.HEADER + ' "D"'), 1)
+        self.assertEqual(self.count(page=self.PAGE + "| `D` | |\n"), 1)
+        self.assertEqual(self.count(page=self.PAGE.replace("`Up`", "")), 1)
+
+    def test_a_reason_belongs_to_its_kind(self):
+        self.assertEqual(self.count(page=self.PAGE.replace("`C`", "`B`")), 2)
+
+
 class WordBudgets(unittest.TestCase):
     def count(self, line):
         texts = {"README.md": "a b", "lib/README.md": "a b", "docs/a.md": "a\nb", "docs/x/b.md": "| a"}

@@ -10,12 +10,11 @@
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/live_objects.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kReasonAwaitingRestore = "AwaitingRestore";
 
 // Returns the merge patch that updates the record and the finalizer (cluster_deletion.h) of `cluster`, or
 // null if both are up to date. It must not be applied while AwaitRestore() returns a step. Pure.

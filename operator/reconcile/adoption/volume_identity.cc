@@ -10,6 +10,7 @@
 
 #include "lib/base/uuid.h"
 #include "lib/kafka/foreign_directory.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
@@ -131,7 +132,7 @@ PlannedSteps PlanVolumeIdentity(const Membership& membership) {
           claim->name, claim->volume);
       steps.push_back(BlockedStep({"StartNode", resources::NodeObjectText(member.id),
                                    "the node would start without a part of its data"},
-                                  Obstacle::NeedsUser(unlisted, "UnlistedVolume")));
+                                  Obstacle::NeedsUser(unlisted, kReasonUnlistedVolume)));
     }
     if (!pod.owned || pod.deleting) continue;
     const std::string id = k8s::FindString(k8s::ReadJson(pod.settings), "quorum.id");

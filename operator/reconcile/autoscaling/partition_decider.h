@@ -21,6 +21,7 @@
 #include "lib/kafka/growth_obstacle.h"
 #include "operator/api/topic.h"
 #include "operator/reconcile/autoscaling/rate_history.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile::autoscaling {
 
@@ -78,8 +79,8 @@ inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
-inline constexpr std::string_view kCountInUse = "PartitionCountInUse";
-inline constexpr std::string_view kUnknownReaders = "ReadersUnknown";
+inline constexpr std::string_view kCountInUse = reconcile::topic_reason::kCountInUse;
+inline constexpr std::string_view kUnknownReaders = reconcile::topic_reason::kUnknownReaders;
 // These explain why more partitions would not help a lagging group.
 inline constexpr std::string_view kFewConsumers = "FewerConsumersThanPartitions";
 inline constexpr std::string_view kUnknownConsumers = "ConsumersUnknown";

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/common/api_delay.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/tiering/object_storage_report.h"
@@ -13,7 +14,6 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr char kBackupCondition[] = "BackupReady";
 constexpr int kBackupWorkers = 4;
 // Changes that arrive during this time are handled in the same pass.
 constexpr absl::Duration kBackupBatchDelay = absl::Seconds(1);
@@ -33,13 +33,13 @@ api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, c
     return api::Condition{kBackupCondition, status, reason, AsSentence(StatusText(InTermsOfSpec(message)))};
   };
   if (!observed.ok())
-    return condition("Unknown", "NotObserved",
+    return condition("Unknown", kReasonNotObserved,
                      fmt::format("The state of the backup is unknown: {}", Message(observed.status())));
   if (!observed->enabled)
-    return condition("Unknown", "BackupStarting", "The backup starts when all nodes have restarted");
+    return condition("Unknown", kReasonBackupStarting, "The backup starts when all nodes have restarted");
   if (!observed->error.empty() && observed->problem.empty())
-    return condition("Unknown", "NotObserved", observed->error);
-  if (!observed->error.empty()) return condition("False", "BackupFailing", observed->problem);
+    return condition("Unknown", kReasonNotObserved, observed->error);
+  if (!observed->error.empty()) return condition("False", kReasonBackupFailing, observed->problem);
   std::string cause = observed->problem;
   if (!observed->stale.empty()) {
     const backup::StalePartitions& stale = observed->stale.front();
@@ -50,26 +50,27 @@ api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, c
   const bool incomplete = !observed->stale.empty() || observed->last_point_time_ms > observed->last_time_ms;
   if (cause.empty()) cause = "The condition ObjectStorageReady shows whether the store works";
   if (observed->last_time_ms <= 0) {
-    return failing ? condition("False", "BackupFailing", "There is no complete restore point. " + cause)
-                   : condition("False", "BackupStarting", "There is no complete restore point yet. " + cause);
+    return failing ? condition("False", kReasonBackupFailing, "There is no complete restore point. " + cause)
+                   : condition("False", kReasonBackupStarting,
+                               "There is no complete restore point yet. " + cause);
   }
   const bool too_old = now_ms - observed->last_time_ms > kMaxPointAgeMs;
   if (too_old || failing || incomplete)
     return condition("False",
-                     too_old   ? "BackupTooOld"
-                     : failing ? "BackupFailing"
-                               : "BackupIncomplete",
+                     too_old   ? kReasonBackupTooOld
+                     : failing ? kReasonBackupFailing
+                               : kReasonBackupIncomplete,
                      fmt::format("The last complete restore point is from {}. {}",
                                  k8s::FormatTime(observed->last_time_ms), cause));
   if (!attached.ok())
-    return condition("False", "ResourcesNotBackedUp",
+    return condition("False", kReasonResourcesNotBackedUp,
                      fmt::format("The records are backed up, but not all Topics, Users and Secrets: {}",
                                  Message(attached)));
   if (observed->secrets_omitted)
-    return condition("True", "SecretsOmitted",
+    return condition("True", kReasonSecretsOmitted,
                      "The backup is current, but contains neither passwords nor Secrets. Set "
                      "spec.objectStorage.encryption to include them");
-  return condition("True", "BackupCurrent", "The backup is current");
+  return condition("True", kReasonBackupCurrent, "The backup is current");
 }
 
 BackupController::BackupController(ControllerContext context, Dependencies dependencies)
@@ -139,8 +140,8 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
       state->status)
     state->status = api::BackupStatus{state->status->owner};
   // Points are incomplete for a moment during many routine operations, which deserves no warning.
-  if (changed && condition.status == "False" && condition.reason != "BackupStarting" &&
-      condition.reason != "BackupIncomplete")
+  if (changed && condition.status == "False" && condition.reason != kReasonBackupStarting &&
+      condition.reason != kReasonBackupIncomplete)
     context_.events.Warning(k8s::kClusters, cluster->meta, condition.reason, "Backup", condition.message);
   if (changed) dependencies_.on_condition_changed(name);
   co_return ResyncInterval(kBackupResync,

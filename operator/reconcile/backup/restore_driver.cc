@@ -10,6 +10,7 @@
 #include "lib/http/http_client.h"
 #include "operator/reconcile/backup/restored_objects.h"
 #include "operator/reconcile/common/api_delay.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/networking/network_policies.h"
 #include "operator/reconcile/ownership/finalizers.h"
@@ -114,7 +115,7 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
     const std::vector<std::string> resources = std::exchange(status.omissions, {});
     for (const auto& sentences : {restore.notes, notes, resources}) AddOmissions(sentences, &status);
     SetRestoreCondition(
-        restore.partial ? "PartiallyRestored" : "RestoreComplete",
+        restore.partial ? kReasonPartiallyRestored : kReasonRestoreComplete,
         fmt::format("The cluster was {}restored to {}.{}", restore.partial ? "partially " : "", time,
                     status.omissions.empty() ? "" : " See status.restore.omissions."),
         report);
@@ -156,7 +157,7 @@ env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjec
              report_.status && report_.status->point >= 0) {
     // The claims were deleted. The restore continues on the retained volumes, whose new claims get the mark.
   } else if (claimed.has_claims || !cluster->status.cluster_id.empty()) {
-    report_ = {"ExistingVolumes",
+    report_ = {kReasonExistingVolumes,
                "The field spec.restore has no effect, because the cluster already exists. To restore the "
                "backup, delete the Cluster and its claims, or create another Cluster. If this cluster was "
                "created empty by mistake, also delete its Users, their Secrets and the Secret " +

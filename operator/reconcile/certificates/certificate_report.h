@@ -8,10 +8,9 @@
 #include <vector>
 
 #include "operator/api/security.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kCertificatesReadyCondition = "CertificatesReady";
 
 struct CertificateReport {
   bool used = false;  // False if the Cluster needs no certificates. The other fields are then empty.

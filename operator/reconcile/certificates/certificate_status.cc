@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/k8s/object.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/secrets.h"
 
@@ -40,7 +41,7 @@ class CertificateReporter {
     }
     AddNodeStates();
     if (report_.ready) {
-      report_.reason = progress_.empty() ? "Valid" : "ReplacingAuthority";
+      report_.reason = progress_.empty() ? kReasonValid : kReasonReplacingAuthority;
       report_.message =
           progress_.empty() ? "All certificates are valid." : fmt::format("{}", fmt::join(progress_, " "));
     }
@@ -61,7 +62,8 @@ class CertificateReporter {
     // A missing Secret is often about to be created, for example by cert-manager.
     const bool lasts = absl::IsInvalidArgument(failure) || absl::IsFailedPrecondition(failure) ||
                        absl::IsPermissionDenied(failure);
-    AddProblem(content ? "SecretUnusable" : "SecretInaccessible", std::string(Message(failure)), !lasts);
+    AddProblem(content ? kReasonSecretUnusable : kReasonSecretInaccessible, std::string(Message(failure)),
+               !lasts);
   }
 
   void ReconcileAt(int64_t time_ms) {
@@ -83,7 +85,7 @@ class CertificateReporter {
                                      ? "set spec.paused to false, so that the operator renews it"
                                  : progress_.empty() ? "check the authorities in status.certificates"
                                                      : "the replacement of an authority is not finished";
-      AddProblem(expired ? "CertificateExpired" : "CertificateExpiring",
+      AddProblem(expired ? kReasonCertificateExpired : kReasonCertificateExpiring,
                  fmt::format("the certificate {} in the Secret {} {} at {}; {}.{}{}", entry.name, secret,
                              expired ? "expired" : "expires", k8s::FormatTime(certificate.not_after_ms),
                              advice, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
@@ -117,7 +119,7 @@ class CertificateReporter {
       // A node that starts with an expired certificate cannot join the others.
       const std::string clause = fmt::format("the Secret {} has no valid certificates", node_secret_);
       report_.unusable_secrets[node_secret_] = clause + "; see the condition CertificatesReady";
-      if (files.ExpiryMs() == 0) AddProblem("SecretUnusable", clause);
+      if (files.ExpiryMs() == 0) AddProblem(kReasonSecretUnusable, clause);
     }
     if (files.node) AddEntry("nodes", node_secret_, files.node->certificate(), true);
     if (!files.listener) return;
@@ -127,7 +129,7 @@ class CertificateReporter {
     AddEntry("listeners", node_secret_, files.listener->certificate(), true);
     if (!pass_.hosts.invalid.empty()) {
       AddProblem(
-          "HostNotInCertificate",
+          kReasonHostNotInCertificate,
           fmt::format(
               "a certificate cannot name the host {}, because it is neither a valid DNS name nor an IP "
               "address; correct spec.listeners",
@@ -136,7 +138,7 @@ class CertificateReporter {
     if (const std::string host = MissingHost(files.listener->certificate(), pass_.hosts.issued);
         !host.empty()) {
       AddProblem(
-          "HostNotInCertificate",
+          kReasonHostNotInCertificate,
           fmt::format("the certificate of the listeners does not name the host {}, and the operator cannot "
                       "issue another one now.{}{}",
                       host, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
@@ -157,7 +159,7 @@ class CertificateReporter {
     if (hosts == pass_.hosts.named.end()) return;
     if (const std::string host = MissingHost(named->certificate, hosts->second); !host.empty()) {
       AddProblem(
-          "HostNotInCertificate",
+          kReasonHostNotInCertificate,
           fmt::format(
               "the certificate in the Secret {} does not name the host {}, which a broker advertises on "
               "the listener {}; add the host to the certificate",
@@ -168,7 +170,7 @@ class CertificateReporter {
   void AddNodeStates() {
     if (!pass_.nodes.stuck.empty()) {
       AddProblem(
-          "CertificatesNotLoaded",
+          kReasonCertificatesNotLoaded,
           fmt::format(
               "the Pod {0} does not load the current content of the Secret {1}; see `kubectl logs {0}` "
               "and the events of the Pod",

@@ -21,6 +21,7 @@
 #include "operator/reconcile/adoption/restore_record.h"
 #include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/reconcile/common/api_delay.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/config/existing_settings.h"
@@ -134,7 +135,7 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
   if (absl::IsDataLoss(result)) {
     StateOf(*cluster).awaited =
         BlockedStep({"AdoptClaims", ObjectText(*cluster), "a node would start without a part of its data"},
-                    Obstacle::NeedsUser(std::string(Message(result)), "UnlistedVolume"));
+                    Obstacle::NeedsUser(std::string(Message(result)), kReasonUnlistedVolume));
     co_return true;
   }
   // A new quorum must not form while it is unknown whether prepared claims hold an existing cluster.
@@ -280,7 +281,7 @@ env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus
   // state that it depends on.
   if (absl::IsInvalidArgument(written)) {
     context_.events.Warning(
-        k8s::kClusters, cluster->meta, kReasonStatusRefused, "WriteStatus",
+        k8s::kClusters, cluster->meta, "StatusRefused", "WriteStatus",
         fmt::format("The operator cannot manage this Cluster, because the API server rejects its status. "
                     "Install the CRDs that match the operator's version. The error was: {}",
                     Message(written)));

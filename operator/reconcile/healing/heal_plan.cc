@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/plan/safety.h"
@@ -92,7 +93,7 @@ class HealPlanner {
     const std::optional<Obstacle> obstacle = RestartObstacle(broker);
     if (!obstacle) plan_.restarted = broker.id;
     Add(DeleteStep(Intent::kRestartHung, broker.pod, "RestartHungBroker", reason), obstacle);
-    plan_.node_problems.push_back({"BrokerHung", ProblemText(reason, obstacle)});
+    plan_.node_problems.push_back({kReasonBrokerHung, ProblemText(reason, obstacle)});
   }
 
   void ForceDeletePod(const HealNode& broker) {
@@ -105,7 +106,7 @@ class HealPlanner {
     std::optional<Obstacle> obstacle = Judge(Intent::kForceDelete, broker, input_.topology);
     if (!obstacle) obstacle = ReportOnly();
     Add(DeleteStep(Intent::kForceDelete, pod, "ForceDeletePod", reason), obstacle);
-    plan_.node_problems.push_back({"PodStuckTerminating", ProblemText(reason, obstacle)});
+    plan_.node_problems.push_back({kReasonPodStuckTerminating, ProblemText(reason, obstacle)});
   }
 
   std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, Intent intent) const {
@@ -134,7 +135,7 @@ class HealPlanner {
   void ReportKeptVolumes(const HealNode& broker) {
     if (broker.pod.ExitedWith(kDamagedDataExitCode) && !broker.has_terminating_claim()) {
       plan_.node_problems.push_back(
-          {"DataDamaged",
+          {kReasonDataDamaged,
            fmt::format(
                "The process of {} exited with code {}, because it cannot understand its data. The "
                "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
@@ -145,7 +146,7 @@ class HealPlanner {
     for (const Claim& claim : broker.claims) {
       if (!claim.unwritable) continue;
       plan_.node_problems.push_back(
-          {"VolumeUnwritable",
+          {kReasonVolumeUnwritable,
            fmt::format(
                "The log directory of {} on claim {} is offline, because the volume is full or "
                "write-protected. The operator keeps the volume. Enlarge it or correct its permissions, "
@@ -167,7 +168,7 @@ class HealPlanner {
     // The exit code of a terminating Pod may refer to the claim that has just been replaced.
     if (broker.pod.deleting) return true;
     plan_.node_problems.push_back(
-        {"RepeatedVolumeFailure",
+        {kReasonRepeatedVolumeFailure,
          fmt::format(
              "The operator does not replace claim {0} of {1}, because it already replaced that claim "
              "for the same cause ({2}). Check the storage and the Node. To allow another replacement, "
@@ -180,7 +181,7 @@ class HealPlanner {
   void ReplaceVolumes(const HealNode& broker, const DiskFailure& failure) {
     if (RefuseRepeatedWipe(broker, failure)) return;
     Intent intent = failure.all_claims ? Intent::kWipe : Intent::kWipeDirectory;
-    if (failure.problem == "NodeLost") intent = Intent::kWipeLostNode;
+    if (failure.problem == kReasonNodeLost) intent = Intent::kWipeLostNode;
     std::optional<Obstacle> obstacle = ReplacementObstacle(broker, intent);
     const char* outlook =
         obstacle ? "" : " The operator replaces the volume, and the data is copied from the other nodes.";
@@ -225,25 +226,25 @@ DiskFailure FindDiskFailure(const Node& broker) {
   DiskFailure failure;
   for (const Claim& claim : broker.claims) {
     if (broker.pod.ExitedWith(kDiskFailureExitCode)) {
-      failure.problem = "DiskFailed";
+      failure.problem = kReasonDiskFailed;
       failure.description =
           fmt::format("{} exited with code {} after an I/O error", NodeName(broker), kDiskFailureExitCode);
     } else if (claim.lost) {
-      failure.problem = "VolumeLost";
+      failure.problem = kReasonVolumeLost;
       failure.description = fmt::format("claim {} has lost its PersistentVolume", claim.name);
     } else if (broker.pod.volume_affinity_conflict && IsOff(claim.host_state)) {
-      failure.problem = "NodeLost";
+      failure.problem = kReasonNodeLost;
       failure.description =
           fmt::format("the volume of claim {} is on Node {}, which is {}", claim.name, claim.host,
                       claim.host_state == NodeState::kGone ? "gone" : "out of service");
     } else if (claim.failed) {
-      failure.problem = "DiskFailed";
+      failure.problem = kReasonDiskFailed;
       failure.description =
           fmt::format("the log directory of {} on claim {} has failed", NodeName(broker), claim.name);
     } else {
       continue;
     }
-    failure.cause = failure.problem == "NodeLost" ? "NodeLost/" + claim.host : failure.problem;
+    failure.cause = failure.problem == kReasonNodeLost ? "NodeLost/" + claim.host : failure.problem;
     failure.claims.push_back(&claim);
   }
   failure.all_claims = !failure.claims.empty() && failure.claims.front()->index == 0;

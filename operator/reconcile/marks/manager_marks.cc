@@ -8,6 +8,7 @@
 #include "lib/base/text_list.h"
 #include "lib/kafka/manager_mark.h"
 #include "operator/api/config_value.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/ownership/attachment.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_status.h"
@@ -126,7 +127,7 @@ kafka::Attachments PlanMarks(const MarkInput& input, const kafka::Attachments& s
     }
   }
   for (const UserRef& user : input.users) {
-    const api::Condition* ready = api::FindCondition(user->status.conditions, "Ready");
+    const api::Condition* ready = api::FindCondition(user->status.conditions, kReadyCondition);
     if (user->meta.deleting() || (ready != nullptr && ready->reason == user_reason::kUsernameConflict))
       continue;
     const std::string key = std::string(kafka::kUserMarkViewPrefix) + user->Username();

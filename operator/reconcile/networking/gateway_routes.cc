@@ -34,8 +34,8 @@ const Json* FindRouteCondition(const OwnedObject& route, std::string_view type) 
 std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, const k8s::ObjectName& name) {
   const auto found = observed.routes.find(name);
   if (found == observed.routes.end())
-    return RoutesCondition{false, "RoutePending", fmt::format("TCPRoute {} does not exist yet.", name.name),
-                           true};
+    return RoutesCondition{false, kReasonRoutePending,
+                           fmt::format("TCPRoute {} does not exist yet.", name.name), true};
   const OwnedObject& route = *found->second;
   const Json& parents = k8s::FindList(*route.body, "spec.parentRefs");
   const Json parent = parents.empty() ? Json() : parents.front();
@@ -45,7 +45,7 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
       "Check that the Gateway has a TCP listener on port {} that allows routes from namespace {}.",
       k8s::FindInt(parent, "port", 0), name.ns);
   if (FindRouteCondition(route, "Accepted") == nullptr) {
-    return RoutesCondition{false, "RoutePending",
+    return RoutesCondition{false, kReasonRoutePending,
                            fmt::format("{} has not accepted TCPRoute {}. It may not exist, or its controller "
                                        "may not support TCPRoutes. {}",
                                        gateway, name.name, advice),
@@ -57,7 +57,7 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
     const std::string detail = k8s::FindString(*condition, "message");
     // A controller may see a new route before its Service, and it then reports an unresolved reference.
     const bool unresolved = type == "ResolvedRefs";
-    return RoutesCondition{false, "RouteRejected",
+    return RoutesCondition{false, kReasonRouteRejected,
                            fmt::format("{} rejects TCPRoute {} ({}{}{}).{}", gateway, name.name,
                                        k8s::FindString(*condition, "reason"), detail.empty() ? "" : ": ",
                                        detail, unresolved ? "" : " " + advice),
@@ -68,17 +68,17 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
 
 RoutesCondition ListFailure(const Status& failure) {
   if (absl::IsNotFound(failure)) {
-    return {false, "GatewayApiMissing",
+    return {false, kReasonGatewayApiMissing,
             "A listener has the type Gateway, but the CRD tcproutes.gateway.networking.k8s.io is not "
             "installed. Install the Gateway API CRDs, or change the listener. Before version 1.6, only the "
             "experimental channel has TCPRoute."};
   }
   if (absl::IsPermissionDenied(failure)) {
-    return {false, "RoutesForbidden",
+    return {false, kReasonRoutesForbidden,
             "The operator may not list TCPRoutes. Grant it access to them (rbac.gatewayRoutes in the Helm "
             "chart), or remove the listeners of type Gateway."};
   }
-  return {false, "RoutesUnknown",
+  return {false, kReasonRoutesUnknown,
           AsSentence(fmt::format("The operator cannot list the TCPRoutes: {}", Message(failure))), true};
 }
 
@@ -153,7 +153,7 @@ std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster,
       return BelongsToCluster(entry.second->meta, cluster.meta);
     });
     if (!unknown && !left) return std::nullopt;
-    return RoutesCondition{false, "RemovingRoutes",
+    return RoutesCondition{false, kReasonRemovingRoutes,
                            "No listener has the type Gateway, but the TCPRoutes have not been deleted yet.",
                            true};
   }
@@ -166,7 +166,7 @@ std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster,
     if (!first_problem) first_problem = std::move(problem);
   }
   return first_problem.value_or(
-      RoutesCondition{true, "RoutesAccepted", "The Gateway has accepted all routes."});
+      RoutesCondition{true, kReasonRoutesAccepted, "The Gateway has accepted all routes."});
 }
 
 }  // namespace dohle::reconcile

@@ -12,16 +12,13 @@
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 
 namespace dohle::reconcile {
-
-// The type of the condition that reports on the routes. A Cluster has it for as long as it may have routes,
-// so that a restarted operator looks for routes that are no longer needed.
-inline constexpr std::string_view kRoutesReadyCondition = "RoutesReady";
 
 struct ObservedRoutes {
   // The result of listing the routes. It is kNotFound if the API server serves no version of TCPRoute.

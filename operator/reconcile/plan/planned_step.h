@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "operator/k8s/client.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/node.h"
@@ -106,12 +107,6 @@ class Deletion {
   k8s::DeleteOptions options_;
   std::optional<AlterConfigs> permit_;
 };
-
-// The reasons of the Degraded condition that steps can cause. Scripts and alerts depend on these values.
-inline constexpr std::string_view kReasonBlocked = "StepBlocked";
-inline constexpr std::string_view kReasonVolumeFull = "VolumeFull";
-inline constexpr std::string_view kReasonResizeFailed = "VolumeResizeFailed";
-inline constexpr std::string_view kReasonForeignVolume = "ForeignVolume";
 
 // The reason why a step is not taken in this pass.
 struct Obstacle {

@@ -8,14 +8,12 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/recovery/recovery_tracker.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kReasonQuorumLost = "QuorumLost";
-inline constexpr std::string_view kReasonAllVolumesLost = "AllVolumesLost";
 
 // Returns the generation of the last finished recovery, as the claims record it or the quorum shows it. Unlike
 // the status, both outlive the Cluster resource. `topology` may be null.

@@ -5,6 +5,7 @@
 
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -43,7 +44,7 @@ bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const Po
   if (!recreated && std::ranges::all_of(updated, &PodState::ready)) return false;
   // A node with the new revision may only be waiting for a quorum, so this wait must end.
   const int64_t unready_ms = now_ms - (pod.ready_since_ms > 0 ? pod.ready_since_ms : pod.started_ms);
-  if (pod.problem_reason == "Unschedulable") return unready_ms < kSchedulingPatienceMs;
+  if (pod.problem_reason == kReasonUnschedulable) return unready_ms < kSchedulingPatienceMs;
   return pod.problem_reason.empty() && unready_ms < kStartPatienceMs;
 }
 

@@ -15,14 +15,12 @@
 
 #include "operator/api/cluster.h"
 #include "operator/api/field_error.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/resources/cluster_context.h"
 
 namespace dohle::reconcile {
-
-// The condition that exists while a switch is in progress.
-inline constexpr std::string_view kSecurityPendingCondition = "SecurityPending";
 
 struct InternalTlsState {
   bool wanted = false;           // True if the spec, or the default for an omitted field, asks for TLS.

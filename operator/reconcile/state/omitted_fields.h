@@ -9,12 +9,10 @@
 
 #include "operator/api/cluster.h"
 #include "operator/k8s/json.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kObjectStorageCondition = "ObjectStorageReady";
-inline constexpr std::string_view kReasonRemovingObjectStorage = "RemovingObjectStorage";
 
 // Returns true if that condition has that reason, which records that an omitted spec.objectStorage is not
 // needed.

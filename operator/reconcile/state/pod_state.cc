@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "operator/k8s/object.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod.h"
@@ -52,7 +53,7 @@ void ReadSidecar(const Json& container, PodState& state) {
   // During the back-off, the kubelet often reports the container as terminated instead of waiting.
   const bool failed_again = restarts > 0 && FindInt(container, "state.terminated.exitCode", 0) != 0;
   if ((!backs_off && !failed_again) || !state.problem_reason.empty()) return;
-  state.problem_reason = "SidecarCrashLooping";
+  state.problem_reason = kReasonSidecarCrashLooping;
   state.problem_message = fmt::format(
       "the container {0} in Pod {1} keeps exiting with code {2}; see `kubectl logs {1} -c {0}`, and correct "
       "the Pod template",
@@ -104,7 +105,7 @@ void ReadContainer(const Json& container, PodState& state) {
     const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
     const std::string_view kind = resources::ComponentOf(state.id.value());
     state.crash_looping = true;
-    state.problem_reason = state.out_of_memory.empty() ? "BrokerCrashLooping" : "OutOfMemory";
+    state.problem_reason = state.out_of_memory.empty() ? kReasonBrokerCrashLooping : kReasonOutOfMemory;
     state.problem_message =
         !state.out_of_memory.empty()
             ? state.out_of_memory
@@ -114,11 +115,11 @@ void ReadContainer(const Json& container, PodState& state) {
                           state.name);
   } else if (waiting == "ImagePullBackOff" || waiting == "ErrImagePull" || waiting == "InvalidImageName" ||
              waiting == "ErrImageNeverPull") {
-    state.problem_reason = "ImageUnavailable";
+    state.problem_reason = kReasonImageUnavailable;
     state.problem_message = fmt::format("the image of {} cannot be pulled ({}): {}", owner, waiting, message);
   } else if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError" ||
              waiting == "RunContainerError") {
-    state.problem_reason = "ContainerFailed";
+    state.problem_reason = kReasonContainerFailed;
     state.problem_message = fmt::format("the {}{} cannot start ({}): {}", sidecar ? "" : "container of ",
                                         owner, waiting, message);
   }
@@ -178,7 +179,7 @@ PodState Read(const OwnedObject& pod) {
       state.ready_since_ms = k8s::ParseTime(FindString(condition, "lastTransitionTime")).value_or(0);
     }
     if (type == "PodScheduled" && status == "False") {
-      state.problem_reason = "Unschedulable";
+      state.problem_reason = kReasonUnschedulable;
       state.volume_affinity_conflict = IsVolumeAffinityConflict(FindString(condition, "message"));
       state.problem_message = fmt::format("Pod {} cannot be scheduled on any Node: {}", state.name,
                                           FindString(condition, "message"));

@@ -6,16 +6,14 @@
 
 #include "operator/api/cluster.h"
 #include "operator/api/condition.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
-
-// This is both the type of a condition and a reason of Degraded.
-inline constexpr std::string_view kRecordsLost = "RecordsLost";
 
 // Returns true if the phase is Ready, or would be Ready if all losses were acknowledged.
 inline bool IsReadyApartFromLosses(const api::ClusterStatus& status) {
   if (status.phase != api::ClusterPhase::kDegraded) return status.phase == api::ClusterPhase::kReady;
-  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  const api::Condition* degraded = api::FindCondition(status.conditions, kDegradedCondition);
   return degraded != nullptr && degraded->reason == kRecordsLost;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/records_lost.h"
 #include "operator/reconcile/status/cluster_status.h"
@@ -31,19 +32,20 @@ std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus
       events.push_back({false, std::string(operation->reason), ProgressMessage(*operation) + cause});
     }
   }
-  const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
+  const api::Condition& ready = *api::FindCondition(status.conditions, kReadyCondition);
   const bool is_ready = ready.status == "True";
   const bool ready_changed = std::exchange(ready_, is_ready).value_or(is_ready) != is_ready;
   // A loss has events of its own, and must not hide those of the operations that continue.
   const std::string_view problem = DegradedReason(status) == kRecordsLost ? "" : DegradedReason(status);
   const bool problem_changed = problem != std::exchange(problem_, std::string(problem));
-  const api::Condition& progressing = *api::FindCondition(status.conditions, "Progressing");
+  const api::Condition& progressing = *api::FindCondition(status.conditions, kProgressingCondition);
   const bool idle = !operation && progressing.status != "True";
   // A rolling restart that the end of a maintenance window has interrupted is not finished.
-  if (progressing.reason == kReasonWaitingForWindow && stages_.contains("RollingRestart")) stages_.clear();
+  if (progressing.reason == kReasonWaitingForWindow && stages_.contains(kReasonRollingRestart))
+    stages_.clear();
   if (!problem.empty()) {
     if (problem_changed)
-      events.push_back({true, problem_, api::FindCondition(status.conditions, "Degraded")->message});
+      events.push_back({true, problem_, api::FindCondition(status.conditions, kDegradedCondition)->message});
   } else if (idle && !stages_.empty()) {
     events.push_back(
         {false, "OperationFinished",

@@ -95,7 +95,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
     // Earlier progress does not predict when a stuck rolling restart will continue.
     const bool failing =
         std::ranges::any_of(s.pods, [](const PodState& pod) { return !pod.problem_reason.empty(); });
-    if (operation.reason == "RollingRestart" && (!s.plan.roll_halted.empty() || failing))
+    if (operation.reason == kReasonRollingRestart && (!s.plan.roll_halted.empty() || failing))
       operation.estimate_ms.reset();
     return {true, operation.reason, ProgressMessage(operation)};
   }
@@ -176,10 +176,10 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
 ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultToleranceStatus& status) {
   const int64_t* at_risk = status.topics_at_risk.get();
   if (at_risk == nullptr) return NotObserved(s);
-  if (status.topics.empty()) return {true, "NoTopicAtRisk", "No topic depends on a single broker."};
+  if (status.topics.empty()) return {true, kReasonNoTopicAtRisk, "No topic depends on a single broker."};
   const api::TopicAtRisk& first = status.topics.front();
   const std::string others = *at_risk == 1 ? "" : fmt::format(" and {} more", *at_risk - 1);
-  return {false, "TopicsAtRisk",
+  return {false, kReasonTopicsAtRisk,
           fmt::format(
               "The failure of one broker would make topic {}{} unavailable. {} See status.faultTolerance.",
               first.name, others, first.message)};
@@ -238,13 +238,13 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
 }  // namespace
 
 std::string_view DegradedReason(const api::ClusterStatus& status) {
-  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  const api::Condition* degraded = api::FindCondition(status.conditions, kDegradedCondition);
   return degraded != nullptr && degraded->status == "True" ? std::string_view(degraded->reason)
                                                            : std::string_view();
 }
 
 std::string OutageMessage(const api::ClusterStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   if (ready == nullptr || ready->status == "True" || status.offline_partitions.known()) return "";
   const bool stopped = ready->reason == kReasonHibernated || ready->reason == kReasonFenced;
   if (!stopped && DegradedReason(status).empty()) return "";
@@ -260,7 +260,7 @@ int64_t CountDue(const std::vector<PlannedStep>& steps) {
 }
 
 bool IsStarting(const api::ClusterStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   if (ready == nullptr) return true;
   if (ready->status == "True") return false;
   return status.cluster_id.empty() || ready->reason == kReasonStarting || ready->reason == kReasonRestoring ||
@@ -289,14 +289,14 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
                       {type, text, std::string(value.reason), value.message, s.cluster->meta.generation},
                       now_ms);
   };
-  set("Ready", ready);
-  set("Progressing", progressing);
+  set(kReadyCondition, ready);
+  set(kProgressingCondition, progressing);
   const std::string loss = LossMessage(s);
-  set("Degraded", WithLosses(s, degraded, loss));
+  set(kDegradedCondition, WithLosses(s, degraded, loss));
   if (loss.empty()) {
     api::RemoveCondition(status.conditions, kRecordsLost);
   } else {
-    set(kRecordsLost.data(), {true, "Unacknowledged", loss});
+    set(kRecordsLost, {true, kReasonUnacknowledged, loss});
     if (status.phase == api::ClusterPhase::kReady) status.phase = api::ClusterPhase::kDegraded;
   }
   status.replicas = static_cast<int32_t>(
@@ -319,7 +319,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
     status.cluster_id = s.cluster->status.cluster_id;
     status.last_known_voters = s.cluster->status.last_known_voters;
   }
-  set("FaultTolerant", FaultTolerant(s, status.fault_tolerance));
+  set(kFaultTolerantCondition, FaultTolerant(s, status.fault_tolerance));
   status.brokers = BrokersOf(s, diagnosis.summary.get());
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;

@@ -6,40 +6,11 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/status/cluster_observation.h"
 
 namespace dohle::reconcile {
-
-// The reasons of conditions. Scripts and alerts depend on these values.
-inline constexpr std::string_view kReasonReady = "AllBrokersReady";
-inline constexpr std::string_view kReasonServing = "Serving";
-inline constexpr std::string_view kReasonStarting = "Starting";
-inline constexpr std::string_view kReasonPaused = "Paused";
-inline constexpr std::string_view kReasonInvalid = "InvalidSpec";
-inline constexpr std::string_view kReasonDeleting = "Deleting";
-inline constexpr std::string_view kReasonPending = "StepsPending";
-inline constexpr std::string_view kReasonWaiting = "WaitingForBrokers";
-inline constexpr std::string_view kReasonRollHalted = "RollHalted";
-inline constexpr std::string_view kReasonStepFailed = "StepFailed";
-inline constexpr std::string_view kReasonStatusRefused = "StatusRefused";  // This is only used for an event.
-inline constexpr std::string_view kReasonUnreachable = "BrokerUnreachable";
-inline constexpr std::string_view kReasonNoBrokerReady = "NoBrokerReady";
-inline constexpr std::string_view kReasonNoQuorum = "NoQuorum";
-inline constexpr std::string_view kReasonNodeDown = "NodeDown";
-inline constexpr std::string_view kReasonOutOfMemory = "OutOfMemory";
-inline constexpr std::string_view kReasonStartOverdue = "StartOverdue";
-inline constexpr std::string_view kReasonNotObserved = "NotObserved";
-inline constexpr std::string_view kReasonWritesInterrupted = "WritesInterrupted";
-inline constexpr std::string_view kReasonBelowMinInSync = "BelowMinInSyncReplicas";
-inline constexpr std::string_view kReasonOffline = "PartitionsOffline";
-inline constexpr std::string_view kReasonUnderReplicated = "PartitionsUnderReplicated";
-inline constexpr std::string_view kReasonCatchingUp = "ReplicasCatchingUp";
-inline constexpr std::string_view kReasonRackUnknown = "RackUnknown";
-inline constexpr std::string_view kReasonHibernated = "Hibernated";
-inline constexpr std::string_view kReasonFenced = "Fenced";
-inline constexpr std::string_view kReasonUpToDate = "UpToDate";
-inline constexpr std::string_view kReasonHealthy = "Healthy";
 
 // Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.
 std::string_view DegradedReason(const api::ClusterStatus& status);

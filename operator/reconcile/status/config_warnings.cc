@@ -50,15 +50,15 @@ void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                       {std::string(type), "True", reason, std::move(message), cluster.meta.generation},
                       now_ms);
   };
-  set(kUnknownConfigCondition, "UnknownConfigKey", UnknownKeysMessage(cluster.spec));
-  set(kConfigKeptCondition, "RemovedKeyKept", KeptKeysMessage(cluster.kept_config));
+  set(kUnknownConfigCondition, kReasonUnknownConfigKey, UnknownKeysMessage(cluster.spec));
+  set(kConfigKeptCondition, kReasonRemovedKeyKept, KeptKeysMessage(cluster.kept_config));
 }
 
 void SetThrottleWarning(const ClusterResource& cluster, const std::string& warning, int64_t now_ms,
                         std::vector<api::Condition>* conditions) {
   if (warning.empty()) return api::RemoveCondition(*conditions, kThrottleOverriddenCondition);
   api::SetCondition(*conditions,
-                    {std::string(kThrottleOverriddenCondition), "True", "ForeignThrottle", warning,
+                    {std::string(kThrottleOverriddenCondition), "True", kReasonForeignThrottle, warning,
                      cluster.meta.generation},
                     now_ms);
 }

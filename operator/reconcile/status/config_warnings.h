@@ -8,17 +8,11 @@
 #include <vector>
 
 #include "operator/api/condition.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile {
-
-// The type of the condition that lists unknown keys, each with the key that was probably meant.
-inline constexpr std::string_view kUnknownConfigCondition = "UnknownConfig";
-// The type of the condition that lists keys which were removed but stay in effect (kept_config.h).
-inline constexpr std::string_view kConfigKeptCondition = "ConfigKept";
-// The type of the condition that names the throttles of other tools that affect the copies in progress.
-inline constexpr std::string_view kThrottleOverriddenCondition = "ThrottleOverridden";
 
 // Adds, updates or removes the first two conditions in `conditions`. `now_ms` is the wall clock time. The function
 // is pure.

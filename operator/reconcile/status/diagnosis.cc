@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -18,8 +19,8 @@ namespace dohle::reconcile {
 namespace {
 
 // The reasons of blocked steps that explain why Pods do not start or form no quorum, in the order of their rank.
-constexpr std::string_view kRootCauseSteps[] = {"ForeignVolume", "AllVolumesLost", "QuorumLost",
-                                                "StorageClassNotFound"};
+constexpr std::string_view kRootCauseSteps[] = {kReasonForeignVolume, kReasonAllVolumesLost,
+                                                kReasonQuorumLost, kReasonClassNotFound};
 // A kill is reported for this long after the container has recovered. The kubelet resets its back-off then.
 constexpr int64_t kRecentKillMs = 600'000;
 
@@ -56,8 +57,8 @@ bool IsRetriable(const Status& failure) {
 const NodeProblem& MostSevere(const std::vector<NodeProblem>& node_problems) {
   // Reasons that are not listed rank last.
   static constexpr std::string_view kBySeverity[] = {
-      "RepeatedVolumeFailure", "DiskFailed",       "VolumeLost",          "NodeLost",
-      "DataDamaged",           "VolumeUnwritable", "PodStuckTerminating", "BrokerHung"};
+      kReasonRepeatedVolumeFailure, kReasonDiskFailed,       kReasonVolumeLost,          kReasonNodeLost,
+      kReasonDataDamaged,           kReasonVolumeUnwritable, kReasonPodStuckTerminating, kReasonBrokerHung};
   return *std::ranges::min_element(node_problems, {}, [](const NodeProblem& problem) {
     return std::ranges::find(kBySeverity, std::string_view(problem.reason));
   });
@@ -98,10 +99,10 @@ class ProblemFinder {
     const bool retriable = IsRetriable(s_.step_failure);
     const ClusterProblem failed_step{kReasonStepFailed, std::string(Message(s_.step_failure)), retriable};
     const NodeProblem* failure = s_.plan.node_problems.empty() ? nullptr : &MostSevere(s_.plan.node_problems);
-    const bool hung = failure != nullptr && failure->reason == "BrokerHung";
+    const bool hung = failure != nullptr && failure->reason == kReasonBrokerHung;
     const ObjectStorageReport& store = s_.object_storage;
-    const bool lacks_store = store.reason == "ObjectStorageRequired";
-    const bool refills = store.reason == "RefillPending";
+    const bool lacks_store = store.reason == kReasonObjectStorageRequired;
+    const bool refills = store.reason == kReasonRefillPending;
 
     // These are causes that the user has to remove.
     if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
@@ -138,7 +139,7 @@ class ProblemFinder {
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
     if (const auto& routes = s_.routes_condition;
-        routes && !routes->ready && routes->reason != "RoutesUnknown")
+        routes && !routes->ready && routes->reason != kReasonRoutesUnknown)
       Add({routes->reason, routes->message, routes->transient});
     if (!certificates.ready && certificates.unusable_secrets.empty())
       Add({certificates.reason, certificates.message, certificates.transient});
@@ -237,7 +238,8 @@ class ProblemFinder {
       for (const PodState& pod : pods) {
         if (pod.problem_reason.empty()) continue;
         // A new Pod is unschedulable until its volume has been provisioned.
-        Add({pod.problem_reason, AsSentence(pod.problem_message), pod.problem_reason == "Unschedulable"});
+        Add({pod.problem_reason, AsSentence(pod.problem_message),
+             pod.problem_reason == kReasonUnschedulable});
       }
     }
   }
@@ -330,7 +332,7 @@ class ProblemFinder {
     const std::vector<std::string>& names = s_.suspended_users;
     if (names.empty() || IsStopRequested(s_)) return;
     // A principal is also suspended for a moment while the operator finds out why its User has disappeared.
-    Add({"UsersSuspended",
+    Add({kReasonUsersSuspended,
          fmt::format(
              "The brokers refuse the missing User {}{}, so its applications cannot connect. Restore each "
              "User with its Secret. If a User is no longer needed, create it and delete it again.",

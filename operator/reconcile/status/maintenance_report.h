@@ -6,14 +6,11 @@
 #include <string_view>
 
 #include "operator/api/cluster.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/state/cluster_resource.h"
 
 namespace dohle::reconcile {
-
-// This condition exists only while work waits. Scripts depend on its type and on the reason.
-inline constexpr std::string_view kMaintenancePendingCondition = "MaintenancePending";
-inline constexpr std::string_view kReasonWaitingForWindow = "WaitingForWindow";
 
 // The windows of a Cluster, and the work that one reconcile pass has deferred because of them.
 struct DeferredWork {

@@ -90,7 +90,7 @@ void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, ap
   const api::InternalTlsStage stage = tls.settings.stage;
   if (!tls.state.lowest) status->internal_tls = stage;
   if (tls.state.lowest && (tls.state.lowest != stage || tls.state.highest != stage)) {
-    set(kSecurityPendingCondition, true, "SwitchInProgress",
+    set(kSecurityPendingCondition, true, kReasonSwitchInProgress,
         fmt::format(
             "Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.{}",
             tls.state.wanted ? "enabled" : "disabled", api::Name(stage),
@@ -107,7 +107,7 @@ void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, ap
   const std::vector<std::string> fields = FieldsThatNeedKubernetes(cluster.spec);
   if (!observation.local_mode || fields.empty())
     return api::RemoveCondition(status->conditions, kIgnoredFieldsCondition);
-  set(kIgnoredFieldsCondition, true, "IgnoredInLocalMode",
+  set(kIgnoredFieldsCondition, true, kReasonIgnoredInLocalMode,
       fmt::format("Local mode runs the brokers as plain processes and serves every listener on localhost, so "
                   "it ignores these fields: {}.",
                   fmt::join(fields, ", ")));

@@ -6,13 +6,10 @@
 #include <string_view>
 
 #include "operator/api/cluster.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/status/cluster_observation.h"
 
 namespace dohle::reconcile {
-
-// The type of the condition that lists the Pod templates and the settings for external access, which local
-// mode accepts but ignores. It affects neither the phase nor the other conditions.
-inline constexpr std::string_view kIgnoredFieldsCondition = "FieldsIgnored";
 
 // Sets status.internalTls and status.certificates. Adds, updates or removes their conditions,
 // kIgnoredFieldsCondition and kRoutesReadyCondition. `now_ms` is the wall-clock time. The function is pure.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/base/byte_size_text.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/plan/planned_step.h"
@@ -45,16 +46,17 @@ std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
       return step.description.action == "DeleteClaim" && step.blocked() && !step.background();
     });
     if (replicas == 0 && verifies)
-      return Operation{"DrainingBrokers", "Waiting for the verification of the tiered records on " + brokers};
-    if (replicas == 0) return Operation{"DrainingBrokers", "Stopping and unregistering " + brokers};
-    return Operation{"DrainingBrokers", "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};
+      return Operation{kReasonDrainingBrokers,
+                       "Waiting for the verification of the tiered records on " + brokers};
+    if (replicas == 0) return Operation{kReasonDrainingBrokers, "Stopping and unregistering " + brokers};
+    return Operation{kReasonDrainingBrokers, "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};
   }
   if (const std::optional<int32_t> id = s.membership.broker_replacement.node) {
-    return Operation{"ReplacingVolumes", fmt::format("Replacing the volumes of broker {}", *id),
+    return Operation{kReasonReplacingVolumes, fmt::format("Replacing the volumes of broker {}", *id),
                      s.plan.moves.replicas, "replica", s.plan.moves.bytes};
   }
   if (const std::optional<int32_t> id = s.membership.controller_replacement.node)
-    return Operation{"ReplacingVolumes", fmt::format("Replacing the volume of controller {}", *id)};
+    return Operation{kReasonReplacingVolumes, fmt::format("Replacing the volume of controller {}", *id)};
   return std::nullopt;
 }
 
@@ -66,7 +68,7 @@ std::optional<Operation> StartOperation(const ClusterObservation& s) {
     if (!pod.ready && (s.starting || is_new)) ids.push_back(pod.id.value());
   }
   if (ids.empty()) return std::nullopt;
-  return Operation{"StartingBrokers", "Starting " + NamedNodes("broker", ids)};
+  return Operation{kReasonStartingBrokers, "Starting " + NamedNodes("broker", ids)};
 }
 
 // Names the dedicated controllers among `ids`, because they restart first. Names the brokers if there are no
@@ -99,7 +101,7 @@ std::optional<Operation> RestartOperation(const ClusterObservation& s) {
     (step.blocked() ? blocked : restarting).push_back(step.restart()->node.value());
   }
   if (restarting.empty() && blocked.empty()) return std::nullopt;
-  return Operation{.reason = "RollingRestart",
+  return Operation{.reason = kReasonRollingRestart,
                    .summary = restarting.empty() ? BlockedRestartSummary(s, blocked)
                                                  : "Restarting " + NamedControllersOrBrokers(restarting),
                    .items_left = std::ssize(restarting) + std::ssize(blocked),
@@ -110,12 +112,10 @@ std::optional<Operation> RestartOperation(const ClusterObservation& s) {
 std::optional<Operation> MoveOperation(const ClusterObservation& s) {
   if (s.plan.moves.partitions == 0) return std::nullopt;
   if (s.plan.moves.replicas == 0)
-    return Operation{"MovingReplicas", "Reassigning partitions", s.plan.moves.partitions, "partition"};
-  return Operation{"MovingReplicas", "Copying replicas to other brokers", s.plan.moves.replicas, "replica",
-                   s.plan.moves.bytes};
+    return Operation{kReasonMovingReplicas, "Reassigning partitions", s.plan.moves.partitions, "partition"};
+  return Operation{kReasonMovingReplicas, "Copying replicas to other brokers", s.plan.moves.replicas,
+                   "replica", s.plan.moves.bytes};
 }
-
-constexpr std::string_view kRestartOperation = "RollingRestart";
 
 int64_t CountUnfinishedRestarts(const ClusterObservation& observed) {
   return std::ranges::count_if(observed.pods, [&](const PodState& pod) {
@@ -133,7 +133,7 @@ std::optional<Operation> CurrentOperation(const ClusterObservation& observed) {
   if (cluster.spec.hibernated) {
     const int64_t nodes = std::ssize(observed.pods);
     if (nodes == 0) return std::nullopt;
-    return Operation{"Hibernating", "Stopping the cluster", nodes, "Pod"};
+    return Operation{kReasonHibernating, "Stopping the cluster", nodes, "Pod"};
   }
   if (const RestoreReport& restore = observed.restore; restore.in_progress())
     return Operation{kReasonRestoring, "Restoring the backup", restore.partitions_left, "partition",
@@ -181,10 +181,10 @@ std::optional<api::ProgressStatus> NextProgress(const ClusterObservation& observ
   if (const std::optional<Operation>& operation = observed.operation) {
     progress.operation = operation->reason;
     progress.unit = operation->item;
-    progress.remaining =
-        operation->reason == kRestartOperation ? CountUnfinishedRestarts(observed) : operation->items_left;
+    progress.remaining = operation->reason == kReasonRollingRestart ? CountUnfinishedRestarts(observed)
+                                                                    : operation->items_left;
     progress.remaining_bytes = operation->bytes_left;
-  } else if (previous && previous->operation == kRestartOperation && !observed.cluster->spec.paused) {
+  } else if (previous && previous->operation == kReasonRollingRestart && !observed.cluster->spec.paused) {
     // The operation ends when the last Pods are deleted, but their nodes have not restarted yet.
     progress = *previous;
     progress.remaining = std::min(previous->remaining, CountUnfinishedRestarts(observed));
@@ -235,7 +235,8 @@ bool WorkTracker::ObserveMoves(const WorkObservation& observed) {
   }
   // Producers enlarge the partitions while they are copied.
   progress_.planned_bytes = std::max(progress_.planned_bytes, now.bytes);
-  const Operation copying{.reason = "MovingReplicas", .items_left = now.partitions, .bytes_left = now.bytes};
+  const Operation copying{
+      .reason = kReasonMovingReplicas, .items_left = now.partitions, .bytes_left = now.bytes};
   progress_.reassignment_estimate_ms =
       estimator_.Estimate(copying, observed.throttle_bytes_per_second, observed.time_ms);
   const bool progressed = now.bytes < fewest_bytes_ || now.partitions < before.partitions;

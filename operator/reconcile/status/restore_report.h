@@ -8,14 +8,10 @@
 #include <string_view>
 
 #include "operator/api/object_storage.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 
 namespace dohle::reconcile {
-
-inline constexpr char kRestoredCondition[] = "Restored";
-inline constexpr char kReasonRestoring[] = "Restoring";
-inline constexpr char kReasonRestoreFailed[] = "RestoreFailed";
-inline constexpr char kReasonTakeoverNeedsConsent[] = "TakeoverNeedsConsent";
 
 struct RestoreReport {
   std::string reason, message;  // The Cluster has no condition Restored if `reason` is empty.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/loss_report.h"
@@ -42,9 +43,9 @@ void SetKstatusConditions(int64_t now_ms, api::ClusterStatus* status) {
     api::SetCondition(status->conditions, std::move(condition), now_ms);
   };
   // Rebalancing can take hours and leaves the phase Ready, so it does not hold up a deployment.
-  const bool progressing = api::FindCondition(status->conditions, "Progressing")->status == "True";
-  set("Reconciling", progressing && !IsReadyApartFromLosses(*status), "Progressing");
-  set("Stalled", status->phase == api::ClusterPhase::kInvalid, "Degraded");
+  const bool progressing = api::FindCondition(status->conditions, kProgressingCondition)->status == "True";
+  set(kReconcilingCondition, progressing && !IsReadyApartFromLosses(*status), kProgressingCondition);
+  set(kStalledCondition, status->phase == api::ClusterPhase::kInvalid, kDegradedCondition);
 }
 
 }  // namespace
@@ -59,7 +60,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
     history = History{.uid = cluster.meta.uid};
     status = cluster.status;
   }
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   observed->was_ready = ready != nullptr && ready->status == "True";
   observed->starting = IsStarting(status) || !observed->restore.preparation.empty();
   // The nodes have no Pods until the restore is prepared.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/object_store/open.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/resources/object_storage_config.h"
 #include "operator/resources/secrets.h"
@@ -68,8 +69,8 @@ env::Task<std::optional<std::vector<std::string>>> ObjectStorageObserver::FindTi
   const bool removing = !cluster->omitted_object_storage.empty();
   const api::Condition* last = api::FindCondition(cluster->status.conditions, kObjectStorageCondition);
   const bool lacking = cluster->spec.object_storage
-                           ? last != nullptr && (last->reason == "ObjectStorageRequired" ||
-                                                 last->reason == "EnablingObjectStorage")
+                           ? last != nullptr && (last->reason == kReasonObjectStorageRequired ||
+                                                 last->reason == kReasonEnablingObjectStorage)
                            : !untiered_;
   // The Cluster may have been created again over the volumes of one that had object storage.
   const bool forgotten = lacking && topology->broker_defaults &&

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_replace.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/resources/object_storage_config.h"
@@ -20,15 +21,16 @@ struct StoreProblemKind {
   std::string_view kind;
   const char* reason;
 };
-constexpr StoreProblemKind kStoreProblemKinds[] = {{"AccessDenied", "ObjectStorageAccessDenied"},
-                                                   {"WrongBucket", "WrongBucket"},
-                                                   {"OwnedByAnotherCluster", "ArchiveOwnedByAnotherCluster"},
-                                                   {"ArchiveDamaged", "ArchiveDamaged"},
-                                                   {"RecordsMissing", "RemoteRecordsMissing"},
-                                                   {"RefillPending", "RefillPending"},
-                                                   {"UploadBlocked", "UploadBlocked"},
-                                                   {"RecallBlocked", "RecallBlocked"},
-                                                   {"Unavailable", "ObjectStorageUnavailable"}};
+constexpr StoreProblemKind kStoreProblemKinds[] = {
+    {"AccessDenied", kReasonObjectStorageAccessDenied},
+    {"WrongBucket", kReasonWrongBucket},
+    {"OwnedByAnotherCluster", kReasonArchiveOwnedByAnotherCluster},
+    {"ArchiveDamaged", kReasonArchiveDamaged},
+    {"RecordsMissing", kReasonRemoteRecordsMissing},
+    {"RefillPending", kReasonRefillPending},
+    {"UploadBlocked", kReasonUploadBlocked},
+    {"RecallBlocked", kReasonRecallBlocked},
+    {"Unavailable", kReasonObjectStorageUnavailable}};
 
 const StoreProblemKind* StoreProblemKindOf(const BrokerPage& page) {
   return std::ranges::find(std::begin(kStoreProblemKinds), std::end(kStoreProblemKinds) - 1,
@@ -68,12 +70,12 @@ ObjectStorageReport OmissionCondition(const ClusterResource& cluster, const Obje
         topics->size() == 1 ? fmt::format("Topic {} is", topics->front())
                             : fmt::format("Topic {} and {} more are", topics->front(), topics->size() - 1);
     if (!remembered) {
-      return {false, "ObjectStorageRequired",
+      return {false, kReasonObjectStorageRequired,
               tiered +
                   " tiered, but the Cluster has no object storage. Set spec.objectStorage to the value "
                   "with which these volumes were last used."};
     }
-    return {false, "ObjectStorageInUse",
+    return {false, kReasonObjectStorageInUse,
             tiered +
                 " tiered, so the nodes keep their object storage. Restore spec.objectStorage from "
                 "status.effective, or run `dohle topic recall` for each tiered topic."};
@@ -84,7 +86,7 @@ ObjectStorageReport OmissionCondition(const ClusterResource& cluster, const Obje
     return {std::nullopt, std::string(kReasonRemovingObjectStorage),
             "No topic is tiered, so the nodes restart without object storage."};
   }
-  return {std::nullopt, "NotObserved",
+  return {std::nullopt, kReasonNotObserved,
           "The nodes keep their object storage until it is known that no topic is tiered."};
 }
 
@@ -106,17 +108,18 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const LiveObj
   const std::vector<std::string> lacking = PodsWithoutStore(live, resources::Role::kBroker);
   // A rolling restart would wait forever for these replicas. Skipping its checks is the user's decision.
   if (!lacking.empty() && facts.tiered_topics && !facts.tiered_topics->empty()) {
-    return {false, "ObjectStorageRequired",
+    return {false, kReasonObjectStorageRequired,
             fmt::format("Tiered replicas are offline on brokers without object storage, which can block the "
                         "rolling restart. Delete these Pods one at a time: {}.",
                         fmt::join(lacking, ", "))};
   }
   if (!cluster.omitted_object_storage.empty()) return OmissionCondition(cluster, facts);
   if (!facts.secrets.empty())
-    return {false, "ObjectStorageSecretUnusable", AsSentence(facts.secrets.begin()->second)};
+    return {false, kReasonObjectStorageSecretUnusable, AsSentence(facts.secrets.begin()->second)};
   // The other brokers would only report that the controller lacks the settings.
   if (!lacking.empty() || !PodsWithoutStore(live, resources::Role::kController).empty())
-    return {std::nullopt, "EnablingObjectStorage", "Topics can be tiered when all nodes have restarted."};
+    return {std::nullopt, kReasonEnablingObjectStorage,
+            "Topics can be tiered when all nodes have restarted."};
   bool confirmed = !facts.reports.pages.empty();
   for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPods)) {
     if (NodeOf(object->meta) < 0) continue;
@@ -129,8 +132,8 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const LiveObj
   if (std::optional<ObjectStorageReport> problem = WorstBrokerProblem(cluster, facts.reports))
     return *std::move(problem);
   if (!confirmed)
-    return {std::nullopt, "NotObserved", "Not all brokers have reported the state of the object store."};
-  return {true, "ObjectStorageAvailable",
+    return {std::nullopt, kReasonNotObserved, "Not all brokers have reported the state of the object store."};
+  return {true, kReasonObjectStorageAvailable,
           fmt::format("The cluster uses {}.", cluster.spec.object_storage->url)};
 }
 

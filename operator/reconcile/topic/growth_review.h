@@ -7,12 +7,10 @@
 #include <optional>
 #include <string_view>
 
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/topic/topic_decision.h"
 
 namespace dohle::reconcile {
-
-// The condition that a Topic has while spec.partitions is not applied because of an obstacle.
-inline constexpr std::string_view kGrowthBlockedCondition = "GrowthBlocked";
 
 // Returns true if ReviewGrowth() needs TopicInput::growth_obstacle.
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 #include "operator/api/kinds.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/resources/broker_config.h"
 
@@ -43,7 +44,7 @@ KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located)
     kafka.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
   } else {
     kafka.state = State::kNotReady;
-    const api::Condition* ready = api::FindCondition(cluster->status.conditions, "Ready");
+    const api::Condition* ready = api::FindCondition(cluster->status.conditions, kReadyCondition);
     kafka.message = ready == nullptr ? "" : ready->message;
   }
   return kafka;

@@ -11,7 +11,7 @@ void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCl
               std::string_view cause, std::string message) {
   decision.status.topic_name = input.resource->KafkaName();
   std::vector<api::Condition>& conditions = decision.status.conditions;
-  api::Condition condition{"Ready", ready ? "True" : "False", std::string(cause), std::move(message),
+  api::Condition condition{kReadyCondition, ready ? "True" : "False", std::string(cause), std::move(message),
                            input.resource->meta.generation};
   api::SetCondition(conditions, condition, observed.now_ms);
   if (cause == topic_reason::kReplicasChanging) {
@@ -31,7 +31,7 @@ void ReportNotReady(TopicDecision& decision, const TopicInput& input, const Obse
 void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
                                const ObservedCluster& observed) {
   api::TopicStatus& status = decision.status;
-  const auto ready = std::ranges::find(status.conditions, "Ready", &api::Condition::type);
+  const auto ready = std::ranges::find(status.conditions, kReadyCondition, &api::Condition::type);
   if (ready == status.conditions.end()) return;
   const KafkaCluster& cluster = observed.cluster;
   const auto unwritable = cluster.unwritable_topics.find(input.resource->KafkaName());
@@ -48,7 +48,7 @@ void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
   } else {
     return;
   }
-  const api::Condition* before = api::FindCondition(input.status->conditions, "Ready");
+  const api::Condition* before = api::FindCondition(input.status->conditions, kReadyCondition);
   const bool unchanged = before != nullptr && before->status == ready->status;
   ready->last_transition_time_ms = unchanged ? before->last_transition_time_ms : observed.now_ms;
 }

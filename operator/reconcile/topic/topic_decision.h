@@ -15,6 +15,7 @@
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/growth_obstacle.h"
 #include "operator/api/kinds.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/tiering/uploaded_bytes.h"
@@ -25,30 +26,6 @@
 #include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile {
-
-// Reasons of the Ready condition. topic_replication.h has more, and docs/reference/conditions.md explains
-// them all.
-namespace topic_reason {
-inline constexpr std::string_view kReady = "Ready";
-inline constexpr std::string_view kMorePartitions = "ExtraPartitions";
-inline constexpr std::string_view kRetentionKept = "RetentionKept";
-inline constexpr std::string_view kCreating = "Creating";
-inline constexpr std::string_view kDeleting = "Deleting";
-inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
-inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
-inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
-inline constexpr std::string_view kBrokerUnreachable = "BrokerUnreachable";
-inline constexpr std::string_view kUnwritable = "PartitionsUnwritable";
-inline constexpr std::string_view kNotAllowed = "BootstrapServersNotAllowed";
-inline constexpr std::string_view kNoCredentials = "CredentialsUnavailable";
-inline constexpr std::string_view kResourceConflict = "ResourceConflict";
-inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
-inline constexpr std::string_view kQuotaExceeded = "QuotaExceeded";
-inline constexpr std::string_view kKafkaError = "KafkaError";
-inline constexpr std::string_view kRestoring = "Restoring";
-inline constexpr std::string_view kRestoreFailed = "RestoreFailed";
-inline constexpr std::string_view kRestoreRefused = "RestoreRefused";
-}  // namespace topic_reason
 
 // The Kafka cluster that a group of Topics refers to.
 struct KafkaCluster {

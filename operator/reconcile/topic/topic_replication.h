@@ -17,17 +17,10 @@
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/cluster_admin.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
-
-namespace topic_reason {
-inline constexpr std::string_view kMoreReplicas = "ExtraReplicas";
-inline constexpr std::string_view kReplicasChanging = "ReplicasChanging";
-inline constexpr std::string_view kTooFewBrokers = "TooFewBrokers";
-inline constexpr std::string_view kReplicasBlocked = "ReplicasBlocked";
-inline constexpr std::string_view kWaitingForBrokers = "WaitingForBrokers";
-}  // namespace topic_reason
 
 // The observed replication of one topic.
 struct ObservedReplication {

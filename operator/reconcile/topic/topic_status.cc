@@ -30,12 +30,12 @@ bool SameQueue(const std::optional<api::TopicQueue>& a, const std::optional<api:
 }  // namespace
 
 bool IsReady(const api::TopicStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   return ready != nullptr && ready->status == "True";
 }
 
 std::string_view ReadyReason(const api::TopicStatus& status) {
-  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   return ready == nullptr ? std::string_view() : std::string_view(ready->reason);
 }
 

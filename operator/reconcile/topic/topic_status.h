@@ -4,10 +4,9 @@
 #include <string_view>
 
 #include "operator/api/topic.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
-
-inline constexpr const char* kProgressingCondition = "Progressing";
 
 bool IsReady(const api::TopicStatus& status);
 // Returns the reason of the Ready condition, or "" if there is no such condition.

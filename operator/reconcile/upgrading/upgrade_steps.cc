@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "operator/api/condition.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/upgrading/broker_image.h"
 #include "operator/reconcile/upgrading/upgrade_plan.h"
 #include "operator/resources/names.h"
@@ -25,7 +26,7 @@ std::vector<RunningBroker> Running(std::span<const PodState> pods,
 
 // Returns since when the stored status has not been Degraded, or -1 if it is Degraded or unknown.
 int64_t HealthySinceMs(const api::ClusterStatus& status) {
-  const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  const api::Condition* degraded = api::FindCondition(status.conditions, kDegradedCondition);
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
 }
 

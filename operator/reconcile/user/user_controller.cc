@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include <vector>
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -129,7 +130,7 @@ void UserController::Collect(runtime::MetricSink& sink) const {
   };
   sink.Gauge("dohle_user_ready", "1 if a User's condition Ready is True, and 0 otherwise.");
   for (const auto& [name, user] : users_.all()) {
-    const api::Condition* ready = api::FindCondition(user->status.conditions, "Ready");
+    const api::Condition* ready = api::FindCondition(user->status.conditions, kReadyCondition);
     sink.Sample(labels(*user), ready != nullptr && ready->status == "True" ? 1 : 0);
   }
   sink.Gauge("dohle_user_certificate_expiry_timestamp_seconds",

@@ -12,6 +12,7 @@
 #include "lib/env/limited_log.h"
 #include "operator/api/encode.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -282,7 +283,7 @@ env::Task<Status> UserReconciler::ReportOutage(const UserCluster* cluster, const
     vanished.erase(user->meta.uid);
     // A restart invalidates no credentials, so it must not cause two writes for every User.
     const api::UserStatus& present = tracker_.StatusOf(*user);
-    const api::Condition* ready = api::FindCondition(present.conditions, "Ready");
+    const api::Condition* ready = api::FindCondition(present.conditions, kReadyCondition);
     const bool is_current = ready != nullptr && present.observed_generation == user->meta.generation &&
                             ready->reason != user_reason::kClusterNotFound;
     if (problem.reason == user_reason::kClusterNotReady && is_current && !problem.unknown) continue;
@@ -316,7 +317,7 @@ env::Task<void> UserReconciler::WriteStatus(UserRef user, api::UserStatus status
     if (!absl::IsNotFound(applied)) error->Update(applied);
     co_return;
   }
-  const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");
+  const api::Condition& ready = *api::FindCondition(status.conditions, kReadyCondition);
   // Users are usually applied together with their Cluster, and their events would displace the Cluster's.
   if (ready.status != "True" && ready.reason != user_reason::kClusterNotReady)
     events_.Warning(k8s::kUsers, user->meta, ready.reason, "Reconcile", ready.message);

@@ -9,6 +9,7 @@
 #include "operator/api/user.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
+#include "operator/reconcile/common/conditions.h"
 
 namespace dohle::reconcile {
 
@@ -62,20 +63,5 @@ struct UserProblem {
   std::string message;
   bool unknown = false;  // True if the User may well work, so that its Ready condition is Unknown.
 };
-
-namespace user_reason {
-inline constexpr std::string_view kReady = "Ready";
-inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
-inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
-inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
-inline constexpr std::string_view kUsernameConflict = "UsernameConflict";
-inline constexpr std::string_view kAuthorizationDisabled = "AuthorizationDisabled";
-inline constexpr std::string_view kKafkaError = "KafkaError";
-inline constexpr std::string_view kNoCertificateAuthority = "NoCertificateAuthority";
-inline constexpr std::string_view kInvalidPasswordSecret = "InvalidPasswordSecret";
-inline constexpr std::string_view kAwaitingRestore = "AwaitingRestore";
-inline constexpr std::string_view kSecretConflict = "SecretConflict";
-inline constexpr std::string_view kSecretRejected = "SecretRejected";
-}  // namespace user_reason
 
 }  // namespace dohle::reconcile

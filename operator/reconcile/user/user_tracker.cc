@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/base/backoff.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/user/user_actions.h"
 
 namespace dohle::reconcile {
@@ -25,7 +26,7 @@ std::string SecretInputs(const PrincipalChange& owner, const UserIssuer& issuer)
 }
 
 auto ComparedStatusFields(const api::UserStatus& status) {
-  const api::Condition* found = api::FindCondition(status.conditions, "Ready");
+  const api::Condition* found = api::FindCondition(status.conditions, kReadyCondition);
   const api::Condition ready = found == nullptr ? api::Condition() : *found;
   return std::tuple(status.observed_generation, status.username, status.secret, status.certificate_expiry_ms,
                     ready.status, ready.reason, ready.message);
@@ -162,7 +163,7 @@ std::optional<api::UserStatus> UserTracker::IfChanged(const UserResource& user, 
                                                       int64_t now_ms) const {
   status.observed_generation = user.meta.generation;
   api::SetCondition(status.conditions,
-                    {"Ready", problem ? (problem->unknown ? "Unknown" : "False") : "True",
+                    {kReadyCondition, problem ? (problem->unknown ? "Unknown" : "False") : "True",
                      std::string(problem ? problem->reason : user_reason::kReady),
                      problem ? problem->message : "", user.meta.generation},
                     now_ms);

@@ -11,12 +11,11 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/volumes/storage_input.h"
 
 namespace dohle::reconcile {
-
-inline constexpr std::string_view kReasonClaimDeleted = "ClaimDeleted";
 
 // Adds the finalizer to the nodes' claims in `desired`. Kubernetes does not let a deleted claim get it again.
 void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired);

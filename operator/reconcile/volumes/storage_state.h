@@ -10,14 +10,11 @@
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/node.h"
 
 namespace dohle::reconcile {
-
-// These are reasons of the Degraded condition.
-inline constexpr std::string_view kReasonClassNotFound = "StorageClassNotFound";
-inline constexpr std::string_view kReasonNotProvisioned = "VolumeNotProvisioned";
 
 // On a PersistentVolume: identifies the cluster for which the operator retains it (see deleted_claims.h).
 inline constexpr std::string_view kRetainedForLabel = "dohle.dev/retained-for";
