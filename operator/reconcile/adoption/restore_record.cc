@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "operator/reconcile/adoption/cluster_deletion.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/state/internal_tls.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/resources/objects.h"
 #include "operator/resources/secrets.h"
@@ -37,11 +39,12 @@ k8s::Json RestoreRecordPatch(const ClusterResource& cluster, const LiveObjects& 
   if (deletes != cluster.meta.HasFinalizer(api::kStorageFinalizer))
     patch = FinalizerPatch(cluster.meta, api::kStorageFinalizer, deletes);
   std::vector<std::string> claims;
-  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (NodeOf(claim->meta) >= 0 && !claim->meta.deleting() &&
-        resources::ReadRemoval(claim->meta) != resources::Removal::kDone)
-      claims.push_back(name.name);
+  const Nodes nodes = ObserveNodes(cluster, live);
+  for (const Claim* claim : nodes.AllClaims()) {
+    if (claim->node >= 0 && !claim->deleting && claim->removal != resources::Removal::kDone)
+      claims.push_back(claim->name);
   }
+  std::ranges::sort(claims);
   if (claims.empty()) return patch;
   const std::string record = k8s::WriteJson({{"name", cluster.meta.name.name},
                                              {"uid", cluster.meta.uid},

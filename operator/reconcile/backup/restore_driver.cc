@@ -51,12 +51,11 @@ struct ClaimedRestore {
   int64_t point = -1;
 };
 
-ClaimedRestore ReadClaimedRestore(const LiveObjects& live) {
+ClaimedRestore ReadClaimedRestore(const Nodes& nodes) {
   ClaimedRestore claimed;
-  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (NodeOf(claim->meta) < 0) continue;
-    if (claim->meta.deleting() && !claim->meta.HasFinalizer(kClaimFinalizer)) continue;
-    const std::string mark(claim->meta.Annotation(kRestorePointAnnotation));
+  for (const Claim* claim : nodes.AllClaims()) {
+    if (claim->node < 0 || (claim->deleting && !claim->has_finalizer)) continue;
+    const std::string& mark = claim->restore_point;
     claimed.has_claims = true;
     claimed.complete = claimed.complete || mark == kRestoreCompleteMark;
     if (int64_t point = 0; absl::SimpleAtoi(mark, &point)) claimed.point = point;
@@ -146,7 +145,7 @@ env::Task<void> RestoreDriver::Prepare(ClusterResource* cluster, const LiveObjec
   report_.preparation.clear();
   const bool new_spec = std::exchange(generation_, cluster->meta.generation) != cluster->meta.generation;
   if (report_.complete() || !cluster->errors.empty()) co_return;
-  const ClaimedRestore claimed = ReadClaimedRestore(*live);
+  const ClaimedRestore claimed = ReadClaimedRestore(ObserveNodes(*cluster, *live));
   if (claimed.point >= 0 && !claimed.complete) {
     if (!report_.status)
       report_ = {kReasonRestoring, "The nodes continue the restore.", api::RestoreStatus()};

@@ -19,15 +19,13 @@
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/status/restore_report.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
-// On claims: the number of the point that is being restored, or "complete".
-inline constexpr char kRestorePointAnnotation[] = "dohle.dev/restore-point";
-
-// Adds that annotation to the claims in `desired` if the Cluster stems from a restore. Pure.
+// Adds kRestorePointAnnotation to the claims in `desired` if the Cluster stems from a restore. Pure.
 void MarkRestoredClaims(const ClusterResource& cluster, const RestoreReport& report,
                         std::vector<DesiredObject>* desired);
 

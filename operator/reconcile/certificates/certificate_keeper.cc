@@ -67,11 +67,10 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   pass.hosts.issued.merge(reviewed_hosts_);
   reviewed_hosts_.clear();
   hosts_ = pass.hosts.issued;
-  std::vector<PodState> pods;
+  std::vector<PodState> pods = LivePods(*cluster, live);
   ready_pods_.clear();
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (NodeOf(pod->meta) < 0) continue;
-    if (pods.emplace_back(ReadPodState(*pod)).ready) ready_pods_.insert(pod->meta.uid);
+  for (const PodState& pod : pods) {
+    if (pod.ready) ready_pods_.insert(pod.uid);
   }
   pass.failure = read_failure_;  // No Secret is written until a read succeeds.
   // The invalid fields of a spec have their default values, which could start the replacement of an authority.
@@ -101,9 +100,8 @@ void CertificateKeeper::Review(const ClusterResource& cluster, const Membership&
     report->unusable_secrets.emplace(resources::NodeSecretName(cluster.meta.name.name),
                                      "a new address must first be added to the certificate of the listeners");
   }
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (NodeOf(pod->meta) >= 0 && ReadPodState(*pod).ready && !ready_pods_.contains(pod->meta.uid))
-      report->loading_pods.push_back(name.name);
+  for (const auto& [id, node] : membership.nodes.by_id) {
+    if (node.pod.ready && !ready_pods_.contains(node.pod.uid)) report->loading_pods.push_back(node.pod.name);
   }
 }
 

@@ -25,11 +25,6 @@ resources::ServiceAddresses AddressesOfService(const LiveObjects& live, const k8
   return service == nullptr ? resources::ServiceAddresses() : resources::ReadServiceAddresses(*service->body);
 }
 
-PodState PodOfBroker(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  const OwnedObject* pod = FindPod(cluster, live, id);
-  return pod == nullptr ? PodState() : ReadPodState(*pod);
-}
-
 // Returns the hosts through which clients may bootstrap on `listener`, apart from the internal Services.
 std::vector<std::string> BootstrapHosts(const ClusterResource& cluster, const api::Listener& listener,
                                         const Membership& membership, const LiveObjects& live) {
@@ -42,7 +37,7 @@ std::vector<std::string> BootstrapHosts(const ClusterResource& cluster, const ap
   if (listener.external.gateway) hosts.push_back(listener.external.gateway->host);
   if (listener.type != api::ListenerType::kNodePort) return hosts;
   for (const resources::Member& broker : membership.brokers())
-    hosts.push_back(PodOfBroker(cluster, live, broker.id).host_ip);
+    hosts.push_back(membership.nodes[broker.id].pod.host_ip);
   return hosts;
 }
 
@@ -71,7 +66,7 @@ ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership
   for (const api::Listener& listener : cluster.spec.listeners) {
     if (!listener.tls) continue;
     for (const resources::Member& broker : membership.brokers()) {
-      const PodState pod = PodOfBroker(cluster, live, broker.id);
+      const PodState& pod = membership.nodes[broker.id].pod;
       const resources::ServiceAddresses service = AddressesOfService(
           live, {name.ns, resources::ExternalBrokerName(name.name, listener.name, broker.id)});
       std::string host =

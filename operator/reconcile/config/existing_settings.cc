@@ -43,27 +43,19 @@ struct ExistingNodes {
   ExistingVolume controller_volume;
 };
 
-ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObjects& live) {
+ExistingNodes FindExistingNodes(const Nodes& records) {
   ExistingNodes nodes;
-  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    const int32_t id = NodeOf(object->meta);
-    const resources::Removal removal = resources::ReadRemoval(object->meta);
-    const bool drained = removal == resources::Removal::kStopping || removal == resources::Removal::kDone;
-    if (id < 0 || drained || object->meta.deleting()) continue;
-    ExistingVolume* volume = &nodes.controller_volume;
-    if (resources::IsDedicated(id)) {
-      nodes.controllers.insert(id);
-    } else {
-      const std::string suffix = resources::ClaimName("", cluster.meta.name.name, id);
-      if (!name.name.ends_with(suffix)) continue;
-      nodes.brokers.insert(id);
-      volume = &nodes.broker_volumes[name.name.substr(0, name.name.size() - suffix.size())];
-    }
-    const Claim claim = ReadClaim(object->meta, *object->body);
-    if (claim.unbound) continue;
+  for (const Claim* claim : records.AllClaims()) {
+    const bool dedicated = resources::IsDedicated(claim->node);
+    const bool drained =
+        claim->removal == resources::Removal::kStopping || claim->removal == resources::Removal::kDone;
+    if (claim->node < 0 || drained || claim->deleting || (!dedicated && claim->volume.empty())) continue;
+    (dedicated ? nodes.controllers : nodes.brokers).insert(claim->node);
+    ExistingVolume* volume = dedicated ? &nodes.controller_volume : &nodes.broker_volumes[claim->volume];
+    if (claim->unbound) continue;
     volume->size_bytes =
-        std::max(volume->size_bytes, claim.specified > 0 ? claim.specified : claim.requested);
-    volume->storage_classes.insert(claim.storage_class);
+        std::max(volume->size_bytes, claim->specified > 0 ? claim->specified : claim->requested);
+    volume->storage_classes.insert(claim->storage_class);
   }
   return nodes;
 }
@@ -116,17 +108,15 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
 }
 
 // Forgets the volumes that were requested but never provided, so that omitting them reverts the request.
-void ForgetUnusedVolumes(const ClusterResource& cluster, const LiveObjects& live, Json* settings) {
+void ForgetUnusedVolumes(const ClusterResource& cluster, const Nodes& records, Json* settings) {
   const Json* volumes = k8s::Find(*settings, "storage.volumes");
   if (volumes == nullptr || !volumes->is_array()) return;
-  const OwnedObjects& claims = ObjectsOfKind(live, k8s::kPersistentVolumeClaims);
+  const std::vector<const Claim*> claims = records.AllClaims();
   Json used = Json::array();
   for (const Json& volume : *volumes) {
-    const auto holds_data = [&](const auto& claim) {
-      const int32_t id = NodeOf(claim.second->meta);
-      return !resources::IsDedicated(id) && !ReadClaim(claim.second->meta, *claim.second->body).unbound &&
-             claim.first.name ==
-                 resources::ClaimName(k8s::FindString(volume, "name"), cluster.meta.name.name, id);
+    const auto holds_data = [&](const Claim* claim) {
+      return claim->node >= 0 && !resources::IsDedicated(claim->node) && !claim->unbound &&
+             claim->volume == k8s::FindString(volume, "name");
     };
     if (std::ranges::any_of(claims, holds_data)) used.push_back(volume);
   }
@@ -138,8 +128,7 @@ void ForgetUnusedVolumes(const ClusterResource& cluster, const LiveObjects& live
 }
 
 // Returns true if the brokers still form the quorum, and dedicated controllers have Pods that do not start.
-bool ControllersNeverStarted(const ClusterResource& cluster, const LiveObjects& live) {
-  const std::optional<resources::Quorum> quorum = ObserveNodes(cluster, live).quorum;
+bool ControllersNeverStarted(const ClusterResource& cluster, const std::optional<resources::Quorum>& quorum) {
   const auto& controllers = cluster.status.controllers;
   return quorum && !quorum->dedicated && !controllers.empty() &&
          std::ranges::none_of(controllers, &api::ControllerStatus::ready);
@@ -156,10 +145,10 @@ void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& n
   }
 }
 
-void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects& live,
+void UpdateControllerSettings(const ClusterResource& cluster, const Nodes& records,
                               const ExistingNodes& nodes, Json* settings) {
   if (k8s::FindString(*settings, "controllers.mode") != "Dedicated") return;
-  if (ControllersNeverStarted(cluster, live)) {
+  if (ControllersNeverStarted(cluster, records.quorum)) {
     settings->erase("controllers");
     return;
   }
@@ -173,10 +162,10 @@ void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects&
 }
 
 // Remembers the object storage while a Pod uses it, and forgets it when its removal is complete.
-void UpdateObjectStorage(const ClusterResource& cluster, const LiveObjects& live, Json* settings) {
+void UpdateObjectStorage(const ClusterResource& cluster, const Nodes& records, Json* settings) {
   if (!settings->is_object()) return;
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    Json used = resources::RecordedObjectStorage(pod->meta.Annotation(resources::kPodSettingsAnnotation));
+  for (const auto& [id, node] : records.by_id) {
+    Json used = resources::RecordedObjectStorage(node.pod.settings);
     if (used.is_null()) continue;
     if (!settings->contains("objectStorage")) (*settings)["objectStorage"] = std::move(used);
     return;
@@ -198,14 +187,14 @@ void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
 }
 
 // Such a claim must not be mistaken for one without annotations, for which a new quorum would be configured.
-void RefuseStaticQuorum(const LiveObjects& live, ClusterResource* cluster) {
-  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (claim->meta.Annotation("dohle.dev/controllers").empty()) continue;
+void RefuseStaticQuorum(const Nodes& records, ClusterResource* cluster) {
+  for (const Claim* claim : records.AllClaims()) {
+    if (!claim->static_quorum) continue;
     cluster->errors.push_back(
         {"spec.storage",
          fmt::format("cannot use the claim {}, which belongs to a static quorum. The operator "
                      "runs only dynamic quorums. Create a Cluster with another name",
-                     name.name)});
+                     claim->name)});
     return;
   }
 }
@@ -213,19 +202,20 @@ void RefuseStaticQuorum(const LiveObjects& live, ClusterResource* cluster) {
 }  // namespace
 
 ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live) {
-  const ExistingNodes nodes = FindExistingNodes(cluster, live);
+  const Nodes records = ObserveNodes(cluster, live);
+  const ExistingNodes nodes = FindExistingNodes(records);
   const bool recorded = !cluster.status.effective.empty();
   Json settings =
       recorded ? k8s::ReadJson(cluster.status.effective) : ReconstructSettings(cluster, live, nodes);
-  ForgetUnusedVolumes(cluster, live, &settings);
+  ForgetUnusedVolumes(cluster, records, &settings);
   UpdateBrokerSettings(cluster, nodes, &settings);
-  UpdateControllerSettings(cluster, live, nodes, &settings);
-  UpdateObjectStorage(cluster, live, &settings);
+  UpdateControllerSettings(cluster, records, nodes, &settings);
+  UpdateObjectStorage(cluster, records, &settings);
   ResolveSpec(settings, &cluster);
   // Stopping a Pod would erase the volume of its deleted claim, and the replacement needs all other nodes.
-  if (!FindDeletedClaims(cluster, live).empty()) cluster.spec.hibernated = false;
+  if (std::ranges::any_of(records.AllClaims(), &Claim::deleted_under_pod)) cluster.spec.hibernated = false;
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
-  RefuseStaticQuorum(live, &cluster);
+  RefuseStaticQuorum(records, &cluster);
   const InternalTlsState tls = ReadInternalTls(cluster, live);
   cluster.spec.internal_tls = tls.wanted;
   if (cluster.errors.empty()) cluster.errors = CheckSecurityChange(cluster.spec, tls);

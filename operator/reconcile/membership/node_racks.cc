@@ -8,19 +8,13 @@
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
 
 using k8s::Json;
-
-// Reads the rack that the Pod has already been given.
-void ReadAnnotations(const OwnedObject& pod, RackFinding& finding) {
-  if (pod.meta.Annotation(resources::kRackNodeAnnotation) != finding.node) return;
-  finding.rack = pod.meta.Annotation(resources::kRackAnnotation);
-  finding.started_without_rack = finding.rack.empty();
-}
 
 // Sets the rack or the problem in `finding` from `node`. Returns false if the rack cannot be determined at
 // the moment.
@@ -67,21 +61,21 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
                                   LiveObjects live) {
   RackFindings findings;
   if (!cluster->spec.rack_topology_key) co_return findings;
-  const OwnedObjects pods = live[k8s::kPods.plural];
-  for (const auto& [name, pod] : pods) {
+  const std::vector<PodState> pods = LivePods(*cluster, live);
+  for (const PodState& pod : pods) {
+    if (pod.role() != resources::Role::kBroker || pod.node.empty() || pod.deleting || !pod.owned) continue;
     RackFinding finding;
-    finding.pod_uid = pod->meta.uid;
-    finding.node = k8s::FindString(*pod->body, "spec.nodeName");
-    if (pod->meta.Label(resources::kBrokerIdLabel).empty()) continue;  // Skip dedicated controllers.
-    if (finding.node.empty() || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster->meta)) continue;
-    ReadAnnotations(*pod, finding);
+    finding.pod_uid = pod.uid;
+    finding.node = pod.node;
+    finding.rack = pod.rack.value_or("");
+    finding.started_without_rack = pod.rack && pod.rack->empty();
     bool known = !finding.rack.empty();
     if (!known) {
       const k8s::ObjectName node_name{"", finding.node};
       const StatusOr<Json> node = co_await client->Get(k8s::kNodes, node_name);
       known = ReadNode(node, *cluster->spec.rack_topology_key, finding);
     }
-    if (known) findings.emplace(name.name, std::move(finding));
+    if (known) findings.emplace(pod.name, std::move(finding));
   }
   co_return findings;
 }

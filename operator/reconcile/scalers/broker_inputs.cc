@@ -1,6 +1,7 @@
 #include "operator/reconcile/scalers/broker_inputs.h"
 
 #include "operator/reconcile/state/internal_topics.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/names.h"
 
@@ -19,14 +20,13 @@ int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topolo
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology) {
   std::vector<BrokerReading> readings;
+  const Nodes nodes = ObserveNodes(cluster, live);
   for (const BrokerInfo& broker : topology.brokers) {
     BrokerReading reading;
-    for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
-      const std::string name = resources::ClaimName(volume.name, cluster.meta.name.name, broker.id.value());
-      const OwnedObject* claim = FindClaim(cluster, live, volume.name, broker.id.value());
-      const LogDirInfo* log_dir = FindLogDir(broker, volume.name, name);
-      if (claim == nullptr || log_dir == nullptr) continue;
-      const VolumeUsage usage = VolumeUsageOf(*log_dir, ReadClaim(claim->meta, *claim->body));
+    for (const Claim& claim : nodes[broker.id.value()].claims) {
+      const LogDirInfo* log_dir = FindLogDir(broker, claim.volume, claim.name);
+      if (claim.index < 0 || log_dir == nullptr) continue;
+      const VolumeUsage usage = VolumeUsageOf(*log_dir, claim);
       if (usage.used_bytes < 0 || usage.total_bytes <= 0) continue;
       reading.disk_used_bytes = reading.disk_used_bytes.value_or(0) + static_cast<double>(usage.used_bytes);
       reading.disk_bytes = reading.disk_bytes.value_or(0) + static_cast<double>(usage.total_bytes);

@@ -62,6 +62,8 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
     claim.foreign = mark == "true";
   claim.removal = resources::ReadRemoval(meta);
   claim.recovery_request = meta.Annotation(resources::kQuorumRecoveryAnnotation);
+  claim.restore_point = meta.Annotation(kRestorePointAnnotation);
+  claim.static_quorum = !meta.Annotation("dohle.dev/controllers").empty();
   claim.storage_class = FindString(body, "spec.storageClassName");
   claim.has_class = k8s::Find(body, "spec.storageClassName") != nullptr;
   claim.requested = Bytes(FindString(body, "spec.resources.requests.storage"));

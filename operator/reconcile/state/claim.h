@@ -19,6 +19,8 @@ inline constexpr std::string_view kAdoptedAnnotation = "dohle.dev/adopted";
 inline constexpr std::string_view kForeignVolumeAnnotation = "dohle.dev/foreign-volume";
 // On an unbound claim: the class that the spec named. It distinguishes that class from a default class.
 inline constexpr std::string_view kNamedClassAnnotation = "dohle.dev/named-class";
+// On claims: the number of the point that is being restored, or "complete".
+inline constexpr char kRestorePointAnnotation[] = "dohle.dev/restore-point";
 // The value of the component label on trial claims and their Pods (see volumes/volume_trial.h).
 inline constexpr std::string_view kTrialComponent = "volume-trial";
 
@@ -37,6 +39,9 @@ struct Claim {
   std::optional<bool> foreign;  // It is unset if the node has never refused the volume.
   resources::Removal removal = resources::Removal::kNone;
   std::string recovery_request;  // See resources::kQuorumRecoveryAnnotation.
+  std::string restore_point;     // See kRestorePointAnnotation.
+  bool static_quorum =
+      false;         // True if the claim belongs to a static quorum, which the operator does not run.
   std::string host;  // The Kubernetes Node for which the volume was provisioned, or "" if there is none.
   std::string storage_class;  // "" if the claim names no class.
   bool has_class = false;     // True if spec.storageClassName is set, even to "".

@@ -155,6 +155,8 @@ PodState Read(const OwnedObject& pod) {
   state.template_digest = resources::RecordedPodTemplate(state.settings);
   ReadPodSecurity(pod, state);
   state.node = FindString(body, "spec.nodeName");
+  if (pod.meta.Annotation(resources::kRackNodeAnnotation) == state.node)
+    state.rack = pod.meta.Annotation(resources::kRackAnnotation);
   state.pod_ip = FindString(body, "status.podIP");
   state.host_ip = FindString(body, "status.hostIP");
   state.kubelet_silent = IsKubeletSilent(body);

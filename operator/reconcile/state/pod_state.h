@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,7 +69,8 @@ struct PodState {
   std::vector<std::string> secrets;  // The Secrets that the Pod mounts.
   std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
   std::string withheld_revision, recovery_request;  // The values of these annotations.
-  NodeState node_state = NodeState::kUnknown;       // See healing/node_states.h.
+  std::optional<std::string> rack;  // The rack that the Pod was given on its present Node. It may be empty.
+  NodeState node_state = NodeState::kUnknown;  // See healing/node_states.h.
 
   bool exists() const { return !name.empty(); }
   // Returns true if the broker container last exited with `code`, and has not been ready since.

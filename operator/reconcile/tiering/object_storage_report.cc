@@ -91,21 +91,19 @@ ObjectStorageReport OmissionCondition(const ClusterResource& cluster, const Obje
 }
 
 // Returns the Pods of the nodes with `role` that were created without object storage.
-std::vector<std::string> PodsWithoutStore(const LiveObjects& live, resources::Role role) {
+std::vector<std::string> PodsWithoutStore(const std::vector<PodState>& pods, resources::Role role) {
   std::vector<std::string> names;
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    const std::string_view recorded = pod->meta.Annotation(resources::kPodSettingsAnnotation);
-    const int32_t id = NodeOf(pod->meta);
-    if (id >= 0 && resources::RoleOf(id) == role && resources::RecordedObjectStorage(recorded).is_null())
-      names.push_back(name.name);
+  for (const PodState& pod : pods) {
+    if (pod.role() == role && resources::RecordedObjectStorage(pod.settings).is_null())
+      names.push_back(pod.name);
   }
   return names;
 }
 
-ObjectStorageReport StoreCondition(const ClusterResource& cluster, const LiveObjects& live,
+ObjectStorageReport StoreCondition(const ClusterResource& cluster, const std::vector<PodState>& pods,
                                    const ObjectStorageFacts& facts) {
   if (!cluster.spec.object_storage) return OmissionCondition(cluster, facts);
-  const std::vector<std::string> lacking = PodsWithoutStore(live, resources::Role::kBroker);
+  const std::vector<std::string> lacking = PodsWithoutStore(pods, resources::Role::kBroker);
   // A rolling restart would wait forever for these replicas. Skipping its checks is the user's decision.
   if (!lacking.empty() && facts.tiered_topics && !facts.tiered_topics->empty()) {
     return {false, kReasonObjectStorageRequired,
@@ -117,14 +115,12 @@ ObjectStorageReport StoreCondition(const ClusterResource& cluster, const LiveObj
   if (!facts.secrets.empty())
     return {false, kReasonObjectStorageSecretUnusable, AsSentence(facts.secrets.begin()->second)};
   // The other brokers would only report that the controller lacks the settings.
-  if (!lacking.empty() || !PodsWithoutStore(live, resources::Role::kController).empty())
+  if (!lacking.empty() || !PodsWithoutStore(pods, resources::Role::kController).empty())
     return {std::nullopt, kReasonEnablingObjectStorage,
             "Topics can be tiered when all nodes have restarted."};
   bool confirmed = !facts.reports.pages.empty();
-  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPods)) {
-    if (NodeOf(object->meta) < 0) continue;
-    const PodState& pod = ReadPodState(*object);
-    if (!pod.ready || resources::IsDedicated(NodeOf(object->meta))) continue;
+  for (const PodState& pod : pods) {
+    if (!pod.ready || pod.role() != resources::Role::kBroker) continue;
     const auto page = facts.reports.pages.find(pod.id);
     confirmed = confirmed && page != facts.reports.pages.end() &&
                 page->second->object_storage_healthy.value_or(false) && page->second->tiered.remote;
@@ -183,7 +179,7 @@ ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const re
   // An invalid spec is decoded only in part, and an invalid URL might contain a password. A removal must
   // still proceed, because the spec may be invalid only for lack of the volume that the old URL needs.
   if (!cluster.errors.empty() && cluster.omitted_object_storage.empty()) return {};
-  ObjectStorageReport report = StoreCondition(cluster, live, facts);
+  ObjectStorageReport report = StoreCondition(cluster, LivePods(cluster, live), facts);
   report.secrets = facts.secrets;
   if (const auto& storage = cluster.spec.object_storage) {
     report.status = {storage->url, resources::ArchiveOwner({cluster.meta, cluster.spec, options}),
