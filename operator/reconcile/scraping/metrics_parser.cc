@@ -77,8 +77,14 @@ void MetricsParser::Feed(std::string_view piece) {
 }
 
 void MetricsParser::ParseLine(std::string_view line) {
-  sample_.name = {line.begin(), std::ranges::find_if(line, [](char c) { return c == '{' || c == ' '; })};
-  if (std::ranges::find(names_, sample_.name) == names_.end()) return;
+  // Most lines of a page are skipped. Algorithms would be slow here, because the everyday build does not inline them.
+  sample_.name = line.substr(0, line.find(' '));
+  sample_.name = sample_.name.substr(0, sample_.name.find('{'));
+  const size_t length = sample_.name.size();
+  const std::string_view* name = names_.data();
+  const std::string_view* const end = name + names_.size();
+  while (name != end && (name->size() != length || *name != sample_.name)) ++name;
+  if (name == end) return;
   line.remove_prefix(sample_.name.size());
   sample_.labels.clear();
   if (line.starts_with('{') && !ParseLabels(line, sample_)) return;
