@@ -111,14 +111,21 @@ class HealPlanner {
 
   std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, Intent intent) const {
     if (auto report = ReportOnly()) return report;
+    const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
+    const bool may_recover = broker.unusable_ms < seconds * 1000;
     if (auto refusal = Judge(intent, broker, input_.topology)) {
+      // If this is the only broker, none will ever answer.
+      if (input_.topology == nullptr && !may_recover)
+        refusal->text +=
+            "; repair the disk, or start the other nodes. If neither is possible, delete the "
+            "PersistentVolume, the "
+            "claim and the Pod manually, which gives up their records";
       if (input_.topology == nullptr) return refusal;
       return Obstacle::NeedsUser(
           refusal->text +
           "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
     }
-    if (const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
-        broker.unusable_ms < seconds * 1000)
+    if (may_recover)
       return Obstacle::Brief(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
     for (const HealNode& other : input_.brokers) {
