@@ -49,7 +49,7 @@ constexpr size_t kMaxConcurrentProbes = 16;
 
 env::Task<void> ProbePartition(KafkaClient& kafka, const env::Clock& clock,
                                const kafka::client::PartitionDescription& partition,
-                               CanaryResult* probe_result) {
+                               CanaryResult* probe_result, int32_t* failed_index) {
   // One failure decides the result, and each further partition could take another full timeout.
   if (!probe_result->status.ok()) co_return;
   const env::MonotonicTime begin = clock.Now();
@@ -58,7 +58,9 @@ env::Task<void> ProbePartition(KafkaClient& kafka, const env::Clock& clock,
     status = co_await ProduceAndFetch(kafka, clock, partition.leader, partition.index);
   if (status.ok()) {
     probe_result->longest = std::max(probe_result->longest, clock.Now() - begin);
-  } else if (probe_result->status.ok()) {
+  } else if (probe_result->status.ok() || partition.index < *failed_index) {
+    // The error appears in the Cluster's status, so it must not depend on the order of the responses.
+    *failed_index = partition.index;
     probe_result->status =
         MakeStatus(status.code(), "{}-{}: {}", kCanaryTopic, partition.index, Message(status));
   }
@@ -117,7 +119,10 @@ env::Task<CanaryResult> RunCanaryProbe(KafkaClient& kafka, const env::Clock& clo
   probe_result.status = topics[0].status();
   if (!probe_result.status.ok()) co_return probe_result;
   const auto& partitions = topics[0]->partitions;
-  const auto probe = [&](size_t i) { return ProbePartition(kafka, clock, partitions[i], &probe_result); };
+  int32_t failed_index = 0;
+  const auto probe = [&](size_t i) {
+    return ProbePartition(kafka, clock, partitions[i], &probe_result, &failed_index);
+  };
   co_await env::ForEachBounded(partitions.size(), kMaxConcurrentProbes, probe);
   co_return probe_result;
 }
