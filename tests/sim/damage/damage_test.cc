@@ -32,6 +32,38 @@ constexpr uint64_t kSeedsPerCluster = 20;
 constexpr unsigned kHangSeconds = 120;
 constexpr std::string_view kFailed = "FAILED";
 
+// An outcome that passes although the cluster has not served everything. A fault could hide behind it, so it may occur
+// only in a share of the combinations. The margin allows for short runs, and for seeds that share a stopped cluster.
+struct LimitCeiling {
+  std::string_view prefix;
+  uint64_t per_thousand;
+  uint64_t margin;
+};
+constexpr std::array kLimitCeilings{
+    LimitCeiling{"passed limit: after a power loss, ", 60, 2 * kSeedsPerCluster},
+    LimitCeiling{"passed limit: a record ", 5, 3},
+    LimitCeiling{"passed limit: an outdated majority ", 5, 3},
+    LimitCeiling{"passed limit: a base offset ", 2, 2},
+    LimitCeiling{"passed limit: a node without any intact meta.properties ", 5, 3},
+    LimitCeiling{"passed two damaged nodes: service does not resume", 130, 10},
+    LimitCeiling{"passed limit", 0, 0},  // A new kind of limit needs a row of its own.
+};
+
+void CheckCeilings(const std::map<std::string, std::vector<uint64_t>>& seeds_by_outcome,
+                   uint64_t combinations) {
+  std::array<uint64_t, kLimitCeilings.size()> counts{};
+  for (const auto& [outcome, seeds] : seeds_by_outcome) {
+    size_t row = 0;
+    while (row < counts.size() && !outcome.starts_with(kLimitCeilings[row].prefix)) ++row;
+    if (row < counts.size()) counts[row] += seeds.size();
+  }
+  for (size_t row = 0; row < counts.size(); ++row) {
+    const LimitCeiling& ceiling = kLimitCeilings[row];
+    EXPECT_LE(counts[row], combinations * ceiling.per_thousand / 1000 + ceiling.margin)
+        << "Too many outcomes begin with: " << ceiling.prefix;
+  }
+}
+
 // Damage makes the brokers log errors, so the default level is above all levels.
 void SetVerbosity(uint64_t verbosity) {
   log::SetLevel(verbosity > 1 ? log::Level::kDebug : log::Level::kInfo);
@@ -114,6 +146,7 @@ TEST(DamageTest, IntactCopiesSurvive) {
     for (size_t i = 0; i < seeds.size() && i < 5; ++i) examples += fmt::format(" {}", seeds[i]);
     fmt::print("{:6} {} (seeds{})\n", seeds.size(), outcome, examples);
   }
+  CheckCeilings(seeds_by_outcome, count);
   EXPECT_EQ(failures, 0u)
       << "Repeat a combination with DOHLE_SEED=SEED DOHLE_SIM_LOG=1 tests/run sim_damage_test";
 }
