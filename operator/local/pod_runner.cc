@@ -31,7 +31,8 @@ RestartPolicy PolicyOf(const Json& pod) {
 int RestartsOf(const Json& pod, const std::string& container) {
   for (const Json& status : k8s::FindList(pod, "status.containerStatuses")) {
     // The container ran under the previous operator process, so starting it now counts as a restart.
-    if (k8s::FindString(status, "name") == container)
+    const bool has_run = k8s::Find(status, "state.waiting") == nullptr || status.contains("lastState");
+    if (k8s::FindString(status, "name") == container && has_run)
       return static_cast<int>(k8s::FindInt(status, "restartCount", 0)) + 1;
   }
   return 0;

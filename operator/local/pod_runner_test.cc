@@ -370,6 +370,15 @@ TEST_F(PodRunnerTest, StopsGracefullyAndResumesAfterRestart) {
   EXPECT_EQ(Container()["restartCount"], 1);
 }
 
+TEST_F(PodRunnerTest, TheFirstStartAfterAWaitIsNoRestart) {
+  ASSERT_TRUE(Do(store().Create(k8s::kPods, Pod())).ok());
+  world().RunFor(absl::Seconds(2));
+  AddClaim();
+  world().RunFor(absl::Seconds(2));
+  EXPECT_TRUE(Ready());
+  EXPECT_EQ(Container()["restartCount"], 0);
+}
+
 TEST_F(PodRunnerTest, MountsOptionalConfigMapsThatExist) {
   Json map = k8s::NewObject(k8s::kConfigMaps, {"default", "present"});
   map["data"]["file"] = "text";
