@@ -2,6 +2,7 @@
 
 #include <map>
 #include <string_view>
+#include <utility>
 
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/error_code.h"
@@ -41,16 +42,21 @@ env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
   for (TopicPartition& partition : partitions) {
     wanted.push_back({std::move(partition.topic), partition.partition.value(), leader});
   }
-  // Both offsets only grow, so reading the start first guarantees that it does not exceed the end.
   client::LogAdmin admin(*client_);
-  const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(wanted);
-  const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
-  // This offset is read last, so that it is below the end only if a transaction is open.
-  const std::vector<StatusOr<int64_t>> stable = co_await admin.LastStableOffsets(wanted);
   std::vector<std::optional<LogBounds>> bounds(wanted.size());
-  for (size_t i = 0; i < wanted.size(); ++i) {
-    if (starts[i].ok() && ends[i].ok() && stable[i].ok())
-      bounds[i] = LogBounds{*starts[i], *ends[i], *stable[i]};
+  bool recovered = true;
+  for (int attempt = 0; attempt < 2 && std::exchange(recovered, false); ++attempt) {
+    // Both offsets only grow, so reading the start first guarantees that it does not exceed the end.
+    const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(wanted);
+    const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
+    // This offset is read last, so that it is below the end only if a transaction is open.
+    const std::vector<StatusOr<int64_t>> stable = co_await admin.LastStableOffsets(wanted);
+    for (size_t i = 0; i < wanted.size(); ++i) {
+      if (starts[i].ok() && ends[i].ok() && stable[i].ok())
+        bounds[i] = LogBounds{*starts[i], *ends[i], *stable[i]};
+      // The first request fails on an idle connection that the leader has forgotten in a power failure.
+      recovered |= !starts[i].ok() && stable[i].ok();
+    }
   }
   co_return bounds;
 }
