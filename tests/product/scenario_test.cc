@@ -37,8 +37,9 @@ std::string ScenarioName(const std::string& file) {
 std::vector<uint64_t> SeedsOfScenario(const std::string& text) {
   unsigned quick = text.starts_with("# full") ? 0 : 1, full = 3;
   std::sscanf(text.c_str(), "# seeds %u %u", &quick, &full);
-  if (std::getenv("DOHLE_SCENARIO") != nullptr) quick = std::max(quick, 1u);
-  return SimulationSeeds(quick, full);
+  // `make sim` asks for hundreds of seeds, which only a chosen scenario can afford.
+  if (std::getenv("DOHLE_SCENARIO") == nullptr) return Seeds(quick, full);
+  return SimulationSeeds(std::max(quick, 1u), full);
 }
 
 class ScenarioTest : public testing::TestWithParam<std::string> {};
