@@ -113,7 +113,8 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
     if (reason == "DataDamaged" && Mentions(advice, broker.pod))
       Try(fmt::format("run dohle replace-volumes main {}", broker.id));
   }
-  if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready")) AcknowledgeLosses().IgnoreError();
+  if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
+    AcknowledgeLosses().IgnoreError();
   return OkStatus();
 }
 
@@ -147,6 +148,19 @@ void Administrator::GiveUpDestroyedVolumes() {
       }
     }
   }
+}
+
+// Follows the runbook DohleRecordsLost.
+bool Administrator::AbortHangingTransactions() {
+  constexpr int kMaxTransactions = 20;
+  for (int i = 0; i < kMaxTransactions; ++i) {
+    const CommandResult found =
+        world_.RunCommand({"dohle", "transaction", "find-hanging", "--older-than", "0s"});
+    const size_t at = found.output.find("dohle transaction abort ");
+    if (at == std::string::npos) return found.exit_code == 0;
+    Try("run " + found.output.substr(at, found.output.find('`', at) - at));
+  }
+  return false;
 }
 
 // Follows the section "All volumes are lost" of docs/how-to/restore.md.

@@ -41,6 +41,8 @@ class Administrator {
   // Runs the commands that `message` quotes, unless they only display something.
   void RunQuotedCommands(std::string_view message);
   void GiveUpDestroyedVolumes();
+  // Returns true if no transaction hangs any more.
+  bool AbortHangingTransactions();
   Status ReplaceCluster();
   // Runs a command of a scenario. A failure is only noted, because the advice may be outdated.
   void Try(const std::string& command);
