@@ -208,7 +208,20 @@ struct PartitionRefill {
     co_return co_await follower.RestartAt(epoch, Offset(0));
   }
 
+  // The backup supplies the tombstones that a short log has missed. A rebuild would wait for ever, because the other
+  // replicas copy this one.
+  env::Task<Status> CancelRebuildOfShortLog() {
+    const auto cancel = [](const replica::ReplicaAccess& replica) -> Status {
+      storage::CompactionState state = replica.log.compaction();
+      if (!state.Withholds(replica.log.log_end_offset())) return OkStatus();
+      state.needs_rebuild = false;
+      return replica.log.StoreCompaction(state);
+    };
+    co_return co_await partition.Inspect(cancel);
+  }
+
   env::Task<Status> CopyBackup() {
+    DOHLE_CO_RETURN_IF_ERROR(co_await CancelRebuildOfShortLog());
     progress.copying = true;
     // This removes an epoch without records, which would hide the older epochs of the copied batches.
     DOHLE_CO_RETURN_IF_ERROR(co_await Truncate(tail.end));

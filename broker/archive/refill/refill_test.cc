@@ -329,6 +329,22 @@ TEST_F(RefillTest, ACompactedBackupReplacesTheWholeLog) {
   EXPECT_EQ(Describe(*follower), Describe(*partition));
 }
 
+TEST_F(RefillTest, AnOutdatedReplicaWithholdsNothingAfterItsRefill) {
+  const std::string deleted_value = Write(SimpleBatch(1));
+  Write(SimpleBatch(1));
+  AddExtent(SimpleBatch(1));
+  backup_.extents[0].base_offset = Offset(0);
+  backup_.extents[0].dense = false;
+  const auto partition = Elect({deleted_value});
+  storage::Log& log = partition->local_log().log();
+  ASSERT_EQ(log.StoreCompaction({.compacted = true, .removed_end = Offset(2), .needs_rebuild = true}),
+            OkStatus());
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-1:0 2-2:1 ");
+  EXPECT_FALSE(log.compaction().needs_rebuild);
+  EXPECT_FALSE(partition->local_log().needs_rebuild());
+}
+
 TEST_F(RefillTest, OneUndecryptableObjectCostsOnlyItsRecords) {
   AddExtent(SimpleBatch(1));
   const std::string undecryptable = AddExtent(SimpleBatch(2));
