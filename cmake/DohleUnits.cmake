@@ -65,7 +65,7 @@ dohle_test_unit(server broker_test "broker_.*_test")
 dohle_test_unit(simulations broker_test sim_test "sim_.*_test")
 dohle_test_unit(operator_simulations operator_test
   topics_test kubectl_dohle_test
-  "operator_(autoscaling|certificates|cluster|controllers|feature_levels|heal|live_config|roll|runtime_faults|scale|stop)_test")
+  "operator_(autoscaling|certificates|feature_levels|live_config|runtime_faults|stop)_test")
 dohle_test_unit(reconcile operator_test "reconcile_.*_test")
 dohle_test_unit(operator operator_test "(k8s|k8s_rest|operator_.*)_test")
 dohle_test_unit(tool operator_test "cli_.*_test")

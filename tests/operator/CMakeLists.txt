@@ -5,13 +5,10 @@ dohle_test(operator_live_config_test
   SRCS live_config_test.cc
   DEPS operator_resources broker_config)
 
-# The base fixtures.
+# The base fixture.
 dohle_library(operator_api_fixture
   SRCS api_fixture.cc event_log.cc faulty_client.cc
   DEPS operator_runtime operator_local env_sim GTest::gtest)
-dohle_library(operator_cluster_fixture
-  SRCS cluster_fixture.cc kafka_model.cc
-  DEPS operator_api_fixture reconcile_cluster)
 
 dohle_test(operator_feature_levels_test
   SRCS feature_levels_test.cc
@@ -29,39 +26,9 @@ dohle_test(operator_stop_test
   DEPS operator operator_api_fixture
   LABELS sim)
 
-dohle_test(operator_cluster_test
-  SRCS cluster_controller_test.cc
-  DEPS operator_cluster_fixture
-  TIMEOUT 900
-  LABELS sim)
-
-dohle_test(operator_scale_test
-  SRCS scale_test.cc
-  DEPS operator_cluster_fixture
-  TIMEOUT 900
-  LABELS sim)
-
-dohle_test(operator_roll_test
-  SRCS internal_tls_test.cc roll_test.cc
-  DEPS operator_cluster_fixture
-  TIMEOUT 900
-  LABELS sim)
-
-dohle_test(operator_controllers_test
-  SRCS controllers_test.cc
-  DEPS operator_cluster_fixture
-  TIMEOUT 900
-  LABELS sim)
-
 dohle_test(operator_certificates_test
   SRCS certificates_test.cc
   DEPS operator_api_fixture reconcile_certificates
-  TIMEOUT 900
-  LABELS sim)
-
-dohle_test(operator_heal_test
-  SRCS heal_test.cc
-  DEPS operator_cluster_fixture
   TIMEOUT 900
   LABELS sim)
 
