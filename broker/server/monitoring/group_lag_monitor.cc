@@ -167,16 +167,21 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
  private:
   struct Peer {
     std::string address;
+    BrokerEpoch epoch{-1};
     std::shared_ptr<kafka::client::ClusterClient> client;
   };
 
   // Returns nothing if the address of `leader` is unknown, or after Stop().
   std::optional<kafka::lag::RemoteLogReader> RemoteReader(NodeId leader) {
+    const metadata::ImagePtr image = metadata_.Current();
     const std::optional<env::Endpoint> endpoint =
-        metadata::EndpointOf(*metadata_.Current(), leader, config_.listeners.inter_broker_listener);
+        metadata::EndpointOf(*image, leader, config_.listeners.inter_broker_listener);
     if (stopped_ || !endpoint) return std::nullopt;
     Peer& peer = peers_[leader];
-    if (peer.client == nullptr || peer.address != env::ToString(*endpoint)) {
+    // An idle connection to an earlier process may never respond, even if the host name is the same.
+    const BrokerEpoch epoch = image->cluster.Broker(leader)->epoch;
+    if (peer.client == nullptr || peer.epoch != epoch || peer.address != env::ToString(*endpoint)) {
+      peer.epoch = epoch;
       kafka::client::ClusterClientOptions options;
       options.connection.client_id = kafka::kMonitorClientId;
       options.connection.connect_timeout = options.connection.request_timeout = kLagRequestTimeout;
