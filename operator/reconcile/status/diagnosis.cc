@@ -342,6 +342,12 @@ class ProblemFinder {
 
   void AddOverdueNodes() {
     if (s_.overdue.empty() || IsStopRequested(s_)) return;
+    if (Has(s_.dropped_out, s_.overdue.front())) {
+      return Add(
+          {kReasonUnreachable,
+           fmt::format("Pod {0} has failed, and is not ready again yet. See `kubectl describe pod {0}`.",
+                       PodNameOf(s_.overdue.front()))});
+    }
     Add({kReasonStartOverdue, fmt::format("Pod {0} has not been ready for more than {1} minutes. See "
                                           "`kubectl describe pod {0}` and `kubectl logs {0}`.",
                                           PodNameOf(s_.overdue.front()), kMaxStartMs / 60'000)});

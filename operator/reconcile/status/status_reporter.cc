@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -16,13 +17,28 @@
 namespace dohle::reconcile {
 namespace {
 
+// No start excuses a node that the operator restarts because it has failed, so it counts as not ready since
+// this time.
+constexpr int64_t kFailedNodeSinceMs = -kMaxStartMs;
+
+bool RepairsFailedNode(Intent intent) {
+  return intent == Intent::kRestartHung || intent == Intent::kForceDelete || intent == Intent::kWipe ||
+         intent == Intent::kWipeDirectory || intent == Intent::kWipeLostNode;
+}
+
 // Returns the nodes that have not been ready for kMaxStartMs, and updates `since_ms`. The time of a Pod's
-// condition survives a restart of the operator, and `since_ms` survives the replacement of the Pod.
-std::vector<NodeId> FindOverdueNodes(const std::vector<PodState>& pods, int64_t now_ms,
+// condition survives a restart of the operator, and `since_ms` survives the replacement of the Pod. A failed
+// node is added to `dropped_out` until it is seen to serve.
+std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_ms,
                                      std::map<NodeId, int64_t>* since_ms) {
   std::map<NodeId, int64_t> before = std::exchange(*since_ms, {});
   std::vector<NodeId> overdue;
-  for (const PodState& pod : pods) {
+  for (const PodState& pod : observed->pods) {
+    const bool failed = before.contains(pod.id) && before.at(pod.id) == kFailedNodeSinceMs;
+    if (failed && !(observed->observe_status.ok() && observed->serves(pod))) {
+      since_ms->emplace(pod.id, kFailedNodeSinceMs);
+      observed->dropped_out.push_back(pod.id);
+    }
     if (pod.ready) continue;
     const int64_t reported = pod.ready_since_ms > 0 && !pod.deleting ? pod.ready_since_ms : now_ms;
     const int64_t since = before.try_emplace(pod.id, reported).first->second;
@@ -65,7 +81,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->starting = IsStarting(status) || !observed->restore.preparation.empty();
   // The nodes have no Pods until the restore is prepared.
   if (!observed->restore.preparation.empty()) history.not_ready_since_ms.clear();
-  observed->overdue = FindOverdueNodes(observed->pods, clock_.WallTimeMs(), &history.not_ready_since_ms);
+  observed->overdue = FindOverdueNodes(observed, clock_.WallTimeMs(), &history.not_ready_since_ms);
 
   const int64_t now_ms = clock_.Now().nanoseconds() / 1'000'000;
   observed->operation = CurrentOperation(*observed);
@@ -109,7 +125,10 @@ void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep&
   const StepDescription& description = step.description;
   log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), description.action,
             description.object, description.reason);
-  if (!histories_[cluster.meta.name].event_filter.IsWorthAnEvent(step)) return;
+  History& history = histories_[cluster.meta.name];
+  if (const Wish* wish = step.wish(); wish != nullptr && RepairsFailedNode(wish->intent))
+    history.not_ready_since_ms[wish->node] = kFailedNodeSinceMs;
+  if (!history.event_filter.IsWorthAnEvent(step)) return;
   events_.Normal(k8s::kClusters, cluster.meta, description.action, description.action,
                  fmt::format("{}: {}", description.object, description.reason));
 }

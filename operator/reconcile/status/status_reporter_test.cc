@@ -264,5 +264,27 @@ TEST_F(StatusReporterTest, AFrozenBrokerIsReportedAtOnceAlthoughItsPodIsReady) {
   EXPECT_FALSE(status_.brokers[4].ready);
 }
 
+TEST_F(StatusReporterTest, ARestartedNodeCountsAsFailedUntilItServesButAPlannedRestartDoesNot) {
+  const auto degraded = [&] {
+    observed_.dropped_out.clear();
+    ReportAfter(1);
+    return Condition("Degraded").status;
+  };
+  PodState& pod = observed_.pods[4];
+  EXPECT_EQ(degraded(), "False");
+  reporter_.StepDone(cluster_, DeleteStep(Intent::kRestartHung, pod, "RestartHungBroker", "it hangs"));
+  pod.ready = false;
+  EXPECT_EQ(degraded(), "True");
+  EXPECT_EQ(Condition("Degraded").reason, "BrokerUnreachable");
+  pod.ready = true;
+  topology_.Fence(4);
+  EXPECT_EQ(degraded(), "True");
+  topology_.Broker(4).fenced = false;
+  EXPECT_EQ(degraded(), "False");
+  reporter_.StepDone(cluster_, DeleteStep(Intent::kRestart, pod, "RestartBroker", "a change"));
+  pod.ready = false;
+  EXPECT_EQ(degraded(), "False");
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
