@@ -48,6 +48,26 @@ std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_m
   return overdue;
 }
 
+// Only a broker's own answer shows the state of its volumes. The grace period excuses a missing answer, but
+// that must not end a known problem of a volume. Afterwards, the missing answer is itself reported.
+void KeepVolumeProblem(const ClusterObservation& observed, const api::ClusterStatus& previous,
+                       api::ClusterStatus* status) {
+  const std::string_view reason = DegradedReason(previous);
+  if (reason != kReasonVolumeFull && reason != kReasonVolumeUnwritable && reason != kReasonDiskFailed) return;
+  const bool unanswered =
+      !observed.observe_status.ok() || std::ranges::any_of(observed.topology.brokers, &BrokerInfo::silent);
+  if (!unanswered || !observed.in_grace_period) return;
+  for (api::Condition& condition : status->conditions) {
+    const bool degraded = condition.type == kDegradedCondition && condition.status != "True";
+    const bool ready = condition.type == kReadyCondition && condition.status == "True";
+    const api::Condition* before = api::FindCondition(previous.conditions, condition.type);
+    if (!(degraded || ready) || before == nullptr || before->reason != reason) continue;
+    condition = *before;
+    condition.observed_generation = status->observed_generation;
+    if (status->phase != api::ClusterPhase::kDeleting) status->phase = previous.phase;
+  }
+}
+
 // Derives the conditions Reconciling and Stalled from a result of StatusOf(). Flux and other users of the
 // kstatus library read them. They would otherwise look only at Ready, which stays true while a change is in
 // progress and while the spec is invalid.
@@ -104,6 +124,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->in_grace_period = since && clock_.Now() - *since < absl::Milliseconds(kTransientProblemGraceMs);
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
+  KeepVolumeProblem(*observed, previous, &status);
   status.progress = NextProgress(*observed, previous.progress);
   history.unwritable_topics.clear();
   if (observed->observe_status.ok() && !DegradedReason(status).empty())

@@ -216,6 +216,22 @@ TEST_F(StatusReporterTest, IsNotReadyWhenALeaderHasOnlyItsReserveLeft) {
   EXPECT_EQ(Condition("Ready").reason, "VolumeFull");
 }
 
+TEST_F(StatusReporterTest, AMissingAnswerDoesNotEndAFullVolume) {
+  ReportAfter(1);
+  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 0}};
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=False Degraded=True");
+  topology_.Broker(0).log_dirs.clear();
+  topology_.Broker(0).silent = true;
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=False Degraded=True");
+  observed_.observe_status = UnavailableError("no active controller");
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=False Degraded=True");
+  EXPECT_EQ(Condition("Degraded").reason, "VolumeFull");
+  observed_.observe_status = OkStatus();
+  topology_.Broker(0).silent = false;
+  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 500 << 20}};
+  EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
+}
+
 TEST_F(StatusReporterTest, IsNotReadyWhenALeaderStaysSilent) {
   ReportAfter(1);
   topology_.Broker(0).silent = true;
