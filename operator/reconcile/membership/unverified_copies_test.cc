@@ -103,6 +103,15 @@ TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
   EXPECT_TRUE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, ABrokerThatCrashesAfterADrainWithoutAReportKeepsItsVolume) {
+  RequestNewVolumes();
+  Settle();
+  GoDown();
+  topology_.SetLag(3, 60'000);
+  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
+  EXPECT_FALSE(lost_volume_);
+}
+
 TEST_F(UnverifiedCopiesTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
   GoDown();
   topology_.SetLag(3, 60'000);

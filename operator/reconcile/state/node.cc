@@ -107,7 +107,11 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
     return *broker->unverified_copies == 0 ? kNone : kPossible;
   // A report only stays true if no replica has left the broker since.
   if (recorded.copies == kNone && recorded.removal == Removal::kDraining) return kPossible;
-  return recorded.copies == kNotTiered ? kUnknown : recorded.copies;
+  if (recorded.copies != kNotTiered) return recorded.copies;
+  // A drain also sets records aside on a broker that cannot report them, such as one with an offline directory.
+  const bool drained =
+      recorded.removal == Removal::kDraining && broker != nullptr && broker->cordoned && !broker->fenced;
+  return drained ? kPossible : kUnknown;
 }
 
 }  // namespace
