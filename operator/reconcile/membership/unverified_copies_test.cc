@@ -93,7 +93,7 @@ TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
   EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
   topology_.Broker(3).fenced = false;
   Report(1);
-  EXPECT_THAT(Settle(), testing::HasSubstr("has not reported"));
+  EXPECT_THAT(Settle(), testing::ContainsRegex("has not reported.*cancel the replacement"));
   EXPECT_FALSE(lost_volume_);
   Report(0);
   Settle();
