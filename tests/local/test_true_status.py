@@ -49,13 +49,13 @@ def _await_ready(world, kind, name, status):
     return world.until(kind, name, lambda o: condition(o).get("status") == status, f"Ready is {status}", LONG)
 
 
-def test_frozen_broker_is_reported_within_seconds(world):
-    """The Pod stays ready for half a minute, and an idle Cluster is reconciled only every ten seconds."""
+def test_frozen_broker_is_reported_before_its_pod_fails(world):
+    """Only the brokers report this message. frozen_broker_is_reported.txt checks how soon it appears."""
     for broker in (2, 0):
         world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Ready", "Ready", LONG)
         with _frozen(world, broker):
             cluster = world.until(
-                "Cluster", "main", lambda c: c["status"]["phase"] == "Degraded", "Degraded", 8
+                "Cluster", "main", lambda c: c["status"]["phase"] == "Degraded", "Degraded", LONG
             )
             contains(condition(cluster, "Degraded")["message"], f"Broker {broker} is offline", "the message")
             equal(2, cluster["status"]["readyReplicas"], "the number of ready brokers")

@@ -168,24 +168,33 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
   History& history = histories_[cluster->meta.name];
   const bool unresponsive = std::exchange(history.unresponsive, false);
-  absl::Duration timeout = all_brokers_ready && !quorum_in_doubt && !unresponsive
-                               ? absl::InfiniteDuration()
-                               : kObserveTimeoutWithMissingNodes;
+  // A broker may have frozen just now, and would delay the status until its requests time out. An apparently
+  // healthy cluster therefore gets unlimited time only after each address has failed. It gets two such attempts
+  // with one client, because a client avoids a frozen broker only after a request to it has timed out.
+  const bool looks_healthy = all_brokers_ready && !quorum_in_doubt;
+  const size_t attempts = addresses.size() + (looks_healthy && !addresses.empty() ? 2 : 0);
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
-  for (const KafkaAddress& address : addresses) {
+  for (size_t attempt = 0; attempt < attempts; ++attempt) {
+    const KafkaAddress& address = addresses[attempt < addresses.size() ? attempt : 0];
+    absl::Duration timeout = kObserveTimeoutWithMissingNodes;
+    if (looks_healthy && !unresponsive && attempt == 0) timeout += 2 * history.duration;
+    if (attempt >= addresses.size()) {
+      if (IsNoQuorumLeader(observation->observe_status)) break;
+      timeout = absl::InfiniteDuration();
+    }
     // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
     // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
     if (!quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
+    const env::MonotonicTime start = context_.env.clock.Now();
     env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
     // A broker that has no quorum leader explains more than another broker that does not respond.
     if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
       observation->observe_status = topology.status();
-    // The status keeps its old content until this loop ends, so frozen brokers must not delay it for long.
-    timeout = kObserveTimeoutWithMissingNodes;
     if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
     if (!topology.ok()) continue;
+    history.duration = context_.env.clock.Now() - start;
     if (quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,

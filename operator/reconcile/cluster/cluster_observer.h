@@ -83,12 +83,13 @@ class ClusterObserver {
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
-    std::vector<KafkaAddress>
-        addresses;                // The ready brokers. It is empty if the last observation has failed.
+    // The addresses of the ready brokers. The list is empty if the last observation has failed.
+    std::vector<KafkaAddress> addresses;
     std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
+    absl::Duration duration;      // The time that the last successful observation took.
     bool unresponsive = false;    // True if HaveBrokersChanged() has reached none of `addresses`.
-    std::map<NodeId, std::string>
-        served;  // Identifies the last process of each broker that was seen to serve.
+    // Identifies the last process of each broker that was seen to serve.
+    std::map<NodeId, std::string> served;
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
     bool may_retain_volumes = true;  // False once no retained PersistentVolume is known to be left.
