@@ -4,6 +4,13 @@
 #include "lib/kafka/min_in_sync.h"
 
 namespace dohle::replica {
+namespace {
+
+// ReplicaFollower::Position() reports such an offset if a reassignment must wait for the follower's rebuild.
+bool SignalsRebuild(Offset log_start) { return log_start < kNoOffset; }
+
+}  // namespace
+
 // Returns true if `in_sync` is the proposed ISR.
 bool Replication::Pending::Is(const std::vector<NodeId>& in_sync) const {
   const std::vector<IsrMember>& proposed = proposal.isr.in_sync_replicas;
@@ -198,6 +205,8 @@ std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, co
   const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
   if (lacks && rules_.join_caught_up) return std::nullopt;
   if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
+  // Joining could end the reassignment. Producers do not wait for the rebuild, however.
+  if (SignalsRebuild(follower->log_start) && EnoughInSync(view)) return std::nullopt;
   std::vector<NodeId> in_sync = in_sync_;
   in_sync.push_back(id);
   return Propose(std::move(in_sync), id);
@@ -233,7 +242,8 @@ std::optional<Replication::Proposal> Replication::ProposeCompletion(const Leader
     const Follower* follower = Find(id);
     const bool synced = follower == nullptr ? view.recovery_point >= epoch_start_
                                             : follower->in_sync && follower->has_fetched;
-    if (!synced) return std::nullopt;
+    const bool needs_rebuild = follower == nullptr ? view.needs_rebuild : SignalsRebuild(follower->log_start);
+    if (!synced || needs_rebuild) return std::nullopt;
   }
   sync_confirmed_in_ = partition_epoch_;
   std::optional<Proposal> proposal = Propose(in_sync_, kNoNode);

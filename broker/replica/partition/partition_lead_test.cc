@@ -497,5 +497,41 @@ TEST_F(ReplicaRemovalTest, TheLeaderWaitsForAFetchThatTheFollowerSendsOnlyAfterI
   EXPECT_FALSE(Run(follower->follower().Position()).must_sync);
 }
 
+TEST_F(ReplicaRemovalTest, ItWaitsForTheRebuildOfEachRemainingReplica) {
+  const auto leader = Open(1), follower = Open(2);
+  for (const auto& replica : {leader, follower}) Lead(*replica, {1, 2, 3});
+  ASSERT_TRUE(Run(AppendTo(leader, 2, false)).ok());
+  ASSERT_TRUE(Follow(*leader, *follower, 2));
+  ASSERT_EQ(Run(leader->flusher().Flush(0)), OkStatus());
+  for (const auto& replica : {leader, follower}) BeginRemoval(*replica);
+  const auto completes = [&](const Partition* doubtful) {
+    for (const auto& replica : {leader, follower}) {
+      const storage::CompactionState state{
+          .compacted = true, .removed_end = Offset(1), .needs_rebuild = replica.get() == doubtful};
+      EXPECT_EQ(replica->local_log().log().StoreCompaction(state), OkStatus());
+    }
+    follower_log_start_ = Run(follower->follower().Position()).log_start_offset;
+    Fetch(*leader, 2, 2, /*leader_epoch=*/1);
+    Settle();
+    return !updates_.proposals.empty();
+  };
+  EXPECT_FALSE(completes(leader.get()));
+  EXPECT_FALSE(completes(follower.get()));
+  EXPECT_TRUE(completes(nullptr));
+}
+
+TEST_F(ReplicaRemovalTest, AReplicaThatAwaitsItsRebuildJoinsOnlyIfProducersNeedIt) {
+  follower_log_start_ = Offset(-2);
+  for (const int32_t minimum : {1, 2}) {
+    config_.min_insync_replicas = minimum;
+    const auto leader = Open(1);
+    Lead(*leader, {1});
+    updates_.error = kafka::ErrorCode::kIneligibleReplica;
+    Fetch(*leader, 2, 0);
+    Settle();
+    EXPECT_EQ(updates_.proposals.empty(), minimum == 1);
+  }
+}
+
 }  // namespace
 }  // namespace dohle::replica

@@ -14,6 +14,10 @@ namespace {
 // Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
 constexpr size_t kQuicklyWrittenBytes = 128 << 10;
 
+// A follower reports this log start offset to make a reassignment wait for its rebuild. Leaders recognise it by
+// being below -1, which means unknown.
+constexpr Offset kLogStartBeforeRebuild{-2};
+
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
 Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
   Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());
@@ -68,16 +72,19 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const bool may_skip = log.log_start_offset() == log.log_end_offset() && log.config().skips_uploaded() &&
                         started_in_ != leadership.leader_epoch;
   const bool replaces_others =
-      leadership.awaits_sync && !Contains(leadership.removing_replicas, role_.node_id());
+      !leadership.removing_replicas.empty() && !Contains(leadership.removing_replicas, role_.node_id());
+  const Offset start = log.log_start_offset();
+  const bool delays_removal =
+      replaces_others && start < log.log_end_offset() && log.compaction().Withholds(start);
   const bool must_sync =
-      (replaces_others && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
+      (replaces_others && leadership.awaits_sync && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
       catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) ||
       sync_token_ == pending_checkpoint_token_.load();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,
                           .fetch_offset = local_.log().log_end_offset(),
                           .last_fetched_epoch = local_.log().latest_epoch(),
-                          .log_start_offset = local_.log().log_start_offset(),
+                          .log_start_offset = delays_removal ? kLogStartBeforeRebuild : start,
                           .being_added = Contains(leadership.adding_replicas, role_.node_id()),
                           .may_skip = may_skip,
                           .must_sync = must_sync};

@@ -47,6 +47,10 @@ FetchResponse::PartitionData ToResponse(FetchItem& item, bool read_committed) {
   return data;
 }
 
+// Such a follower updates its position only after a response, and could otherwise never report the end of its rebuild
+// in an idle partition. See ReplicaFollower::Position().
+bool FollowerAwaitsRebuild(const FetchItem& item) { return item.request.log_start_offset < kNoOffset; }
+
 }  // namespace
 
 bool MayHaveChanged(const FetchItem& item) {
@@ -57,7 +61,7 @@ bool MayHaveChanged(const FetchItem& item) {
 bool MayBecomeIdle(const FetchItem& item, const FetchReader& reader) {
   const FetchedPartition& fetched = item.fetched;
   return reader.rack.empty() && item.partition != nullptr && item.error == ErrorCode::kNone &&
-         fetched.at_end && !fetched.diverging_epoch && !fetched.catching_up &&
+         fetched.at_end && !fetched.diverging_epoch && !fetched.catching_up && !FollowerAwaitsRebuild(item) &&
          fetched.high_watermark <= item.request.high_watermark;
 }
 
@@ -69,7 +73,8 @@ FetchPartitionSummary Summarize(const FetchItem& item) {
     result.log_start_offset = item.fetched.log_start_offset;
   }
   // A redirect counts as records, because an incremental response must always include both.
-  result.has_records = item.fetched.records.length > 0 || item.read_from != kNoNode;
+  result.has_records =
+      item.fetched.records.length > 0 || item.read_from != kNoNode || FollowerAwaitsRebuild(item);
   result.diverging = item.fetched.diverging_epoch.has_value();
   return result;
 }
