@@ -15,6 +15,8 @@ auto EpochsOf(const Leadership& leadership) {
 Status ReplicaRole::CheckAppend(bool acks_all) const {
   if (!leads() || deposed() || resigning_) return local_.NotLeaderError();
   DOHLE_RETURN_IF_ERROR(local_.CheckNotRestoring());
+  // Until ReplicaRebuilder has stored its decision, only the short log would show the unclean election after a crash.
+  if (elected_outdated() && local_.log().compaction().needs_rebuild) return local_.NotLeaderError();
   // Without the leader's state, an append would be committed before the followers have it.
   DOHLE_CHECK((leader_ != nullptr) == (leadership_.replicas.size() > 1));
   if (!acks_all || leader_ == nullptr || leader_->replication().EnoughInSync(leader_->View()))

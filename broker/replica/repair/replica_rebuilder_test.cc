@@ -378,6 +378,19 @@ TEST_F(ReplicaRebuilderTest, AnUncleanlyElectedReplicaNeedsNoRebuild) {
   EXPECT_TRUE(Serves(2, 0));
 }
 
+TEST_F(ReplicaRebuilderTest, ACrashDoesNotHideAnUncleanElection) {
+  MissTombstone();
+  EXPECT_TRUE(absl::IsAborted(CatchUp(2)));
+  Elect(2);
+  std::string batch = storage::testing::Encode({.records = {{"a", "1"}, {"b", "2"}, {"c", "3"}}});
+  EXPECT_FALSE(Run(replicas_[2]->Append({batch.data(), batch.size()}, {})).ok());
+  Restart(2);
+  Elect(2);
+  Rebuild(2);
+  EXPECT_TRUE(Serves(2, 0));
+  EXPECT_TRUE(Run(replicas_[2]->Append({batch.data(), batch.size()}, {})).ok());
+}
+
 TEST_F(ReplicaRebuilderTest, ALeaderRedirectsNoConsumerWhileAFollowerIsRebuilt) {
   Put("kept", "1");
   Lead(*replicas_[1], {1, 2}, /*leader=*/1, epoch_, /*partition_epoch=*/1);
