@@ -174,6 +174,24 @@ TEST(DispensableBrokerTest, NoPartitionMayLoseItsLeaderOrItsMinimum) {
   EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(1)));
 }
 
+TEST(DispensableBrokerTest, AReplicaOutsideTheIsrDoesNotReplaceAFollower) {
+  testing::TestCluster cluster;
+  cluster.AddBrokers({1, 2, 3});
+  cluster.AddTopic("orders", {testing::Ids({1, 2, 3})});
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "min.insync.replicas", "2");
+  EXPECT_TRUE(IsDispensable(cluster.Context(), NodeId(2)));
+  PartitionRegistration state = cluster.Partition("orders");
+  state.isr = testing::Ids({1, 2});
+  cluster.SetPartition("orders", 0, state);
+  EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(2)));
+  EXPECT_TRUE(IsDispensable(cluster.Context(), NodeId(3)));
+  // A broker that is already fenced may return if the partition needs it.
+  state.isr = testing::Ids({1});
+  cluster.SetPartition("orders", 0, state);
+  cluster.SetFenced(2, true);
+  EXPECT_FALSE(IsDispensable(cluster.Context(), NodeId(2)));
+}
+
 TEST_F(BrokersTest, LeadersMoveAwayBeforeABrokerShutsDown) {
   kafka::BrokerHeartbeatRequest request = Request(1);
   request.want_shut_down = true;
