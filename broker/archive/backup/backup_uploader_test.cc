@@ -145,12 +145,20 @@ class BackupUploaderTest : public replica::LeadTest {
   const std::unique_ptr<object_store::ObjectStore> store_ = bucket_.NewClient();
   ReadOnlyCatalog catalog_;
   replica::PartitionRegistry partitions_;
-  BackupUploader uploader_{
-      {.consume_quota = [this](uint64_t bytes) { return ConsumeQuota(bytes); }, .pack_bytes = kPackBytes},
-      node_.env(),
-      partitions_,
-      catalog_,
-      *store_};
+  bool losses_are_full_ = false;
+  std::vector<kafka::Loss> losses_;
+  BackupUploader uploader_{{.consume_quota = [this](uint64_t bytes) { return ConsumeQuota(bytes); },
+                            .pack_bytes = kPackBytes,
+                            .stored_losses = [this](const TopicId&, PartitionIndex) { return losses_; },
+                            .report_loss =
+                                [this](kafka::Loss loss) {
+                                  loss.id = kafka::LossIdOf(loss);
+                                  if (!losses_are_full_) losses_.push_back(std::move(loss));
+                                }},
+                           node_.env(),
+                           partitions_,
+                           catalog_,
+                           *store_};
 };
 
 TEST_F(BackupUploaderTest, SharesOnePackThatEndsAtTheCutAndLeavesItAfterAnHour) {
@@ -268,6 +276,21 @@ TEST_F(BackupUploaderTest, WaitsForTheHighWatermarkOfANewLeaderAndForARestore) {
   config_.dohle_restore_source = "source";
   Configure();
   EXPECT_EQ(Round(), First(StaleCause::kRestoring));
+}
+
+TEST_F(BackupUploaderTest, AFullListOfLossesIsNoChangeOfTheLeader) {
+  Write(2);
+  Round();
+  Lead(partition(), {2}, 2, 1);
+  ASSERT_EQ(Run(partition().follower().TruncateToDiverging(LeaderEpoch(1), {LeaderEpoch(0), Offset(2)})),
+            OkStatus());
+  Lead(partition(), {1}, 1, 2);
+  losses_are_full_ = true;
+  for (int round = 0; round < 3; ++round) EXPECT_EQ(Round(), First(StaleCause::kUploading));
+  EXPECT_EQ(backup().end_offset, Offset(4));
+  losses_are_full_ = false;
+  for (int round = 0; round < 3; ++round) Round();
+  EXPECT_EQ(backup().end_offset, Offset(2));
 }
 
 TEST_F(BackupUploaderTest, RefusesADamagedBatchUntilTheLogStartPassesIt) {

@@ -47,7 +47,7 @@ bool LeaderBackup::AwaitsLossReport(const Catalog& catalog) const {
 }
 
 BackupPlan LeaderBackup::Plan(const Catalog& catalog) {
-  if (AwaitsLossReport(catalog)) return {.stale = StaleCause::kLeaderChanging};
+  if (AwaitsLossReport(catalog)) return {.stale = StaleCause::kUploading};
   BackupPlan plan = planner_.Plan(sample_, catalog, context_.env.clock.WallTimeMs());
   const absl::Duration delay = DelayAfterRefusals(planner_.refusals());
   if (delay == absl::ZeroDuration() || !(plan.append || plan.rewrite)) return plan;

@@ -54,7 +54,8 @@ std::string AdviceFor(StaleCause cause) {
     case StaleCause::kLeaderChanging:
       return "If this lasts, start the missing replicas, so that the leader can commit its records.";
     case StaleCause::kUploading:
-      return "Wait until the leader has caught up. If it does not, check the bandwidth to the store.";
+      return "Wait until the leader has caught up. If it does not, check the bandwidth to the store, "
+             "and acknowledge the losses if their list is full.";
     case StaleCause::kUploadFailed:
       return "Give all nodes access to the same bucket and the same encryption keys. The leader's log has "
              "the error.";
