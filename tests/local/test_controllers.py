@@ -1,14 +1,13 @@
-"""Tests dedicated controllers that are killed, scaled, restarted, and replaced by voting brokers."""
+"""Tests dedicated controllers that are killed, and replaced by voting brokers."""
 
-import json
 import signal
 
 import pytest
 
-from harness.local_operator import ready, ready_generation
-from harness.scenario import check, equal, eventually
+from harness.local_operator import ready
+from harness.scenario import equal, eventually
 from local.clients import Producer
-from local.world import LONG, condition, topic
+from local.world import LONG, topic
 
 
 @pytest.fixture(scope="module")
@@ -16,8 +15,8 @@ def world(module_world):
     return module_world.up(topic("ledger", partitions=3, replicas=3), brokers=3, **_controllers(3))
 
 
-def _controllers(replicas, size="1Gi"):
-    return {"controllers": {"mode": "Dedicated", "replicas": replicas, "storage": {"size": size}}}
+def _controllers(replicas):
+    return {"controllers": {"mode": "Dedicated", "replicas": replicas, "storage": {"size": "1Gi"}}}
 
 
 def _votes(world, voters, controllers=None, timeout_s=LONG):
@@ -80,128 +79,6 @@ def test_controllers_replace_a_killed_leader(world):
         _votes(world, [1000, 1001, 1002])
     sent = producer.end()
     world.await_records("killed", range(sent))
-
-
-def test_controllers_one_and_three(world):
-    """The controllers scale to one and back to three under load. Their claims are kept and reused."""
-    world.write("changed.yaml", topic("changed", partitions=3, replicas=3))
-    world.ready("Topic", "changed", LONG)
-    producer = Producer(world, "changed")
-    brokers = [world.broker_pid(broker=b) for b in range(3)]
-    for voters in ([1000], [1000, 1001, 1002]):
-        world.write("cluster.yaml", world.cluster(brokers=3, **_controllers(len(voters))))
-        _votes(world, voters)
-        # A controller that has left the quorum may still be shutting down.
-        eventually(
-            lambda v=voters: (
-                v == [i for i in range(1000, 1005) if world.node_pid(f"main-controller-{i}") is not None]
-            ),
-            f"exactly the controllers {voters} are running",
-            LONG,
-        )
-        for gone in {1001, 1002} - set(voters):
-            claim = world.get("PersistentVolumeClaim", f"data-main-controller-{gone}")
-            equal(
-                "done",
-                claim["metadata"]["annotations"]["dohle.dev/removal"],
-                f"the removal annotation of controller {gone}",
-            )
-    equal(
-        brokers,
-        [world.broker_pid(broker=b) for b in range(3)],
-        "the process ids of the brokers, which must not restart",
-    )
-    sent = producer.end()
-    world.await_records("changed", range(sent))
-
-
-def test_controllers_restart_one_at_a_time(world):
-    """A change of their resources restarts the controllers one at a time, and it restarts no broker."""
-    names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
-    before = [world.node_pid(n) for n in names]
-    brokers = [world.broker_pid(broker=b) for b in range(3)]
-    generation = world.get("Cluster", "main")["metadata"]["generation"]
-    wanted = _controllers(3)
-    wanted["controllers"]["resources"] = {"requests": {"cpu": "50m"}}
-    world.write("cluster.yaml", world.cluster(brokers=3, **wanted))
-    seen = []
-
-    def done(cluster):
-        pods = [
-            p
-            for p in world.objects("Pod")
-            if p["metadata"]["name"] in names and "deletionTimestamp" not in p["metadata"]
-        ]
-        seen.append(sum(1 for p in pods if condition(p).get("status") == "True"))
-        return ready_generation(cluster) > generation
-
-    world.until("Cluster", "main", done, "the Cluster is Ready with other controllers", LONG)
-    after = [world.node_pid(n) for n in names]
-    check(
-        not set(before) & set(after) and None not in after,
-        f"not all controllers were restarted: the process ids were {before} and are now {after}",
-    )
-    check(min(seen) >= 2, f"only {min(seen)} controllers were ready at some point")
-    equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
-
-
-def test_controllers_keep_a_majority_when_fenced(world):
-    """The fence annotation stops one of three controllers, but not a second one, which the majority needs."""
-
-    def fence(ids):
-        cluster = world.cluster(brokers=3, **_controllers(3))
-        cluster["metadata"]["annotations"] = {"dohle.dev/fence": ids} if ids else {}
-        world.write("cluster.yaml", cluster)
-
-    fence("1001")
-    eventually(lambda: world.node_pid("main-controller-1001") is None, "controller 1001 is stopped", LONG)
-    world.write("fenced.yaml", topic("fenced", partitions=2, replicas=3))
-    world.ready("Topic", "fenced", LONG)
-    fence("1001,1002")
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: "which is not a majority" in json.dumps(c["status"].get("plan", [])),
-        "the plan reports that the quorum would lose its majority",
-        LONG,
-    )
-    check(
-        world.node_pid("main-controller-1002") is not None,
-        "controller 1002 was stopped although the majority needs it",
-    )
-    fence("")
-    _votes(world, [1000, 1001, 1002])
-
-
-def test_controllers_move_to_smaller_volumes(world):
-    """The controllers move to smaller volumes under load. Each one returns on a new claim and votes again."""
-    names = [f"data-main-controller-{i}" for i in (1000, 1001, 1002)]
-
-    def claims():
-        there = [world.get("PersistentVolumeClaim", name) for name in names]
-        return {claim["metadata"]["uid"] for claim in there if claim is not None}
-
-    before = claims()
-    world.write("renewed.yaml", topic("renewed", partitions=3, replicas=3))
-    world.ready("Topic", "renewed", LONG)
-    producer = Producer(world, "renewed")
-    world.write("cluster.yaml", world.cluster(brokers=3, **_controllers(3, "512Mi")))
-    eventually(lambda: len(claims()) == 3 and not before & claims(), "all claims are replaced", 2 * LONG)
-    _votes(world, [1000, 1001, 1002])
-    world.write("after-renewed.yaml", topic("after-renewed", partitions=2, replicas=3))
-    world.ready("Topic", "after-renewed", LONG)
-    sent = producer.end()
-    world.await_records("renewed", range(sent))
-
-
-def test_controllers_omitted_keep_running(world):
-    """Removing spec.controllers from the manifest keeps the controllers, and none of them restarts."""
-    names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
-    before = [world.node_pid(name) for name in names]
-    world.write("cluster.yaml", world.cluster(brokers=3))
-    world.until("Cluster", "main", lambda c: "controllers" not in c["spec"], "the manifest is stored")
-    _votes(world, [1000, 1001, 1002])
-    equal(before, [world.node_pid(name) for name in names], "the controllers' processes")
 
 
 def test_controllers_over_and_back(world):

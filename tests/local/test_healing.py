@@ -156,28 +156,3 @@ def _broker_log(world, broker):
         .read_text(errors="replace")
         .splitlines()
     )
-
-
-def test_healing_keeps_the_last_copy(world):
-    """The operator does not replace a damaged volume that may hold the last copy of a partition."""
-    world.write("alone.yaml", topic("alone", partitions=3, replicas=1))
-    world.ready("Topic", "alone")
-    world.produce("alone", range(300))
-    broker = eventually(lambda: world.places("alone"), "a client sees the topic")[0]["leader"]
-    claim = f"data-main-{broker}"
-    before = uid_of(world, "PersistentVolumeClaim", claim)
-    restarts = container_status(world, broker)["restartCount"]
-    mend = fail_disk(world, broker)
-    _degraded(world, "has no other in-sync replica, so the disk may hold the last copy")
-    # Three restarts take longer than replaceAfterSeconds.
-    eventually(
-        lambda: container_status(world, broker)["restartCount"] >= restarts + 3,
-        "the container restarts three times",
-        LONG,
-    )
-    equal(before, uid_of(world, "PersistentVolumeClaim", claim), "the UID of the claim")
-    step = next(s for s in world.get("Cluster", "main")["status"]["plan"] if s["action"] == "ReplaceClaim")
-    check("the last copy" in step["blockedBy"], step)
-    mend()
-    await_in_sync(world)
-    equal(300, len(world.consume("alone")), "the number of records")

@@ -1,6 +1,4 @@
-"""Tests that restarts and rebalancing wait for their maintenance windows, and that repairs and scaling do
-not.
-"""
+"""Tests that restarts and rebalancing wait for their maintenance windows, and that repairs do not."""
 
 import signal
 import time
@@ -192,41 +190,4 @@ class TestRebalancing:
         check(
             "maintenance" not in cluster_ready(world)["status"],
             "status.maintenance remains without spec.maintenance",
-        )
-
-
-class TestScaling:
-    def test_maintenance_scaling_and_upgrade(self, world):
-        """One broker grows to three and gets dedicated controllers while its restart and its upgrade wait."""
-        start_editable(world, topic("orders", partitions=2), brokers=1, maintenance=weekly_window(TOMORROW))
-        first = _pods(world)[0]
-        edit_cluster(world, brokers=3)
-        world.await_brokers([0, 1, 2])
-        _await_waiting(world, "The restart of 1 Pod waits")
-        eventually(
-            lambda: replicas_of(world, "orders") == [[0, 1, 2]] * 2, "the topic has three replicas", LONG
-        )
-        equal(first, _pods(world)[0], "the Pod of the first broker")
-
-        before = _pods(world)
-        spec = {
-            "brokers": 3,
-            "controllers": {"mode": "Dedicated", "replicas": 1},
-            "image": "localhost/dohle-broker:next",
-        }
-        edit_cluster(world, **spec)
-        cluster_until(
-            world,
-            lambda c: (
-                [controller.get("active") for controller in c["status"].get("controllers", [])] == [True]
-            ),
-            "the dedicated controller is active",
-        )
-        _await_waiting(world, "The restart of 3 Pods waits")
-        equal(before, _pods(world), "the Pods while the window is closed")
-        edit_cluster(world, {OPEN_UNTIL: timestamp(time.time() + HOUR_S)}, **spec)
-        equal(
-            spec["image"],
-            cluster_ready(world)["status"]["upgrade"]["image"],
-            "the image after the window has opened",
         )

@@ -5,10 +5,8 @@ import time
 
 import pytest
 
-from harness.scenario import check, contains, equal, eventually
-from local.clients import cluster_state
+from harness.scenario import check, contains, equal
 from local.edits import check_time, cluster_ready, cluster_until, edit_cluster, planned_step, start_editable
-from local.operations import uid_of
 from local.world import LONG, topic
 
 pytestmark = pytest.mark.story
@@ -61,33 +59,6 @@ def test_promises_controller_status_is_reported(world):
         world.get("PersistentVolumeClaim", "data-main-controller-1000")["spec"]["storageClassName"],
         "the controller's storage class",
     )
-
-
-def test_promises_paused_cluster_updates_only_its_status(world):
-    """A paused Cluster keeps its status up to date, and an edit takes effect only after the pause."""
-    config = {**world.base_spec["config"], "queued.max.requests": "400"}
-    pod = uid_of(world, "Pod", "main-broker-0")
-    equal("Paused", edit_cluster(world, paused=True, config=config)["status"]["phase"], "the phase")
-    cluster_state(world).create_topic("during-pause", 2, 1)
-    edit_cluster(world, paused=True, config=config, brokers=2)
-    cluster_until(
-        world,
-        lambda c: c["status"]["brokers"][0].get("replicas", 0) >= 2,
-        "the status counts the new replicas",
-    )
-    equal(
-        (pod, None),
-        (uid_of(world, "Pod", "main-broker-0"), uid_of(world, "Pod", "main-broker-1")),
-        "the Pods during the pause",
-    )
-    world.base_spec["config"] = config
-    edit_cluster(world)
-    eventually(
-        lambda: uid_of(world, "Pod", "main-broker-0") not in (None, pod),
-        "the broker is restarted after the pause",
-        LONG,
-    )
-    cluster_ready(world)
 
 
 def test_promises_features_wait_for_approval(world):

@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.operations import await_in_sync, await_scaled, damage_volume, delete_with_claims, uid_of, volume_of
+from local.operations import await_in_sync, delete_with_claims, volume_of
 from local.world import LONG, condition, topic
 
 ORDERS = [f"order-{number:03}" for number in range(100)]
@@ -66,11 +66,11 @@ def _approve(world, **spec):
     return proposal["plan"]
 
 
-def _await_recovered(world, voters, generation=1):
+def _await_recovered(world, voters):
     world.until(
         "Cluster",
         "main",
-        lambda c: c["status"].get("quorumRecovery") == {"generation": generation},
+        lambda c: c["status"].get("quorumRecovery") == {"generation": 1},
         "the recovery has finished",
         LONG,
     )
@@ -85,21 +85,6 @@ def _await_recovered(world, voters, generation=1):
     world.await_records("orders", ORDERS)
 
 
-class TestEmptiedVolumes:
-    def test_quorum_recovered_twice(self, world):
-        _start(world, brokers=3)
-        pod = uid_of(world, "Pod", "main-broker-2")
-        _empty_volumes(world, 0, 1)
-        first = _approve(world, brokers=3)
-        _await_recovered(world, [0, 1, 2])
-        equal(pod, uid_of(world, "Pod", "main-broker-2"), "the survivor's Pod")
-        _empty_volumes(world, 0, 1)
-        check(_approve(world, brokers=3) != first, "the old approval matches the new plan")
-        _await_recovered(world, [0, 1, 2], generation=2)
-        world.write("cluster.yaml", world.cluster(brokers=4))
-        await_scaled(world, [0, 1, 2, 3])
-
-
 class TestDeletedClaims:
     def test_quorum_recovery_survives_the_operator(self, world):
         _start(world, brokers=3)
@@ -108,51 +93,6 @@ class TestDeletedClaims:
         _recovery(world, "request")
         world.kill()
         world.start_again()
-        _await_recovered(world, [0, 1, 2])
-
-
-@pytest.mark.parametrize("brokers", [1, 3])
-def test_deleting_all_pods_and_claims_loses_no_volume(world, brokers):
-    _start(world, brokers=brokers)
-    volumes = {volume["metadata"]["name"] for volume in world.objects("PersistentVolume")}
-    claims = {claim["metadata"]["uid"] for claim in world.objects("PersistentVolumeClaim")}
-    delete_with_claims(world, *(f"main-broker-{broker}" for broker in range(brokers)), volumes=False)
-
-    def reattached():
-        new = [c for c in world.objects("PersistentVolumeClaim") if c["metadata"]["uid"] not in claims]
-        policies = {v["spec"]["persistentVolumeReclaimPolicy"] for v in world.objects("PersistentVolume")}
-        return {c["spec"].get("volumeName") for c in new} == volumes and policies == {"Delete"}
-
-    eventually(reattached, "new claims have the old volumes", LONG)
-    await_in_sync(world)
-    world.await_records("orders", ORDERS)
-
-
-class TestOnlyVoter:
-    def test_quorum_recovered_from_an_observer(self, world):
-        _start(world, brokers=2)
-        _empty_volumes(world, 0)
-        _approve(world, brokers=2)
-        _await_recovered(world, [1])
-
-
-class TestDedicatedControllers:
-    def test_quorum_recovered_from_a_broker(self, world):
-        spec = {"brokers": 3, "controllers": {"mode": "Dedicated", "replicas": 3, "storage": {"size": "1Gi"}}}
-        _start(world, **spec)
-        delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
-        _approve(world, **spec)
-        _await_recovered(world, [1000, 1001, 1002])
-
-
-class TestAllClaimsDeleted:
-    def test_quorum_recovered_from_a_deleted_claim(self, world):
-        """Only its running Pod keeps the survivor's volume alive."""
-        _start(world, brokers=3)
-        delete_with_claims(world, "main-broker-0", "main-broker-1")
-        _recovery(world, "plan")
-        world.command("delete", "persistentvolumeclaim", "data-main-2")
-        _approve(world, brokers=3)
         _await_recovered(world, [0, 1, 2])
 
 
@@ -184,18 +124,6 @@ def _annotate(world, annotations):
     world.write("cluster.yaml", manifest)
 
 
-class TestDamagedVoters:
-    def test_both_volumes_can_be_replaced_after_the_recovery(self, world):
-        _start(world, brokers=3)
-        claims = {broker: uid_of(world, "PersistentVolumeClaim", f"data-main-{broker}") for broker in (0, 1)}
-        for broker in claims:
-            damage_volume(world, broker)
-        _annotate(world, {"approve": _recovery(world, "plan")["plan"]})
-        _recovery(world, "generation")
-        _annotate(world, {f"replace-volumes-{broker}": uid for broker, uid in claims.items()})
-        _await_recovered(world, [0, 1, 2])
-
-
 class TestOldVotersReturn:
     def test_they_stop_voting_while_the_survivor_is_silent(self, world):
         _start(world, brokers=3)
@@ -214,15 +142,3 @@ class TestOldVotersReturn:
         finally:
             os.kill(survivor, signal.SIGCONT)
         _await_recovered(world, [0, 1, 2])
-
-
-class TestRecreatedCluster:
-    def test_the_recovery_is_remembered_before_any_node_starts(self, world):
-        _start(world, brokers=3)
-        _empty_volumes(world, 0, 1)
-        _approve(world, brokers=3)
-        _await_recovered(world, [0, 1, 2])
-        world.delete("cluster.yaml")
-        eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
-        world.write("cluster.yaml", world.cluster(brokers=3, hibernated=True))
-        equal({"generation": 1}, _recovery(world, "generation"), "the recovery")

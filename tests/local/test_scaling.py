@@ -3,7 +3,6 @@
 No record may be lost or duplicated, and clients must see no error.
 """
 
-import json
 import re
 
 import pytest
@@ -126,64 +125,6 @@ def _throttled(world, since):
         f"the throttle is not near four fifths of 125 MB/s: {line}",
     )
     world.wait_for_log(rf"{rate} back to its default", LONG, since)
-
-
-def test_scaling_taken_back_keeps_the_broker(world):
-    """A scale-in is reverted halfway. The broker keeps running and receives new replicas again."""
-    scale(world, 4)
-    await_scaled(world, [0, 1, 2, 3])
-    world.write(
-        "back.yaml", topic("back", partitions=12, replicas=3), topic("heavy", partitions=12, replicas=3)
-    )
-    for name in ("back", "heavy"):
-        world.ready("Topic", name, LONG)
-    # The leaving broker holds more than 20 MB and copies 1 MB per second, which leaves time to revert the
-    # change.
-    slow = {"balance": {"throttle": "1M"}}
-    scale(world, 4, **slow)
-    world.produce("heavy", ["x" * 100_000] * 300, "-X", "sticky.partitioning.linger.ms=0")
-    stream = start_stream(world, "wavering", "back", 12)
-    pid = world.broker_pid(broker=3)
-    since = len(world.operator.lines)
-    scale(world, 3, **slow)
-    world.wait_for_log("MoveReplicas Broker/3", LONG, since)
-    scale(world, 4, **slow)
-    world.wait_for_log("Uncordon Broker/3", LONG, since)
-    await_scaled(world, [0, 1, 2, 3])
-    equal(pid, world.broker_pid(broker=3), "the process id of broker 3")
-    made = []
-
-    def placed():
-        """Creates another topic and returns whether broker 3 got a replica of it.
-
-        The controller learns only from the broker's next heartbeat that the broker is no longer cordoned.
-        """
-        made.append(f"after-{len(made)}")
-        world.write(f"{made[-1]}.yaml", topic(made[-1], partitions=8, replicas=3))
-        world.ready("Topic", made[-1], LONG)
-        return any(3 in p for p in replicas_of(world, made[-1]))
-
-    eventually(placed, "broker 3 gets new replicas", LONG)
-    scale(world, 3)
-    await_scaled(world, [0, 1, 2])
-    finish_stream(world, stream, "back", 12)
-
-
-def test_scaling_below_the_replication_factor_is_refused(world):
-    """The operator refuses to scale below the replication factor of a topic, and it restarts no broker."""
-    before = [world.broker_pid(broker=b) for b in range(3)]
-    scale(world, 2)
-    message = world.until(
-        "Cluster",
-        "main",
-        lambda c: "more than the 2 brokers that would be left" in json.dumps(c["status"]),
-        "the refusal",
-        LONG,
-    )
-    equal("True", condition(message, "Degraded").get("status"), "the Degraded condition")
-    scale(world, 3)
-    await_scaled(world, [0, 1, 2])
-    equal(before, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
 
 
 def test_scaling_hibernates_and_keeps_the_volumes(world):

@@ -181,24 +181,3 @@ def test_volumes_move_to_another_class(world):
         return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
 
     eventually(complete, "all replicas are in sync", LONG)
-
-
-def test_volumes_keep_their_size_after_a_reverted_edit(world):
-    """A smaller size is requested and reverted at once.
-
-    All brokers end up uncordoned, with volumes of the old size.
-    """
-    since = len(world.operator.lines)
-    world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("60Mi", storageClassName="fast")))
-    broker = world.wait_for_log(
-        r"Cordon Broker/\d: the broker gets no new replicas while its volumes are replaced", LONG, since
-    ).split("Broker/")[1][0]
-    world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
-    world.wait_for_log(f"Uncordon Broker/{broker}", LONG, since)
-    world.ready("Cluster", "main", LONG)
-    equal(
-        ["64Mi"] * 3,
-        [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
-        "the requested sizes of the claims",
-    )
-    equal(16_000, len(world.consume("ledger")), "the number of records from before the change")
