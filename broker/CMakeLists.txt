@@ -31,9 +31,10 @@ dohle_library(broker_command_line PROFILE broker_compact SRCS command_line.cc DE
 dohle_library(broker_process PROFILE broker_compact
   SRCS backup_command.cc broker_process.cc
   DEPS broker broker_command_line broker_container env_posix)
-dohle_program(dohle-broker PROFILE broker_compact
-  SRCS main.cc migrate_command.cc recover_command.cc storage_command.cc
+dohle_library(broker_commands PROFILE broker_compact
+  SRCS migrate_command.cc recover_command.cc storage_command.cc
   DEPS broker_migrate broker_process)
+dohle_program(dohle-broker PROFILE broker_compact SRCS main.cc DEPS broker_commands)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

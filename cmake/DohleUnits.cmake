@@ -4,8 +4,8 @@
 #
 # Each pattern is a regular expression for the whole name of a target, or for the path of a library's source without its
 # suffix. A source belongs to the first unit that matches, and gets that unit's profile. The sources without a unit are
-# compiled library by library, which is slower. A unit should have 250 to 600 KB of sources, because a larger one saves
-# little more and leaves cores idle.
+# compiled library by library, which is slower. A unit should have 250 to 600 KB of sources, or up to 900 KB without
+# optimisation, because a larger one saves little more and leaves cores idle.
 
 # Only the sources that are hot in the broker's profile, cmake/broker.proftext, are optimised for speed.
 dohle_unit(foundation common
@@ -24,7 +24,8 @@ dohle_unit(data_path broker
 # These sources run rarely, so they are not optimised. They precede the units of their neighbours.
 dohle_unit(administration broker_unoptimised
   "broker_(admin_handlers|archive_refill|archive_restore_control|authentication|client_metrics|dynamic_config)"
-  "broker/coordinator/streams/.*")
+  broker "broker_(client_security|command_line|commands|config|container|format|migrate|process|startup)"
+  "broker_(share_coordinator|share_persister|share_state_client|tls)" "broker/coordinator/streams/.*")
 
 # These sources are optimised for size, which compiles faster. Without any optimisation, they would slow down the
 # simulations. The first two units of the operator also supply the optimised JSON templates to the rest of it.
@@ -33,28 +34,27 @@ dohle_unit(clients compact
   "object_store_(keys|url)" recovery regex sasl tls)
 dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
 dohle_unit(coordinators compact
-  "broker_(assignors|coordinator|share_coordinator|share_delivery|share_persister|transaction_coordinator)")
+  "broker_(assignors|coordinator|share_delivery|transaction_coordinator)")
 dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
 dohle_unit(archive broker_compact "broker_archive_.*")
 dohle_unit(server broker_compact
-  "broker_(adapters|handlers|monitoring|network|node|participant|quotas|share_fetch|share_state_client|tls)")
+  "broker_(adapters|handlers|monitoring|network|node|participant|quotas|share_fetch)")
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
 dohle_unit(api_store operator operator_local reconcile_balancing)
 
 # These sources run rarely or mostly wait for the network, so they are not optimised.
 dohle_unit(external_services operator_unoptimised kerberos oauth object_store_open)
-dohle_unit(startup broker_unoptimised broker "broker_(client_security|command_line|config|container|format|migrate|process|startup)")
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
   operator "operator_(command_line|console|metering)")
 dohle_unit(reconcile_nodes operator_unoptimised "reconcile_.*")
 dohle_unit(rest_client operator_unoptimised k8s_rest "operator_(commands|local_api|local_mode)")
-dohle_unit(cluster_commands operator_unoptimised "cli_(kubernetes|local|plugin|ui)" operator_strimzi)
-dohle_unit(kafka_commands operator_unoptimised "cli_.*")
+dohle_unit(tool operator_unoptimised "cli_.*" operator_strimzi)
 
 dohle_unit(simulated_world common env_sim object_store_sim broker_raft_sim)
 dohle_unit(simulated_clients broker_compact "sim_.*")
 dohle_unit(operator_fixtures operator "operator_.*_fixture")
+dohle_unit(simulated_product operator_unoptimised "product_.*")
 
 dohle_test_unit(storage common_test "broker_(archive_chunk|raft|raft_simulation|storage)_test")
 dohle_test_unit(coordinators common_test

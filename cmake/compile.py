@@ -84,7 +84,7 @@ class Source:
             elif "" in namespaces or line.startswith(("static ", "constexpr ", "const ")):
                 name = _declared_name(line)
                 # A name in capitals is a macro such as TEST, and a qualified name is a member of a class.
-                if name and not name.isupper() and not re.match(rf"[^(=]*\w::{name}\(", line):
+                if name and not name.isupper() and not re.match(rf"[^(=]*\w::{name}[(\[]", line):
                     self.private.add(name)
                 # Argument-dependent lookup finds a function outside an anonymous namespace from anywhere.
                 if "" not in namespaces and "(" in line.partition("=")[0]:

@@ -7,7 +7,6 @@
 namespace dohle::local {
 namespace {
 
-using nlohmann::json;
 constexpr const char* kPayload = "dohle.dev/field-faults";
 
 std::string Text(const AdmissionError& error) {
@@ -19,7 +18,7 @@ std::string Text(const AdmissionError& error) {
 Status StatusOf(const std::vector<AdmissionError>& errors) {
   if (errors.empty()) return OkStatus();
   std::string message;
-  json payload = json::array();
+  nlohmann::json payload = nlohmann::json::array();
   for (const AdmissionError& error : errors) {
     if (payload.size() == kMaxAdmissionErrors) break;
     if (!message.empty()) message += ", ";
@@ -29,7 +28,7 @@ Status StatusOf(const std::vector<AdmissionError>& errors) {
   if (errors.size() > kMaxAdmissionErrors)
     message += fmt::format(", and {} more", errors.size() - kMaxAdmissionErrors);
   Status status(StatusCode::kInvalidArgument, errors.size() == 1 ? message : "[" + message + "]");
-  const std::string text = payload.dump(-1, ' ', false, json::error_handler_t::replace);
+  const std::string text = payload.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   // Construct the Cord from a view. Clang mangles the constructor from std::string differently from GCC,
   // which built Abseil.
   status.SetPayload(kPayload, absl::Cord(absl::string_view(text.data(), text.size())));
@@ -40,9 +39,10 @@ std::vector<AdmissionError> AdmissionErrorsOf(const Status& status) {
   std::vector<AdmissionError> errors;
   const auto payload = status.GetPayload(kPayload);
   if (!payload.has_value()) return errors;
-  const json list = json::parse(std::string(*payload), nullptr, false);
+  const nlohmann::json list = nlohmann::json::parse(std::string(*payload), nullptr, false);
   if (!list.is_array()) return errors;
-  for (const json& item : list) errors.push_back({item[0].get<std::string>(), item[1].get<std::string>()});
+  for (const nlohmann::json& item : list)
+    errors.push_back({item[0].get<std::string>(), item[1].get<std::string>()});
   return errors;
 }
 

@@ -36,7 +36,7 @@ def test_program_is_linked_with_protections(program):
     )
 
 
-@pytest.mark.parametrize("unit", ["foundation", "data_path", "server", "resources", "kafka_commands"])
+@pytest.mark.parametrize("unit", ["foundation", "data_path", "server", "resources", "tool"])
 def test_own_code_is_compiled_with_protections(unit):
     """Looks at Dohle's own libraries, because the system's static libraries add the same symbols to any
     program.

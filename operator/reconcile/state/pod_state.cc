@@ -126,7 +126,7 @@ void ReadContainer(const Json& container, PodState& state) {
 }
 
 // Prefers the recorded image, because an admission webhook may have redirected the Pod's image to a mirror.
-std::string RequestedImage(const k8s::ObjectMeta& meta, std::string image) {
+std::string AnnotatedImage(const k8s::ObjectMeta& meta, std::string image) {
   const Json record = k8s::ReadJson(meta.Annotation(resources::kPodSettingsAnnotation));
   return record.is_object() ? FindString(record, "image", image) : image;
 }
@@ -163,7 +163,7 @@ PodState Read(const OwnedObject& pod) {
   std::string memory_limit;
   for (const Json& container : k8s::FindList(body, "spec.containers")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;
-    state.image = RequestedImage(pod.meta, FindString(container, "image"));
+    state.image = AnnotatedImage(pod.meta, FindString(container, "image"));
     memory_limit = FindString(container, "resources.limits.memory");
     const Json& ports = k8s::FindList(container, "ports");
     state.controller = std::any_of(ports.begin(), ports.end(),
