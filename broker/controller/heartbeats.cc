@@ -180,7 +180,7 @@ bool IsDispensable(const DecisionContext& context, NodeId broker) {
   const auto remains = [&](NodeId id) { return id != broker && context.image.cluster.IsActive(id); };
   return VisitPartitions(context, has_replica, [&](const PartitionView& partition) {
     const PartitionRegistration& state = partition.state;
-    // The followers of a lossy leader may have left the ISR, and catch up once it has gone. Under another leader,
+    // The followers of a lossy leader may have left the ISR, and catch up after its fencing. Under another leader,
     // they lag for their own reasons, and may never catch up.
     const Replicas& successors = state.leader == broker ? state.replicas : state.isr;
     return (std::ranges::any_of(state.isr, remains) || std::ranges::any_of(state.elr, remains)) &&

@@ -31,7 +31,7 @@ std::vector<MetadataAmount> MeasureMetadata(const metadata::MetadataImage& image
 // which is only open to clients that have added little: at most 1/32 of the reserve that remains.
 //
 // The metadata does not name its creators, so this class counts the additions that one controller process has accepted.
-// What a client has taken of a reserve is also stored as a hidden setting, so that the next controller does not grant
+// A client's use of a reserve is also stored as a hidden setting, so that the next controller does not grant
 // it again. Those settings exist only while the limit is exceeded. The class is not thread-safe.
 class MetadataLimits {
  public:

@@ -1,5 +1,5 @@
 // Attaches a typed cause to a Status, so that a caller never has to recognise an error by its text. The status code
-// says how to react in general, and the cause identifies the few errors that some caller treats specially. The
+// determines the general reaction, and the cause identifies the few errors that some caller treats specially. The
 // functions are pure.
 #pragma once
 
@@ -31,7 +31,7 @@ enum class ErrorCause : int16_t {
   kNamesAction,           // The message of the tool already names the action that has failed.
 };
 
-// Returns `status` with `cause` in place of any earlier cause. An OK status stays unchanged.
+// Returns `status` with `cause` instead of any earlier cause. An OK status stays unchanged.
 Status WithCause(Status status, ErrorCause cause);
 // Returns kOther if `status` is OK or has no cause.
 ErrorCause CauseOf(const Status& status);

@@ -27,7 +27,7 @@ using Variables = std::map<std::string, std::string, std::less<>>;
 
 struct Url;
 
-// What the process provides to every store that it opens.
+// Holds the services that the process provides to every store that it opens.
 struct Platform {
   // The result of env::EnvironmentVariables(), in which the platforms announce a workload identity.
   Variables environment;

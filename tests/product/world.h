@@ -1,5 +1,5 @@
 // World is the whole product in one deterministic simulation: the operator, an API server, Nodes that run the
-// Pods, real brokers and a bucket. It offers what a user of Kubernetes has, and what an accident does.
+// Pods, real brokers and a bucket. It offers a Kubernetes user's operations, and it injects faults.
 //
 // The operator has its default options. The Nodes are node-0 to node-8, and node-N is in the zone zone-a, zone-b
 // or zone-c for N modulo 3. The default StorageClass "standard" has volumes that can move within their zone, and
@@ -60,7 +60,7 @@ enum class FaultKind {
   kRestartOperator,  // restart-operator: Kills the operator. The next one must wait for the Lease.
 
   // These faults last until they are ended.
-  kPowerCut,  // power-cut NODE: The volumes may lose what was not synced. The Node boots when the fault ends.
+  kPowerCut,     // power-cut NODE: The volumes may lose unsynced data. The Node boots when the fault ends.
   kStopKubelet,  // stop-kubelet NODE: Suspends the kubelet, while its containers keep running.
   kFreeze,       // freeze POD: Suspends the process. The fault also ends when the process is killed.
   kFullDisk,  // full-disk VOLUME [PERCENT]: Fills the volume up to PERCENT, by default 100, of its current size.

@@ -34,7 +34,7 @@ class PassState {
     kBackingOff,
     kClosed,
   };
-  // What the worker must do before it may plan.
+  // Names the step that the worker must take before it may plan.
   enum class Sync : uint8_t {
     kNone,
     kForgetUploads,  // Make the replica forget that its records are archived.

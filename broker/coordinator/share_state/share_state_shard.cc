@@ -45,9 +45,9 @@ size_t VersionBytes(const share::SharePartitionKey& key, const StoredShareState*
   return 384 + key.group_id.size() + BatchBytes(stored);
 }
 
-// Returns true if `client` may hold `bytes` for the batches of a state, in place of `charge`. The batches that were
+// Returns true if `client` may hold `bytes` for the batches of a state, instead of `charge`. The batches that were
 // loaded from the log belong to no client, so a client gets a new share after each failover. The second half of the
-// memory is therefore open only to clients that hold little of what remains.
+// memory is therefore open only to clients that hold little of the free memory.
 bool LeavesRoomForOthers(const GroupBudget& budget, const ClientCharge& charge, const std::string& client,
                          size_t bytes) {
   const size_t used = budget.used() - charge.amount() + bytes;

@@ -7,7 +7,7 @@
 // removals during a rebuild. A leader tries once to hand over the leadership. If it still leads, an in-sync follower
 // takes the leader's part in its rebuild.
 //
-// A replica that needs a rebuild is never a source. If no other one exists, nothing tells the deleted records from the
+// A replica that needs a rebuild is never a source. If no other one exists, nothing separates the deleted records from the
 // live ones, and the leader withholds both until unclean.leader.election.enable lets it keep its log.
 //
 // A rebuild never truncates the log, and needs free space for one segment. Each old segment stays until its

@@ -3,7 +3,7 @@
 //  1. An acknowledged record is served as long as an intact copy exists on a volume or in the bucket, and every group
 //     receives it. Deleted and aborted records never return.
 //  2. Without a fault, no client fails, skips a record, or pauses for longer than kMaxPauseMs.
-//  3. If clients cannot work or records were lost, the status says so in time. The published lag is the true lag.
+//  3. If clients cannot work or records were lost, the status reports it in time. The published lag is the true lag.
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.
 //
 // Only a fault can excuse a loss, so the first promise also covers the actions of the operator and the administrator.
