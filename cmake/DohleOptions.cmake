@@ -31,6 +31,8 @@ add_library(dohle_options INTERFACE)
 target_include_directories(dohle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
 target_compile_options(dohle_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wno-missing-field-initializers -fno-omit-frame-pointer)
+# Only Clang checks the annotations of lib/base/mutex.h.
+target_compile_options(dohle_options INTERFACE $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 # std::stable_sort in libstdc++ 12 calls a function that the same library has deprecated.
 target_compile_options(dohle_options INTERFACE -Wno-deprecated-declarations)
 if(DOHLE_WERROR)

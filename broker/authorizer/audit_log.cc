@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <mutex>
 #include <utility>
 #include <vector>
 
 #include "lib/base/client_budget.h"
+#include "lib/base/mutex.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/principal.h"
 
@@ -65,7 +65,7 @@ struct AuditLog::Queue {
     for (;;) {
       Lines taken;
       {
-        const std::lock_guard<std::mutex> lock(mutex);
+        const MutexLock lock(mutex);
         taken.swap(lines);
         queued_bytes = 0;
         draining = !taken.empty();
@@ -79,8 +79,8 @@ struct AuditLog::Queue {
     }
   }
 
-  // Counts a denial, and returns whether it may be written. The caller holds the lock.
-  bool AdmitDenial(const Identity& client, env::MonotonicTime now) {
+  // Counts a denial, and returns whether it may be written.
+  bool AdmitDenial(const Identity& client, env::MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     if (!denials || now >= denials_end) {
       denials.emplace(size_t{kMaxDenialLinesPerMinute}, size_t{kMaxDenialLinesPerClientAndMinute});
       denials_end = now + absl::Minutes(1);
@@ -91,12 +91,13 @@ struct AuditLog::Queue {
 
   const Sink sink;
   std::atomic<int64_t> unreported_drops{0};
-  std::mutex mutex;                     // Guards the following members.
-  std::optional<ClientBudget> denials;  // It counts the lines of the minute before `denials_end`.
-  env::MonotonicTime denials_end;
-  Lines lines;
-  size_t queued_bytes = 0;
-  bool draining = false;
+  Mutex mutex;
+  std::optional<ClientBudget> denials
+      ABSL_GUARDED_BY(mutex);  // It counts the lines of the minute before `denials_end`.
+  env::MonotonicTime denials_end ABSL_GUARDED_BY(mutex);
+  Lines lines ABSL_GUARDED_BY(mutex);
+  size_t queued_bytes ABSL_GUARDED_BY(mutex) = 0;
+  bool draining ABSL_GUARDED_BY(mutex) = false;
 };
 
 AuditLog::AuditLog(env::BlockingPool& pool, const env::Clock& clock, Sink sink,
@@ -114,18 +115,18 @@ void AuditLog::CountDropped() {
 void AuditLog::Write(AuditLevel level, const Identity& client, absl::FunctionRef<std::string()> format) {
   const bool denial = level == AuditLevel::kInfo;
   const env::MonotonicTime now = clock_.Now();
-  std::unique_lock<std::mutex> lock(queue_->mutex);
+  MutexLock lock(queue_->mutex);
   // Half of the queue is reserved for denials, so that allowed operations cannot displace them.
   const size_t max_bytes = denial ? kMaxQueuedAuditBytes : kMaxQueuedAuditBytes / 2;
   const bool admitted = queue_->queued_bytes < max_bytes && (!denial || queue_->AdmitDenial(client, now));
-  lock.unlock();
+  lock.Unlock();
   if (!admitted) return CountDropped();
   std::string line = format();
-  lock.lock();
+  lock.Lock();
   queue_->queued_bytes += line.size();
   queue_->lines.emplace_back(denial ? log::Level::kInfo : log::Level::kDebug, std::move(line));
   const bool was_draining = std::exchange(queue_->draining, true);
-  lock.unlock();
+  lock.Unlock();
   if (!was_draining) pool_.Submit([queue = queue_] { queue->Drain(); });
 }
 

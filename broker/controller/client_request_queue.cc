@@ -7,7 +7,7 @@
 namespace dohle::controller {
 
 ClientRequestQueue::Ticket::Ticket(std::shared_ptr<ClientRequestQueue> queue) : queue_(std::move(queue)) {
-  const std::lock_guard<std::mutex> lock(queue_->mutex_);
+  const MutexLock lock(queue_->mutex_);
   position_ = queue_->turns_.insert(queue_->turns_.end(), turn_);
   if (queue_->turns_.size() == 1) turn_->Set(true);
 }
@@ -17,7 +17,7 @@ void ClientRequestQueue::Ticket::Release() {
   if (queue == nullptr) return;
   std::shared_ptr<Turn> next;
   {
-    const std::lock_guard<std::mutex> lock(queue->mutex_);
+    const MutexLock lock(queue->mutex_);
     DOHLE_CHECK(*position_ == turn_);
     const bool was_first = position_ == queue->turns_.begin();
     queue->turns_.erase(position_);

@@ -11,8 +11,8 @@
 
 #include <list>
 #include <memory>
-#include <mutex>
 
+#include "lib/base/mutex.h"
 #include "lib/env/one_shot.h"
 
 namespace dohle::controller {
@@ -43,8 +43,8 @@ class ClientRequestQueue {
   };
 
  private:
-  std::mutex mutex_;
-  Turns turns_;  // The first entry belongs to the request that is being served.
+  Mutex mutex_;
+  Turns turns_ ABSL_GUARDED_BY(mutex_);  // The first entry belongs to the request that is being served.
 };
 
 }  // namespace dohle::controller

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string_view>
 
 #include "broker/metadata/delta.h"
+#include "lib/base/mutex.h"
 #include "lib/env/task.h"
 
 namespace dohle::metadata {
@@ -18,17 +18,17 @@ class Published {
   Published() : value_(std::make_shared<const T>()) {}
 
   std::shared_ptr<const T> Current() const {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     return value_;
   }
   void Set(std::shared_ptr<const T> value) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     value_.swap(value);
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::shared_ptr<const T> value_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const T> value_ ABSL_GUARDED_BY(mutex_);
 };
 
 using MetadataCache = Published<MetadataImage>;

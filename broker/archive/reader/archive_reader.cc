@@ -7,6 +7,7 @@
 #include "broker/archive/reader/chunk_access.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/mutex.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/memory_file.h"
 #include "lib/env/with_timeout.h"
@@ -48,7 +49,7 @@ class ArchiveReader::Core {
 
   // Keeps the counters of a topic for as long as one of its logs is open.
   void CountOpenLogs(TopicId topic, int change) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     topics_[topic].open_logs += change;
     DOHLE_CHECK(topics_[topic].open_logs >= 0);
     if (topics_[topic].open_logs == 0) topics_.erase(topic);
@@ -139,7 +140,7 @@ class ArchiveReader::Core {
     ReaderStats stats;
     stats.cache_bytes = cache_.size_bytes();
     stats.quota_waits = cache_.quota().waits();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     static_cast<ReadCounts&>(stats) = total_;
     for (const auto& [id, topic] : topics_) stats.topics.emplace(id, topic.counts);
     if (clock_.WallTimeMs() - last_error_time_ms_ < kLastErrorLifetimeMs) stats.last_error = last_error_;
@@ -214,7 +215,7 @@ class ArchiveReader::Core {
   Status BeginLoad(const PartitionId& partition, const RemoteReadPlan& plan,
                    const std::shared_ptr<env::OneShot<bool>>& ready) {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       Cursor* cursor = CursorAt({partition, plan.options.offset}, plan.client, /*eighths=*/8);
       if (cursor == nullptr) return UnavailableError("Too many consumers are waiting for remote records.");
       if (!cursor->failure.ok() && clock_.Now() - cursor->changed_at < kRetryPause) return cursor->failure;
@@ -231,7 +232,7 @@ class ArchiveReader::Core {
     const Position position{partition, plan.options.offset};
     const StatusOr<DownloadedBatches> loaded =
         co_await Download(partition, std::move(plan), /*consume=*/false);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     Cursor& cursor = cursors_.at(position);
     DOHLE_CHECK(cursor.loading);
     cursor.loading = false;
@@ -251,7 +252,7 @@ class ArchiveReader::Core {
     ClearError(position, located.end_offset);
     uint64_t earlier_bytes = 0;
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (const auto found = cursors_.find(position); found != cursors_.end()) {
         earlier_bytes = found->second.consumed_bytes;
         if (found->second.IdleFor(clock_.Now()) >= kIdleTime)
@@ -269,8 +270,9 @@ class ArchiveReader::Core {
   }
 
   // Returns the cursor at `position`, or null if creating it would fill more than `eighths` of the limit or of the
-  // client's share. The caller holds the mutex.
-  Cursor* CursorAt(const Position& position, std::string_view client, size_t eighths) {
+  // client's share.
+  Cursor* CursorAt(const Position& position, std::string_view client, size_t eighths)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const env::MonotonicTime now = clock_.Now();
     if (now - pruned_at_ >= kIdleTime) {
       pruned_at_ = now;
@@ -288,7 +290,7 @@ class ArchiveReader::Core {
 
   // Returns how many unread bytes each reader may have, so that the active readers together fill half of the cache.
   uint64_t FairShare() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const size_t active = std::max(cursors_.size(), idle_cursors_ + 1) - idle_cursors_;
     return std::min(kMaxWindowBytes, cache_bytes_ / 2 / active);
   }
@@ -311,7 +313,7 @@ class ArchiveReader::Core {
       counts.fetched_bytes += added.fetched_bytes;
       counts.errors += added.errors;
     };
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     add_to(total_);
     if (const auto topic = topics_.find(partition.topic_id); topic != topics_.end())
       add_to(topic->second.counts);
@@ -326,7 +328,7 @@ class ArchiveReader::Core {
                     position.first.index.value(), ToString(position.first.topic_id), Message(failure));
     log::LimitedWarning("archive", "{}", message);
     Count(position.first, {.errors = 1});
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     last_error_ = Status(failure.code(), message);
     last_error_position_ = position;
     last_error_time_ms_ = clock_.WallTimeMs();
@@ -334,7 +336,7 @@ class ArchiveReader::Core {
   }
 
   void ClearError(const Position& from, Offset end) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (from <= last_error_position_ && last_error_position_ < Position(from.first, end))
       last_error_ = OkStatus();
   }
@@ -350,16 +352,16 @@ class ArchiveReader::Core {
   std::atomic<bool> stopped_ = false;
   env::RunningTasks running_;
 
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   ClientBudget cursor_budget_{kMaxCursors, kMaxCursors / 8 * 7};
-  std::map<Position, Cursor> cursors_;
-  env::MonotonicTime pruned_at_;
-  size_t idle_cursors_ = 0;  // They were counted at that time.
-  ReadCounts total_;
-  std::map<TopicId, Topic> topics_;
-  Status last_error_;
-  Position last_error_position_;  // Its offset is kNoOffset after a search.
-  int64_t last_error_time_ms_ = -1;
+  std::map<Position, Cursor> cursors_ ABSL_GUARDED_BY(mutex_);
+  env::MonotonicTime pruned_at_ ABSL_GUARDED_BY(mutex_);
+  size_t idle_cursors_ ABSL_GUARDED_BY(mutex_) = 0;  // They were counted at that time.
+  ReadCounts total_ ABSL_GUARDED_BY(mutex_);
+  std::map<TopicId, Topic> topics_ ABSL_GUARDED_BY(mutex_);
+  Status last_error_ ABSL_GUARDED_BY(mutex_);
+  Position last_error_position_ ABSL_GUARDED_BY(mutex_);  // Its offset is kNoOffset after a search.
+  int64_t last_error_time_ms_ ABSL_GUARDED_BY(mutex_) = -1;
 };
 
 class ArchiveReader::PartitionLog : public storage::RemoteLog {

@@ -99,13 +99,13 @@ DownloadCache::~DownloadCache() {
 
 DownloadCache::Part DownloadCache::Footer(const PartitionId& partition, const Chunk& chunk, bool download,
                                           std::string_view client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return FindFooter(partition, chunk, download ? Need::kNow : Need::kIfCached, client);
 }
 
 DownloadCache::Part DownloadCache::Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index,
                                           uint64_t download_bytes, std::string_view client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return FindBlocks(chunk, footer, index, download_bytes, download_bytes > 0 ? Need::kNow : Need::kIfCached,
                     client);
 }
@@ -114,12 +114,12 @@ env::Task<Status> DownloadCache::Wait(Part part, absl::Duration timeout) {
   Entry& entry = static_cast<Entry&>(*part);
   const auto done = std::make_shared<env::OneShot<bool>>();
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     entry.waiting.Add(done);
     if (entry.stage > kLoading) entry.waiting.NotifyAll();
   }
   co_await done->WaitFor(timeout);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (entry.ready || !entry.failure.ok()) co_return entry.failure;
   if (entry.stage != kLoading)
     co_return absl::ResourceExhaustedError(
@@ -130,14 +130,14 @@ env::Task<Status> DownloadCache::Wait(Part part, absl::Duration timeout) {
 
 void DownloadCache::Release(const Part& part) {
   Entry& entry = static_cast<Entry&>(*part);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (entry.stage != kRemoved) Move(entry, kSpare);
   if (!stages_[kQueued].empty()) changed_.Notify();
 }
 
 void DownloadCache::ReadAhead(const PartitionId& partition, const ArchivedLog& log, Offset offset, Offset end,
                               uint64_t window_bytes) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   uint64_t covered_bytes = 0;
   for (int parts = 0; parts < kMaxPartsAhead && covered_bytes < window_bytes && offset < end; ++parts) {
     const Chunk* chunk = log.Find(offset);
@@ -159,13 +159,13 @@ void DownloadCache::ReadAhead(const PartitionId& partition, const ArchivedLog& l
 }
 
 uint64_t DownloadCache::size_bytes() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return used_bytes();
 }
 
 env::Task<void> DownloadCache::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     throttle_.Stop();
     while (!entries_.empty()) Move(*entries_.begin()->second, kRemoved);
     DOHLE_CHECK(used_bytes() == 0);
@@ -180,7 +180,7 @@ env::Task<void> DownloadCache::Dispatch(env::RunningTasks::Hold) {
     std::shared_ptr<Entry> next;
     bool has_queue = false;
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       Expire();
       dispatching_ = !entries_.empty();
       if (!dispatching_) co_return;
@@ -216,7 +216,7 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
       status = MakeStatus(status.code(), "The object {} is unusable, because {}.", key, Message(status));
   }
   if (IndicatesUnusableObject(status)) catalog_.Suspect({entry->chunk.sequence, entry->chunk.nonce});
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (entry->stage == kRemoved) co_return;
   DOHLE_CHECK(entry->stage == kLoading && !entry->ready);
   // The blocks before a damaged one stay readable. The reader that needs the damaged one downloads it again.
@@ -325,6 +325,7 @@ void DownloadCache::Move(Entry& entry, Stage stage) {
 
 void DownloadCache::Expire() {
   const auto expire = [this, now = clock_.Now()](Stage from, absl::Duration time, Stage to) {
+    mutex_.AssertHeld();
     while (!stages_[from].empty() && now - stages_[from].front()->since >= time)
       Move(*stages_[from].front(), to);
   };
@@ -335,7 +336,10 @@ void DownloadCache::Expire() {
 }
 
 bool DownloadCache::MakeRoom(const Entry& entry) {
-  const auto fits = [&] { return used_bytes() + entry.charge() <= capacity_bytes_; };
+  const auto fits = [&] {
+    mutex_.AssertHeld();
+    return used_bytes() + entry.charge() <= capacity_bytes_;
+  };
   for (const Stage stage : {kSpare, kOverdue}) {
     for (auto next = stages_[stage].begin(); next != stages_[stage].end() && !fits();) {
       Entry& victim = **next++;

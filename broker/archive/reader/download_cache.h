@@ -12,7 +12,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <tuple>
 
 #include "broker/archive/catalog/catalog_client.h"
@@ -20,6 +19,7 @@
 #include "broker/archive/reader/reader_options.h"
 #include "broker/archive/reader/transfer_quota.h"
 #include "lib/base/client_budget.h"
+#include "lib/base/mutex.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/env.h"
 #include "lib/env/running_tasks.h"
@@ -99,20 +99,21 @@ class DownloadCache {
   env::Task<void> Dispatch(env::RunningTasks::Hold);
   env::Task<void> Load(std::shared_ptr<Entry> entry, env::RunningTasks::Hold);
 
-  // The remaining methods require the mutex.
   std::shared_ptr<Entry> FindFooter(const PartitionId& partition, const Chunk& chunk, Need need,
-                                    std::string_view client);
+                                    std::string_view client) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::shared_ptr<Entry> FindBlocks(const Chunk& chunk, const ChunkFooter& footer, size_t index,
-                                    uint64_t download_bytes, Need need, std::string_view client);
-  std::shared_ptr<Entry> Renew(std::shared_ptr<Entry> entry);
-  std::shared_ptr<Entry> Enqueue(std::shared_ptr<Entry> entry, Need need, std::string_view client);
+                                    uint64_t download_bytes, Need need, std::string_view client)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::shared_ptr<Entry> Renew(std::shared_ptr<Entry> entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::shared_ptr<Entry> Enqueue(std::shared_ptr<Entry> entry, Need need, std::string_view client)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns the entry whose download is next. The queue must not be empty.
-  Entry& NextInQueue() const;
+  Entry& NextInQueue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Moving an entry to kRemoved can destroy it.
-  void Move(Entry& entry, Stage stage);
-  void Expire();
-  bool MakeRoom(const Entry& entry);
-  uint64_t used_bytes() const { return footer_bytes_ + record_bytes_; }
+  void Move(Entry& entry, Stage stage) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Expire() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool MakeRoom(const Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  uint64_t used_bytes() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return footer_bytes_ + record_bytes_; }
 
   const env::Clock& clock_;
   env::Executor& executor_;
@@ -125,16 +126,17 @@ class DownloadCache {
   env::AutoResetEvent changed_;
   env::RunningTasks running_;
 
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   ClientBudget queue_places_;
-  std::string last_client_;  // The client of the download that has started last.
-  std::map<Key, std::shared_ptr<Entry>> entries_;
-  std::array<std::list<Entry*>, kRemoved> stages_;  // The oldest entry of a stage comes first.
-  std::array<uint64_t, kRemoved> stage_bytes_{};
+  std::string last_client_ ABSL_GUARDED_BY(mutex_);  // The client of the download that has started last.
+  std::map<Key, std::shared_ptr<Entry>> entries_ ABSL_GUARDED_BY(mutex_);
+  std::array<std::list<Entry*>, kRemoved> stages_
+      ABSL_GUARDED_BY(mutex_);  // The oldest entry of a stage comes first.
+  std::array<uint64_t, kRemoved> stage_bytes_ ABSL_GUARDED_BY(mutex_){};
   // These two count all entries that have left the queue.
-  uint64_t footer_bytes_ = 0;
-  uint64_t record_bytes_ = 0;
-  bool dispatching_ = false;
+  uint64_t footer_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t record_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool dispatching_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace dohle::archive

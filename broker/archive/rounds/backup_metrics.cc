@@ -8,25 +8,25 @@
 namespace dohle::archive {
 
 void BackupMetrics::Update(const RoundStatus& status) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   status_.problem = status.problem;
   if (status.period) status_.period = status.period;
 }
 
 void BackupMetrics::CountPause(absl::Duration duration, bool expired) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++pauses_;
   expired_pauses_ += expired;
   paused_ += duration;
 }
 
 void BackupMetrics::Write(const CatalogClient& client, metrics::Exposition& out) const {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   server::WriteMetric(out, "dohle_backup_pauses_total", pauses_);
   server::WriteMetric(out, "dohle_backup_expired_pauses_total", expired_pauses_);
   server::WriteMetric(out, "dohle_backup_pause_seconds_total", absl::ToDoubleSeconds(paused_));
   const RoundStatus status = status_;
-  lock.unlock();
+  lock.Unlock();
 
   if (status.period) {
     const auto write = [&](std::string_view name, const PointSummary& point) {

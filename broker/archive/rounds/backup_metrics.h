@@ -1,12 +1,11 @@
 // Publishes a broker's view of the backup. The class is thread-safe.
 #pragma once
 
-#include <mutex>
-
 #include "absl/time/time.h"
 #include "broker/archive/catalog/catalog_client.h"
 #include "broker/archive/rounds/round_messages.h"
 #include "lib/base/metrics.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::archive {
 
@@ -19,11 +18,11 @@ class BackupMetrics {
   void Write(const CatalogClient& client, metrics::Exposition& out) const;
 
  private:
-  mutable std::mutex mutex_;
-  RoundStatus status_;
-  int64_t pauses_ = 0;
-  int64_t expired_pauses_ = 0;
-  absl::Duration paused_;
+  mutable Mutex mutex_;
+  RoundStatus status_ ABSL_GUARDED_BY(mutex_);
+  int64_t pauses_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t expired_pauses_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Duration paused_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::archive

@@ -105,7 +105,7 @@ void WriteProblems(const std::vector<TieringProblem>& problems, bool health_know
 }  // namespace
 
 void TieringMetrics::Set(const PartitionId& id, PartitionReport report) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto& stored = topics_[id.topic_id].reports[id.index];
   partitions_missing_records_ +=
       (report.missing_records > 0) - (stored != nullptr && stored->missing_records > 0);
@@ -113,7 +113,7 @@ void TieringMetrics::Set(const PartitionId& id, PartitionReport report) {
 }
 
 void TieringMetrics::Remove(const PartitionId& id) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto& reports = topics_[id.topic_id].reports;
   if (const auto removed = reports.extract(id.index))
     partitions_missing_records_ -= removed.mapped()->missing_records > 0;
@@ -121,25 +121,25 @@ void TieringMetrics::Remove(const PartitionId& id) {
 }
 
 void TieringMetrics::SetRefillProblem(std::optional<TieringProblem> problem) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   refill_problem_ = std::move(problem);
 }
 
 void TieringMetrics::Count(const TopicId& topic, int64_t TieringCounts::* counter, int64_t amount) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   total_.*counter += amount;
   if (const auto found = topics_.find(topic); found != topics_.end()) found->second.counts.*counter += amount;
 }
 
 bool TieringMetrics::records_missing() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   DOHLE_CHECK(partitions_missing_records_ >= 0);
   return partitions_missing_records_ > 0;
 }
 
 void TieringMetrics::IncludeArchive(replica::PartitionSummary& summary) const {
   if (!summary.leader || summary.log_start_offset == summary.local_start_offset) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto topic = topics_.find(summary.topic_id);
   if (topic == topics_.end()) return;
   const auto report = topic->second.reports.find(summary.partition.partition);
@@ -149,7 +149,7 @@ void TieringMetrics::IncludeArchive(replica::PartitionSummary& summary) const {
 void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& reads, env::MonotonicTime now,
                            Exposition& out) {
   const ArchiveHealth health = catalog.Health();
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   health_unknown_since_ = health.problem == ArchiveProblem::kUnknown
                               ? std::optional(health_unknown_since_.value_or(now))
                               : std::nullopt;
@@ -167,7 +167,7 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
   // It comes first, because it adds the unavailable partitions to the message of its cause.
   std::vector<TieringProblem> problems;
   if (refill_problem_) problems.push_back(*refill_problem_);
-  lock.unlock();
+  lock.Unlock();
 
   const Reports& reports = rows.front().reports;
   WriteTopicCounters(rows, out);

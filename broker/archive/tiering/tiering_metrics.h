@@ -4,7 +4,6 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
@@ -13,6 +12,7 @@
 #include "broker/archive/tiering/planner.h"
 #include "broker/archive/tiering/problem.h"
 #include "lib/base/metrics.h"
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 
 namespace dohle::archive {
@@ -63,12 +63,12 @@ class TieringMetrics {
   };
 
   const TieringOptions& options_;
-  mutable std::mutex mutex_;
-  std::map<TopicId, Topic> topics_;
-  TieringCounts total_;
-  std::optional<TieringProblem> refill_problem_;
-  int64_t partitions_missing_records_ = 0;
-  std::optional<env::MonotonicTime> health_unknown_since_;
+  mutable Mutex mutex_;
+  std::map<TopicId, Topic> topics_ ABSL_GUARDED_BY(mutex_);
+  TieringCounts total_ ABSL_GUARDED_BY(mutex_);
+  std::optional<TieringProblem> refill_problem_ ABSL_GUARDED_BY(mutex_);
+  int64_t partitions_missing_records_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<env::MonotonicTime> health_unknown_since_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Writes the average and the maximum of a quota's `waits` (KIP-956). `direction` is "copy" or "fetch".

@@ -1,7 +1,6 @@
 #include "broker/coordinator/share_state/share_coordinator.h"
 
 #include <deque>
-#include <mutex>
 #include <set>
 #include <utility>
 
@@ -10,6 +9,7 @@
 #include "broker/coordinator/share_state/share_state_shard.h"
 #include "broker/coordinator/share_state/share_state_transitions.h"
 #include "lib/base/java_text.h"
+#include "lib/base/mutex.h"
 #include "lib/base/parse_number.h"
 #include "lib/env/running_tasks.h"
 #include "lib/kafka/internal_topics.h"
@@ -62,7 +62,7 @@ struct ShareCoordinator::Runtime final : ShareShardHost {
   }
 
   bool WasDeleted(const TopicId& topic) const override {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     return deleted.contains(topic);
   }
 
@@ -82,9 +82,9 @@ struct ShareCoordinator::Runtime final : ShareShardHost {
       std::make_shared<GroupBudget>(parts.max_bytes, parts.max_bytes / 4);
   env::RunningTasks running;
 
-  mutable std::mutex mutex;  // It guards the next two members.
-  std::set<TopicId> deleted;
-  std::deque<TopicId> deletion_order;
+  mutable Mutex mutex;
+  std::set<TopicId> deleted ABSL_GUARDED_BY(mutex);
+  std::deque<TopicId> deletion_order ABSL_GUARDED_BY(mutex);
 
   ShardSet<ShareStateShard> shards;
 };
@@ -118,7 +118,7 @@ void ShareCoordinator::OnDeleted(PartitionIndex partition) {
 void ShareCoordinator::OnTopicsDeleted(const std::vector<TopicId>& topics) {
   Runtime& runtime = *runtime_;
   {
-    const std::lock_guard lock(runtime.mutex);
+    const MutexLock lock(runtime.mutex);
     for (; runtime.deletion_order.size() > kMaxRememberedDeletions; runtime.deletion_order.pop_front())
       runtime.deleted.erase(runtime.deletion_order.front());
     for (const TopicId& topic : topics) {

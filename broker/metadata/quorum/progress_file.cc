@@ -61,7 +61,7 @@ ProgressFile::ProgressFile(env::FileSystem& file_system, std::string_view log_di
       cluster_id_(std::move(cluster_id)) {}
 
 StatusOr<std::optional<QuorumProgress>> ProgressFile::Load() {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   std::optional<QuorumProgress> newest;
   const StatusOr<std::string> bytes = file_system_.ReadFileToString(path_);
   if (absl::IsNotFound(bytes.status())) return newest;
@@ -76,7 +76,7 @@ StatusOr<std::optional<QuorumProgress>> ProgressFile::Load() {
 }
 
 Status ProgressFile::Update(const std::function<void(QuorumProgress&)>& change) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   QuorumProgress changed = current_;
   change(changed);
   if (changed == current_ && next_sequence_ > 0 && !last_write_failed_) return OkStatus();

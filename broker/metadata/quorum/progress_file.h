@@ -12,12 +12,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "broker/raft/types.h"
+#include "lib/base/mutex.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::metadata {
@@ -56,17 +56,18 @@ class ProgressFile {
   const std::string& path() const { return path_; }
 
  private:
-  Status WriteSlot(std::string_view slot);
+  Status WriteSlot(std::string_view slot) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   env::FileSystem& file_system_;
   const std::string path_;
   const std::string cluster_id_;
 
-  std::mutex mutex_;  // Guards the following members.
-  QuorumProgress current_;
-  int64_t next_sequence_ = 0;  // It is 0 until the file has an intact slot.
-  bool last_write_failed_ = false;
-  std::unique_ptr<env::File> file_;  // It stays open, so that a commit needs no free descriptor.
+  Mutex mutex_;
+  QuorumProgress current_ ABSL_GUARDED_BY(mutex_);
+  int64_t next_sequence_ ABSL_GUARDED_BY(mutex_) = 0;  // It is 0 until the file has an intact slot.
+  bool last_write_failed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::unique_ptr<env::File> file_
+      ABSL_GUARDED_BY(mutex_);  // It stays open, so that a commit needs no free descriptor.
 };
 
 }  // namespace dohle::metadata

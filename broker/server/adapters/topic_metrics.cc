@@ -13,7 +13,7 @@ const TopicMetrics& TopicMetricsTable::Attach(replica::Partition& partition) {
 }
 
 std::shared_ptr<const TopicMetrics> TopicMetricsTable::OfTopic(std::string_view topic) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = topics_.find(topic);
   if (found != topics_.end()) {
     if (auto existing = found->second.lock()) return existing;

@@ -8,11 +8,11 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string_view>
 
 #include "broker/replica/partition/partition.h"
 #include "broker/server/metrics/server_metrics.h"
+#include "lib/base/mutex.h"
 #include "lib/base/string_map.h"
 
 namespace dohle::server {
@@ -52,9 +52,9 @@ class TopicMetricsTable {
   std::shared_ptr<const TopicMetrics> OfTopic(std::string_view topic);
 
   const ServerMetrics& server_;
-  std::mutex mutex_;  // The mutex is only taken for the first request to each partition.
-  StringMap<std::weak_ptr<const TopicMetrics>> topics_;
-  size_t prune_at_ = 64;
+  Mutex mutex_;  // The mutex is only taken for the first request to each partition.
+  StringMap<std::weak_ptr<const TopicMetrics>> topics_ ABSL_GUARDED_BY(mutex_);
+  size_t prune_at_ ABSL_GUARDED_BY(mutex_) = 64;
 };
 
 }  // namespace dohle::server

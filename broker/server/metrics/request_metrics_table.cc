@@ -54,7 +54,7 @@ const metrics::Counter& ApiMetrics::OfVersion(size_t version) const {
   const metrics::Counter* counter = by_version_[version].load(std::memory_order_acquire);
   if (counter != nullptr) [[likely]]
     return *counter;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   counter = by_version_[version].load(std::memory_order_relaxed);
   if (counter == nullptr) {
     counter = &versions_.emplace_back(server_.Requests(name_, static_cast<int16_t>(version)));
@@ -64,7 +64,7 @@ const metrics::Counter& ApiMetrics::OfVersion(size_t version) const {
 }
 
 const metrics::Counter& ApiMetrics::OfError(int16_t code) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   auto found = errors_.find(code);
   if (found == errors_.end()) {
     found = errors_.emplace(code, server_.Errors(name_, kafka::Name(kafka::ErrorFromCode(code)))).first;
@@ -82,7 +82,7 @@ const ApiMetrics& RequestMetricsTable::For(kafka::ApiKey key) {
 }
 
 const ApiMetrics& RequestMetricsTable::Make(kafka::ApiKey key) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   auto& slot = by_key_[static_cast<size_t>(key)];
   if (const ApiMetrics* existing = slot.load(std::memory_order_relaxed)) return *existing;
   auto made = std::make_unique<const ApiMetrics>(server_, std::string(kafka::ApiName(key)));

@@ -15,12 +15,12 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/server/metrics/server_metrics.h"
+#include "lib/base/mutex.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/api_keys.h"
 
@@ -88,9 +88,9 @@ class ApiMetrics {
   const RequestMetrics metrics_;
   const metrics::Counter no_error_;
   mutable std::array<std::atomic<const metrics::Counter*>, kMaxVersions> by_version_{};
-  mutable std::mutex mutex_;  // Held while a series is created or an error counter is looked up.
-  mutable std::deque<metrics::Counter> versions_;
-  mutable std::map<int16_t, metrics::Counter> errors_;
+  mutable Mutex mutex_;  // Held while a series is created or an error counter is looked up.
+  mutable std::deque<metrics::Counter> versions_ ABSL_GUARDED_BY(mutex_);
+  mutable std::map<int16_t, metrics::Counter> errors_ ABSL_GUARDED_BY(mutex_);
 };
 
 class RequestMetricsTable {
@@ -107,8 +107,8 @@ class RequestMetricsTable {
 
   const ServerMetrics& server_;
   std::array<std::atomic<const ApiMetrics*>, kMaxApiKeys> by_key_{};
-  std::mutex mutex_;
-  std::deque<std::unique_ptr<const ApiMetrics>> all_;
+  Mutex mutex_;
+  std::deque<std::unique_ptr<const ApiMetrics>> all_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

@@ -19,7 +19,7 @@ int64_t LimitOf(std::string_view address, const ConnectionLimits& limits) {
 env::MonotonicTime ConnectionQuotas::ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,
                                                           env::MonotonicTime now) {
   const auto& rates = limits.creation_rate_by_listener;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   env::MonotonicTime turn = now;
   if (listener < rates.size())
     turn = std::max(turn, rate_by_listener_[listener].Take(rates[listener], limits.windows, now));
@@ -37,7 +37,7 @@ bool ConnectionQuotas::HasRoom(size_t listener, const ConnectionLimits& limits) 
 ConnectionQuotas::Admission ConnectionQuotas::Admit(size_t listener, std::string_view address,
                                                     const ConnectionLimits& limits) {
   const int64_t address_limit = LimitOf(address, limits);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!HasRoom(listener, limits)) return Admission::kMustWait;
   const auto known = connections_by_address_.find(address);
   const int64_t from_address = known == connections_by_address_.end() ? 0 : known->second;
@@ -62,7 +62,7 @@ void ConnectionQuotas::CountOut(size_t listener, std::string_view address) {
 }
 
 void ConnectionQuotas::Leave(size_t listener, std::string_view address) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   CountOut(listener, address);
 }
 
@@ -70,20 +70,20 @@ bool ConnectionQuotas::Exceeded(const ConnectionLimits& limits) const { return a
 
 bool ConnectionQuotas::ReleaseIfExceeded(size_t listener, std::string_view address,
                                          const ConnectionLimits& limits) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (all_ <= limits.all) return false;
   CountOut(listener, address);
   return true;
 }
 
 int64_t ConnectionQuotas::ConnectionsInListenerGroup(size_t listener) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const int64_t of_exempt = exempt_ ? connections_by_listener_[*exempt_] : 0;
   return IsExempt(listener) ? of_exempt : all_ - of_exempt;
 }
 
 int64_t ConnectionQuotas::all() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return all_;
 }
 

@@ -13,13 +13,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/server/network/connection_rate.h"
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 
 namespace dohle::server {
@@ -81,16 +81,15 @@ class ConnectionQuotas {
   int64_t all() const;
 
  private:
-  // These two functions require the mutex.
-  bool HasRoom(size_t listener, const ConnectionLimits& limits) const;
-  void CountOut(size_t listener, std::string_view address);
+  bool HasRoom(size_t listener, const ConnectionLimits& limits) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void CountOut(size_t listener, std::string_view address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  mutable std::mutex mutex_;
-  int64_t all_ = 0;
-  std::vector<int64_t> connections_by_listener_;
-  std::map<std::string, int64_t, std::less<>> connections_by_address_;
-  ConnectionRate rate_;
-  std::vector<ConnectionRate> rate_by_listener_;
+  mutable Mutex mutex_;
+  int64_t all_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<int64_t> connections_by_listener_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, int64_t, std::less<>> connections_by_address_ ABSL_GUARDED_BY(mutex_);
+  ConnectionRate rate_ ABSL_GUARDED_BY(mutex_);
+  std::vector<ConnectionRate> rate_by_listener_ ABSL_GUARDED_BY(mutex_);
   const std::optional<size_t> exempt_;
 };
 

@@ -51,7 +51,7 @@ MemoryBudget::MemoryBudget(int64_t limit_bytes, int64_t max_request_bytes)
 }
 
 void MemoryBudget::Join(Member& member) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   member.id_ = ++last_id_;
   members_.emplace(member.id_, &member);
   Address& address = addresses_[member.address];
@@ -62,7 +62,7 @@ void MemoryBudget::Join(Member& member) {
 
 void MemoryBudget::Leave(Member& member) {
   EndRequest(member);
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Count(member, -member.bytes_.load());
   const bool was_member = members_.erase(member.id_) == 1;
   DOHLE_CHECK(was_member);
@@ -95,10 +95,10 @@ int64_t MemoryBudget::Count(Member& member, int64_t bytes) {
 void MemoryBudget::Add(Member& member, int64_t bytes) {
   const int64_t used = Count(member, bytes);
   if (bytes < 0 && waiting_requests() > 0) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     Grant();
   } else if (bytes > 0 && used > limit_bytes_) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     StartReclaimTimer(*member.executor);
     const env::MonotonicTime now = member.executor->clock().Now();
     if (used <= urgent_bytes_ || now < next_urgent_reclaim_) return;
@@ -124,7 +124,7 @@ bool MemoryBudget::TryAddAhead(Member& member, int64_t bytes) {
 std::shared_ptr<env::OneShot<bool>> MemoryBudget::Enqueue(Member& member, int64_t bytes,
                                                           int64_t request_bytes, int64_t missing_bytes) {
   auto granted = std::make_shared<env::OneShot<bool>>();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   member.missing_bytes_ = missing_bytes;
   const int64_t held_bytes =
       std::min(member.bytes_.load(), request_bytes - missing_bytes + kMaxReadAheadBytes);
@@ -138,7 +138,7 @@ std::shared_ptr<env::OneShot<bool>> MemoryBudget::Enqueue(Member& member, int64_
 }
 
 void MemoryBudget::EndRequest(Member& member) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   for (SizeClass& size_class : classes_) {
     if (size_class.overdrawing == &member) size_class.overdrawing = nullptr;
     const auto waiter = size_class.waiters.find(std::pair(member.missing_bytes_, member.id_));
@@ -193,7 +193,7 @@ void MemoryBudget::StartReclaimTimer(env::Executor& executor) {
 }
 
 void MemoryBudget::OnReclaimTimer(env::Executor& executor) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   timer_running_ = false;
   if (waiting_requests() == 0 && used_bytes() <= limit_bytes_) return;
   Reclaim(executor.clock().Now(), used_bytes() > urgent_bytes_);

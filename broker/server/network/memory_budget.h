@@ -23,11 +23,11 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/one_shot.h"
@@ -121,22 +121,22 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
 
   // These functions require the mutex.
   static bool MayOverdraw(const Member& member, int64_t share_bytes);
-  void Grant();
-  void StartReclaimTimer(env::Executor& executor);
-  void Reclaim(env::MonotonicTime now, bool urgent);
+  void Grant() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void StartReclaimTimer(env::Executor& executor) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Reclaim(env::MonotonicTime now, bool urgent) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const int64_t limit_bytes_;
   const int64_t urgent_bytes_;
   std::atomic<int64_t> used_bytes_{0};
   std::atomic<int64_t> waiting_requests_{0};
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::array<SizeClass, 3> classes_;  // The class of the smallest requests comes first.
-  std::map<uint64_t, Member*> members_;
-  std::map<std::string, Address> addresses_;
-  uint64_t last_id_ = 0;
-  bool timer_running_ = false;
-  env::MonotonicTime next_urgent_reclaim_;
+  std::map<uint64_t, Member*> members_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Address> addresses_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool timer_running_ ABSL_GUARDED_BY(mutex_) = false;
+  env::MonotonicTime next_urgent_reclaim_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

@@ -176,7 +176,7 @@ env::Task<std::vector<StreamsTopicCreator::Failure>> StreamsTopicCreator::Create
       std::make_shared<Creation>(Claim(topics), CopyOfClient(client), std::move(charge), retry_after);
   if (!creation->topics.empty()) (void)co_await controller_.RunForDataPath(Send(std::move(creation)));
   std::vector<Failure> failures;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const Topic& topic : topics) {
     const auto attempt = attempts_.find(topic.name.view());
     if (attempt != attempts_.end() && !attempt->second.failure.empty())
@@ -187,7 +187,7 @@ env::Task<std::vector<StreamsTopicCreator::Failure>> StreamsTopicCreator::Create
 
 std::vector<StreamsTopicCreator::Topic> StreamsTopicCreator::Claim(const std::vector<Topic>& topics) {
   const env::MonotonicTime now = clock_.Now();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<Topic> claimed;
   int64_t partitions = 0;
   for (const Topic& topic : topics) {
@@ -247,7 +247,7 @@ void StreamsTopicCreator::Finish(std::string_view topic, std::string_view failur
                                  absl::Duration retry_after) {
   if (!failure.empty())
     log::LimitedWarning("server", "Failed to create topic {} for a streams group: {:.512}", topic, failure);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto attempt = attempts_.find(topic);
   if (attempt == attempts_.end()) return;
   if (failure.empty()) {

@@ -4,13 +4,13 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/envelope.h"
+#include "lib/base/mutex.h"
 #include "lib/env/task.h"
 #include "lib/kafka/messages/create_topics_request.h"
 
@@ -79,8 +79,8 @@ class StreamsTopicCreator {
 
   ControllerChannel& controller_;
   const env::Clock& clock_;
-  std::mutex mutex_;  // Guards `attempts_`.
-  std::map<std::string, Attempt, std::less<>> attempts_;
+  Mutex mutex_;
+  std::map<std::string, Attempt, std::less<>> attempts_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

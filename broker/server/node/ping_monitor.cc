@@ -31,7 +31,7 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
   uint64_t watch = 0;
   bool is_new = false;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     auto found = peers_.find(node);
     if (stop_.stopped() || (found == peers_.end() && !IsMember(node))) return;
     is_new = found == peers_.end() || found->second.ping.process != ping.process;
@@ -58,7 +58,7 @@ void PingMonitor::OnPing(const Ping& ping, std::function<void()>& on_end) {
 
 void PingMonitor::OnOwnPing(const Ping& ping) {
   const env::MonotonicTime now = env_.clock.Now();
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (stop_.stopped()) return;
   losses_.OnRatings(ping.node, ping.links, now);
   const NodeId lossy = losses_.Judge(now);
@@ -82,7 +82,7 @@ env::Task<void> PingMonitor::DeposeIfLeader(NodeId node, Hold) {
 }
 
 void PingMonitor::OnConnectionEnd(NodeId node, const void* connection) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   Peer& peer = peers_.at(node);
   if (peer.connection != connection) return;
   peer.connection = nullptr;
@@ -96,7 +96,7 @@ env::Task<void> PingMonitor::Watch(NodeId node, uint64_t watch, Hold) {
   for (bool stopped = false; !stopped;) {
     const env::MonotonicTime now = env_.clock.Now();
     {
-      const std::lock_guard<std::mutex> lock(mutex_);
+      const MutexLock lock(mutex_);
       Peer& peer = peers_.at(node);
       if (peer.watch != watch) co_return;
       const std::optional<env::MonotonicTime> next = peer.timer.Check(due, now);
@@ -124,8 +124,10 @@ bool PingMonitor::IsOverdue(NodeId node, env::MonotonicTime now) const {
 // network recovered before the others have elected a new leader.
 bool PingMonitor::ReachesMajorityOfVoters(env::MonotonicTime now) const {
   const raft::VoterSet voters = log_.Describe().voter_set;
-  const auto reachable = std::ranges::count_if(
-      voters.voters, [&](const raft::Voter& voter) { return !IsOverdue(voter.id(), now); });
+  const auto reachable = std::ranges::count_if(voters.voters, [&](const raft::Voter& voter) {
+    mutex_.AssertHeld();
+    return !IsOverdue(voter.id(), now);
+  });
   return static_cast<size_t>(reachable) >= voters.majority();
 }
 
@@ -156,7 +158,7 @@ void PingMonitor::FenceSilentBrokers() {
   const env::MonotonicTime now = env_.clock.Now();
   std::vector<Ping> silent;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     // Each verdict is used once. If only the pings fail, the broker's next heartbeat unfences it permanently.
     for (auto& [id, peer] : peers_) {
       if (now < std::exchange(peer.fence_before, env::MonotonicTime())) silent.push_back(peer.ping);

@@ -21,12 +21,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/server/node/packet_loss.h"
 #include "broker/server/node/ping.h"
 #include "broker/server/node/silence_timer.h"
+#include "lib/base/mutex.h"
 #include "lib/env/env.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
@@ -76,11 +76,10 @@ class PingMonitor : public metadata::QuorumListener {
   void OnConnectionEnd(NodeId node, const void* connection);
   // Checks the timer of `node` until the node is silent, or until `watch` is no longer its current watch.
   env::Task<void> Watch(NodeId node, uint64_t watch, Hold);
-  // The next three functions require the mutex. A node without an open ping connection counts as reachable, and
-  // so does this node.
-  bool IsOverdue(NodeId node, env::MonotonicTime now) const;
-  bool ReachesMajorityOfVoters(env::MonotonicTime now) const;
-  bool ReachesHalfOfBrokers(env::MonotonicTime now) const;
+  // A node without an open ping connection counts as reachable, and so does this node.
+  bool IsOverdue(NodeId node, env::MonotonicTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool ReachesMajorityOfVoters(env::MonotonicTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool ReachesHalfOfBrokers(env::MonotonicTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Acts on the verdict that `node` is silent.
   env::Task<void> Report(NodeId node, Hold);
   env::Task<void> DeposeIfLeader(NodeId node, Hold);
@@ -93,10 +92,10 @@ class PingMonitor : public metadata::QuorumListener {
   env::Env& env_;
   env::StopSignal stop_;
   env::RunningTasks tasks_;
-  std::mutex mutex_;
-  std::map<NodeId, Peer> peers_;
-  uint64_t last_watch_ = 0;
-  LossDetector losses_;
+  Mutex mutex_;
+  std::map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_watch_ ABSL_GUARDED_BY(mutex_) = 0;
+  LossDetector losses_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

@@ -9,7 +9,7 @@
 namespace dohle::server {
 
 void SuspectedBrokers::OnConnectionLost(NodeId broker) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   DOHLE_CHECK(count_ == suspicions_.size());
   suspicions_.try_emplace(broker, Suspicion{clock_.Now(), {}});
   count_ = suspicions_.size();
@@ -22,7 +22,7 @@ void SuspectedBrokers::OnResponse(NodeId broker) {
 void SuspectedBrokers::Clear(NodeId broker) {
   std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto it = suspicions_.find(broker);
     if (it == suspicions_.end()) return;
     waiting = std::move(it->second.waiting);
@@ -41,7 +41,7 @@ absl::Duration SuspectedBrokers::RemainingTime(NodeId broker) const {
 bool SuspectedBrokers::Suspects(NodeId broker) const {
   if (count_ == 0) [[likely]]
     return false;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return RemainingTime(broker) > absl::ZeroDuration();
 }
 
@@ -49,7 +49,7 @@ env::Task<void> SuspectedBrokers::WaitWhileSuspected(NodeId broker) {
   const auto cleared = std::make_shared<env::OneShot<bool>>();
   absl::Duration left;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     left = RemainingTime(broker);
     DOHLE_CHECK(left <= absl::ZeroDuration() || suspicions_.contains(broker));
     if (left > absl::ZeroDuration()) suspicions_.find(broker)->second.waiting.push_back(cleared);
@@ -61,7 +61,7 @@ void SuspectedBrokers::RecordChanges(const metadata::MetadataUpdate& update) {
   if (count_ == 0) return;
   std::vector<NodeId> decided;
   {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    const MutexLock lock(mutex_);
     for (const auto& [broker, suspicion] : suspicions_) {
       const metadata::BrokerRegistration* registration = update.after->cluster.Broker(broker);
       if (registration == nullptr || registration->fenced) decided.push_back(broker);

@@ -12,12 +12,12 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string_view>
 #include <vector>
 
 #include "broker/metadata/publisher.h"
 #include "lib/base/ids.h"
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/task.h"
@@ -56,14 +56,14 @@ class SuspectedBrokers : public metadata::MetadataPublisher {
     std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
   };
   void Clear(NodeId broker);
-  // Returns how much longer `broker` is suspected, or zero if it is not. Requires the mutex.
-  absl::Duration RemainingTime(NodeId broker) const;
+  // Returns how much longer `broker` is suspected, or zero if it is not.
+  absl::Duration RemainingTime(NodeId broker) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const env::Clock& clock_;
   const absl::Duration timeout_;
   std::atomic<size_t> count_{0};  // The size of `suspicions_`, which can be read without the mutex.
-  mutable std::mutex mutex_;
-  std::map<NodeId, Suspicion> suspicions_;
+  mutable Mutex mutex_;
+  std::map<NodeId, Suspicion> suspicions_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

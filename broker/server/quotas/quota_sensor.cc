@@ -3,13 +3,13 @@
 namespace dohle::server {
 
 absl::Duration QuotaSensor::Record(double amount, double limit, env::MonotonicTime now) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   rate_.Record(amount, now);
   return rate_.Delay(limit, now);
 }
 
 absl::Duration QuotaSensor::RecordIfWithinLimit(double amount, double limit, env::MonotonicTime now) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   rate_.Record(amount, now);
   const absl::Duration delay = rate_.Delay(limit, now);
   if (delay > absl::ZeroDuration()) rate_.Record(-amount, now);
@@ -17,7 +17,7 @@ absl::Duration QuotaSensor::RecordIfWithinLimit(double amount, double limit, env
 }
 
 bool QuotaSensor::TakeTokens(double amount, double limit, bool strict, env::MonotonicTime now) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   bucket_limit_ = limit;
   if (strict && bucket_.Tokens(limit, now) < 0) return false;
   bucket_.Take(amount, limit, now);
@@ -26,19 +26,19 @@ bool QuotaSensor::TakeTokens(double amount, double limit, bool strict, env::Mono
 }
 
 absl::Duration QuotaSensor::BucketDelay(double limit, env::MonotonicTime now) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   return bucket_.Delay(limit, now);
 }
 
 void QuotaSensor::CountThrottle(absl::Duration delay, env::MonotonicTime now) {
   if (delay <= absl::ZeroDuration()) return;
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   throttled_ms_.Record(absl::ToDoubleMilliseconds(delay), now);
   throttles_.Record(1, now);
 }
 
 QuotaSensor::Reading QuotaSensor::Read(env::MonotonicTime now) const {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   const double throttles = throttles_.PerSecond(now);
   return {rate_.PerSecond(now), bucket_.Tokens(bucket_limit_, now),
           throttles > 0 ? throttled_ms_.PerSecond(now) / throttles : 0};

@@ -2,9 +2,8 @@
 // changed quota applies to the usage that has already been recorded. The class is thread-safe.
 #pragma once
 
-#include <mutex>
-
 #include "broker/server/quotas/sampled_rate.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::server {
 
@@ -34,12 +33,12 @@ class QuotaSensor {
   Reading Read(env::MonotonicTime now) const;
 
  private:
-  mutable std::mutex mutex_;
-  SampledRate rate_;
-  TokenBucket bucket_;
-  double bucket_limit_ = 0;  // The limit of the last call of TakeTokens().
-  SampledRate throttled_ms_;
-  SampledRate throttles_;
+  mutable Mutex mutex_;
+  SampledRate rate_ ABSL_GUARDED_BY(mutex_);
+  TokenBucket bucket_ ABSL_GUARDED_BY(mutex_);
+  double bucket_limit_ ABSL_GUARDED_BY(mutex_) = 0;  // The limit of the last call of TakeTokens().
+  SampledRate throttled_ms_ ABSL_GUARDED_BY(mutex_);
+  SampledRate throttles_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

@@ -46,7 +46,7 @@ std::string SensorLabel(std::string_view name) {
 
 std::shared_ptr<QuotaSensor> SensorPool::Get(std::string_view owner, std::string_view client_id) {
   Key key(SensorLabel(owner), SensorLabel(client_id));
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto found = by_key_.find(key); found != by_key_.end()) {
     entries_.splice(entries_.end(), entries_, found->second);
   } else {
@@ -61,7 +61,7 @@ std::shared_ptr<QuotaSensor> SensorPool::Get(std::string_view owner, std::string
 }
 
 void SensorPool::Expire(absl::Duration unused_for) {
-  const std::lock_guard<std::mutex> lock(mutex_);
+  const MutexLock lock(mutex_);
   while (!entries_.empty() && clock_.Now() - entries_.front().last_used >= unused_for) RemoveOldest();
 }
 

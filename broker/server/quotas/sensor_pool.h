@@ -7,7 +7,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +15,7 @@
 #include "broker/server/quotas/quota_sensor.h"
 #include "broker/server/quotas/quota_table.h"
 #include "lib/base/metrics.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::server {
 
@@ -50,17 +50,17 @@ class SensorPool {
     std::vector<metrics::Gauge> gauges;
   };
 
-  void Export(Entry& entry);
-  void RemoveOldest();
+  void Export(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void RemoveOldest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const QuotaKind kind_;
   const SamplingWindows windows_;
   const env::Clock& clock_;
   metrics::Registry& registry_;
-  std::mutex mutex_;          // A gauge must not take it, because it is held while the registry is used.
-  std::list<Entry> entries_;  // The least recently used entry comes first.
-  std::map<Key, std::list<Entry>::iterator> by_key_;
-  size_t exported_ = 0;
+  Mutex mutex_;  // A gauge must not take it, because it is held while the registry is used.
+  std::list<Entry> entries_ ABSL_GUARDED_BY(mutex_);  // The least recently used entry comes first.
+  std::map<Key, std::list<Entry>::iterator> by_key_ ABSL_GUARDED_BY(mutex_);
+  size_t exported_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace dohle::server

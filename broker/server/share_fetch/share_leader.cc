@@ -62,7 +62,7 @@ ShareLeader::ShareLeader(ShareLeaderContext& context, share::SharePartitionKey k
 
 void ShareLeader::Retire(ErrorCode error) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (retired_) return;
     error_ = error;
     retired_ = true;
@@ -72,7 +72,7 @@ void ShareLeader::Retire(ErrorCode error) {
 }
 
 std::optional<uint64_t> ShareLeader::Attach() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (retired_) return std::nullopt;
   ++sessions_;
   wake_.Notify();
@@ -80,7 +80,7 @@ std::optional<uint64_t> ShareLeader::Attach() {
 }
 
 void ShareLeader::Detach(share::MemberHandle member) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (retired_) return;
   --sessions_;
   if (member != share::kNoMember) departed_.push_back(member);
@@ -88,7 +88,7 @@ void ShareLeader::Detach(share::MemberHandle member) {
 }
 
 std::pair<uint64_t, std::vector<share::MemberHandle>> ShareLeader::TakeSessionChanges(bool is_idle) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_idle && sessions_ == 0) retired_ = true;
   return {last_ticket_, std::exchange(departed_, {})};
 }

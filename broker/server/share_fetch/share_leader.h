@@ -11,7 +11,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <vector>
@@ -21,6 +20,7 @@
 #include "broker/server/share_fetch/share_metrics.h"
 #include "broker/server/share_fetch/share_settings.h"
 #include "broker/server/share_fetch/waiting_fetches.h"
+#include "lib/base/mutex.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/lane.h"
 
@@ -154,10 +154,10 @@ class ShareLeader {
   std::atomic<bool> retired_ = false;
 
   // A session ends in a destructor, which cannot wait for the lane.
-  std::mutex mutex_;  // It guards the next four members and the changes of `retired_`.
-  int sessions_ = 0;
-  uint64_t last_ticket_ = 0;
-  std::vector<share::MemberHandle> departed_;
+  Mutex mutex_;  // It guards the next four members and the changes of `retired_`.
+  int sessions_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t last_ticket_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<share::MemberHandle> departed_ ABSL_GUARDED_BY(mutex_);
   kafka::ErrorCode error_ = kafka::ErrorCode::kNone;  // It is constant once the leader has retired.
 
   env::Lane lane_;  // It guards the remaining members.

@@ -18,7 +18,7 @@ std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
     const std::shared_ptr<replica::Partition>& partition, const ShareSettings& settings,
     const std::shared_ptr<ShareClient>& client) {
   share::SharePartitionKey key{group_id, partition->topic_id(), partition->name().partition};
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (const auto found = leaders_.find(key); found != leaders_.end()) {
     const std::shared_ptr<ShareLeader>& leader = found->second;
     // The replica has been removed from this broker and added again.
@@ -33,21 +33,21 @@ std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
   auto subscription = std::make_shared<ShareSubscription>(leader, member, *leader->Attach());
   leaders_[std::move(key)] = leader;
   env::Task<void> run = RunLeader(leader, running_.Take());
-  lock.unlock();
+  lock.Unlock();
   env::Spawn(*env::Executor::Current(), std::move(run));
   return subscription;
 }
 
 env::Task<void> ShareLeaders::RunLeader(std::shared_ptr<ShareLeader> leader, env::RunningTasks::Hold) {
   co_await leader->Run();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto found = leaders_.find(leader->key()); found != leaders_.end() && found->second == leader)
     leaders_.erase(found);
 }
 
 env::Task<void> ShareLeaders::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stopped_ = true;
     for (const auto& [key, leader] : leaders_) leader->Retire(kafka::ErrorCode::kNotLeaderOrFollower);
   }

@@ -4,9 +4,9 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 
 #include "broker/server/share_fetch/share_leader.h"
+#include "lib/base/mutex.h"
 #include "lib/env/running_tasks.h"
 
 namespace dohle::server {
@@ -49,9 +49,9 @@ class ShareLeaders {
   ShareLeaderContext& context_;
   ShareMetrics metrics_;
   env::RunningTasks running_;
-  std::mutex mutex_;  // It guards the following members.
-  std::map<share::SharePartitionKey, std::shared_ptr<ShareLeader>> leaders_;
-  bool stopped_ = false;
+  Mutex mutex_;
+  std::map<share::SharePartitionKey, std::shared_ptr<ShareLeader>> leaders_ ABSL_GUARDED_BY(mutex_);
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace dohle::server

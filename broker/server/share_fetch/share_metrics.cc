@@ -42,7 +42,7 @@ void DeliverySeries::Add(const DeliveryCounts& counts) {
 
 std::shared_ptr<DeliverySeries> ShareMetrics::SeriesOf(const std::string& group, const std::string& topic,
                                                        const std::string& client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (group.size() > kMaxGroupLabelBytes) return series_[Key()].series;
   const auto [entry, created] = series_.try_emplace(Key(group, topic));
   std::shared_ptr<DeliverySeries> series = entry->second.series;
@@ -63,7 +63,7 @@ std::shared_ptr<DeliverySeries> ShareMetrics::SeriesOf(const std::string& group,
 void ShareMetrics::Write(const metadata::MetadataImage& image, metrics::Exposition& out) {
   std::vector<std::pair<Key, std::shared_ptr<DeliverySeries>>> all;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::erase_if(series_, [&image](const auto& entry) {
       return entry.second.series.use_count() == 1 && image.topics.Find(entry.first.second) == nullptr;
     });

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
@@ -14,6 +13,7 @@
 #include "broker/share/delivery/share_partition.h"
 #include "lib/base/client_budget.h"
 #include "lib/base/metrics.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::server {
 
@@ -42,9 +42,9 @@ class ShareMetrics {
     ClientCharge place;
   };
 
-  std::mutex mutex_;
+  Mutex mutex_;
   ClientBudget places_{kMaxSeries, kMaxSeries / 8 * 7};
-  std::map<Key, Entry> series_;
+  std::map<Key, Entry> series_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

@@ -126,7 +126,7 @@ ShareSessions::Use ShareSessions::Open(std::string_view group_id, std::string_vi
   if (connection.share_connection == nullptr)
     connection.share_connection = std::make_shared<ShareConnection>(shared_from_this());
   std::shared_ptr<ShareSession> replaced;  // It is destroyed after the lock is released.
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto found = slots_.find({member_id, group_id});
   if (found == slots_.end()) {
     std::shared_ptr<ShareClient> client = ClientAt(connection.client_host);
@@ -153,7 +153,7 @@ ShareSessions::Use ShareSessions::Open(std::string_view group_id, std::string_vi
 ShareSessions::Use ShareSessions::Continue(std::string_view group_id, std::string_view member_id,
                                            int32_t epoch) {
   if (epoch == kOpenShareSession) return {kafka::ErrorCode::kInvalidShareSessionEpoch};
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = slots_.find({member_id, group_id});
   if (found == slots_.end()) return {kafka::ErrorCode::kShareSessionNotFound};
   Slot& slot = found->second;
@@ -171,7 +171,7 @@ ShareSessions::Use ShareSessions::Continue(std::string_view group_id, std::strin
 
 void ShareSessions::CloseAllOf(const ShareConnection* owner) {
   std::vector<std::shared_ptr<ShareSession>> closed;  // They are destroyed after the lock is released.
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(slots_, [&](const auto& entry) {
     if (entry.second.owner == owner) ++closed.emplace_back(entry.second.session)->generation;
     return entry.second.owner == owner;
@@ -180,7 +180,7 @@ void ShareSessions::CloseAllOf(const ShareConnection* owner) {
 
 void ShareSessions::WriteMetrics(metrics::Exposition& out) {
   WriteMetric(out, "kafka_server_sharesessioncache_sharepartitionscount", usage_->partitions.load());
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   WriteMetric(out, "kafka_server_sharesessioncache_sharesessionscount", slots_.size());
 }
 

@@ -6,13 +6,13 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "broker/server/network/request_context.h"
 #include "broker/server/share_fetch/share_leaders.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::server {
 
@@ -113,19 +113,20 @@ class ShareSessions : public std::enable_shared_from_this<ShareSessions> {
   // The keys are the member id and the group id, and refer to the slot.
   using Slots = std::map<std::pair<std::string_view, std::string_view>, Slot>;
 
-  // These methods require `mutex_`.
-  std::shared_ptr<ShareClient> ClientAt(const std::string& address);
+  std::shared_ptr<ShareClient> ClientAt(const std::string& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns the slot that a new session may take over, or end().
   Slots::iterator FindExcessSlot(const ShareClient* client, const ShareConnection* owner,
-                                 std::string_view group_id);
+                                 std::string_view group_id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t max_sessions_;
   const std::shared_ptr<ShareSessionUsage> usage_ = std::make_shared<ShareSessionUsage>();
-  std::mutex mutex_;  // It guards the following members.
-  Slots slots_;
-  std::map<std::string, std::weak_ptr<ShareClient>> clients_;  // The key is the address.
-  size_t sweep_clients_at_ = 0;  // When `clients_` has this size, its expired entries are removed.
-  share::MemberHandle last_member_ = share::kNoMember;
+  Mutex mutex_;
+  Slots slots_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, std::weak_ptr<ShareClient>> clients_
+      ABSL_GUARDED_BY(mutex_);  // The key is the address.
+  size_t sweep_clients_at_ ABSL_GUARDED_BY(mutex_) =
+      0;  // When `clients_` has this size, its expired entries are removed.
+  share::MemberHandle last_member_ ABSL_GUARDED_BY(mutex_) = share::kNoMember;
 };
 
 // Closes the sessions of a connection when it is destroyed.

@@ -8,9 +8,9 @@
 #include <atomic>
 #include <deque>
 #include <memory>
-#include <mutex>
 
 #include "broker/replica/isr/fetch_waiter.h"
+#include "lib/base/mutex.h"
 
 namespace dohle::server {
 
@@ -27,7 +27,7 @@ class WaitingFetches final : public replica::FetchListener {
   // `may_decline` must be true if the request may leave new records alone, because it waits for more bytes. A change
   // then also wakes the next request.
   bool Add(Signal signal, uint64_t seen, bool may_decline = false) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (changes_.load() != seen) return false;
     if (queue_.size() >= prune_at_) {
       std::erase_if(queue_, [](const Request& queued) { return queued.signal->settled(); });
@@ -60,15 +60,15 @@ class WaitingFetches final : public replica::FetchListener {
   static constexpr size_t kMinPruneSize = 8;
 
   void WakeWaiting(bool all) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     for (bool woken = false; !queue_.empty() && (all || !woken); queue_.pop_front())
       woken = queue_.front().signal->Set(true) && !queue_.front().may_decline;
   }
 
   std::atomic<uint64_t> changes_ = 0;
-  std::mutex mutex_;  // It guards the following members.
-  std::deque<Request> queue_;
-  size_t prune_at_ = kMinPruneSize;
+  Mutex mutex_;
+  std::deque<Request> queue_ ABSL_GUARDED_BY(mutex_);
+  size_t prune_at_ ABSL_GUARDED_BY(mutex_) = kMinPruneSize;
 };
 
 }  // namespace dohle::server
