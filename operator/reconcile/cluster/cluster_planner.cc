@@ -12,6 +12,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
+#include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/maintenance/deferred_restarts.h"
 #include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/membership/desired_objects.h"
@@ -58,6 +59,7 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
       checking.push_back(*node);
   }
   AddClaimFinalizers(input.nodes, desired);
+  RecordHosts(input.nodes, desired);
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
   steps = Concatenate(std::move(steps), PlanObjectStorage(input.cluster, observed.observation.object_storage,

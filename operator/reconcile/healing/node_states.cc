@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "operator/reconcile/healing/heal_plan.h"
+#include "operator/reconcile/plan/planned_step.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -56,6 +57,17 @@ bool IsOnlyOn(const Json& volume, std::string_view node) {
     return std::any_of(expressions.begin(), expressions.end(),
                        [&](const Json& one) { return Names(one, node); });
   });
+}
+
+void RecordHosts(const Nodes& nodes, std::vector<DesiredObject>* desired) {
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPersistentVolumeClaims) continue;
+    const Claim* claim = nodes.FindClaim(KeyOf(object).name.name);
+    if (claim == nullptr || !claim->bound || claim->provisioned_for_host) continue;
+    // A local volume never moves, so its first Node is its only one.
+    const std::string& host = claim->host.empty() ? nodes[claim->node].pod.node : claim->host;
+    if (!host.empty()) object.body["metadata"]["annotations"][std::string(kHostAnnotation)] = host;
+  }
 }
 
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t now_ms) {

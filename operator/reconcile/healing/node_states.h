@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
@@ -16,8 +17,8 @@ namespace dohle::reconcile {
 
 struct NodeStates {
   std::map<std::string, NodeState> by_name;  // The state of a Node that is not listed is unknown.
-  // The claims whose volumes are accessible only on the Node for which they were provisioned. A network
-  // volume is not listed, because it outlives that Node.
+  // The claims whose volumes are accessible only on Claim::host. A network volume is not listed, because it
+  // outlives that Node.
   std::set<std::string> local_claims;
 
   // Sets PodState::node_state and Claim::host_state.
@@ -29,6 +30,10 @@ NodeState ReadNodeState(const StatusOr<k8s::Json>& node);
 
 // Returns true if the node affinity of the PersistentVolume `volume` allows only `node`.
 bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
+
+// Adds kHostAnnotation to the claims in `desired` for which Kubernetes records no Node, such as those of static or
+// reattached volumes. The node affinity of a volume cannot replace it, because a label need not equal the Node's name.
+void RecordHosts(const Nodes& nodes, std::vector<DesiredObject>* desired);
 
 // Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, have not been ready for that
 // long or have a silent kubelet, and the Nodes of local volumes that keep a Pod from being scheduled.

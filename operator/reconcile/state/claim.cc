@@ -46,6 +46,8 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   claim.created_ms = meta.creation_time_ms;
   claim.volume_name = FindString(body, "spec.volumeName");
   claim.host = meta.Annotation("volume.kubernetes.io/selected-node");
+  claim.provisioned_for_host = !claim.host.empty();
+  if (claim.host.empty()) claim.host = meta.Annotation(kHostAnnotation);
   claim.deleting = meta.deleting();
   claim.has_finalizer = meta.HasFinalizer(kClaimFinalizer);
   const std::string phase = FindString(body, "status.phase");

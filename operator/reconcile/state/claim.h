@@ -19,6 +19,8 @@ inline constexpr std::string_view kAdoptedAnnotation = "dohle.dev/adopted";
 inline constexpr std::string_view kForeignVolumeAnnotation = "dohle.dev/foreign-volume";
 // On an unbound claim: the class that the spec named. It distinguishes that class from a default class.
 inline constexpr std::string_view kNamedClassAnnotation = "dohle.dev/named-class";
+// On a claim that was bound to an existing volume: the first Node on which a Pod has used it.
+inline constexpr std::string_view kHostAnnotation = "dohle.dev/host";
 // On claims: the number of the point that is being restored, or "complete".
 inline constexpr char kRestorePointAnnotation[] = "dohle.dev/restore-point";
 // The value of the component label on trial claims and their Pods (see volumes/volume_trial.h).
@@ -41,8 +43,10 @@ struct Claim {
   std::string recovery_request;  // See resources::kQuorumRecoveryAnnotation.
   std::string restore_point;     // See kRestorePointAnnotation.
   bool static_quorum =
-      false;         // True if the claim belongs to a static quorum, which the operator does not run.
-  std::string host;  // The Kubernetes Node for which the volume was provisioned, or "" if there is none.
+      false;  // True if the claim belongs to a static quorum, which the operator does not run.
+  // The Kubernetes Node for which the volume was provisioned, or else kHostAnnotation. It is "" if there is neither.
+  std::string host;
+  bool provisioned_for_host = false;
   std::string storage_class;  // "" if the claim names no class.
   bool has_class = false;     // True if spec.storageClassName is set, even to "".
   int64_t requested = -1;     // The size that the claim requests.
