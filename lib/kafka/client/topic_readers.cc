@@ -9,6 +9,8 @@
 #include "absl/strings/match.h"
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/group_partition.h"
+#include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
@@ -132,18 +134,33 @@ env::Task<Status> CheckMayListAllGroups(ClusterClient& client) {
   co_return absl::PermissionDeniedError("listing all groups needs the permission to describe the cluster");
 }
 
-// Returns the leaders of __consumer_offsets. No broker lists the groups of a partition that has no leader.
-StatusOr<std::vector<NodeId>> GroupCoordinatorsIn(const std::vector<TopicDescription>& topics) {
+// Returns the leaders of __consumer_offsets, or an error unless each of them serves its groups. ListGroups silently omits
+// the groups of a partition that has no leader, or whose leader has not begun to load it, as after a restart. A request
+// about one group fails instead, so this function asks about a reserved group in each partition.
+env::Task<StatusOr<std::vector<NodeId>>> FindServingCoordinators(
+    ClusterClient& client, const std::vector<TopicDescription>* topics) {
   std::vector<NodeId> leaders;
-  for (const TopicDescription& topic : topics) {
-    if (topic.name != kConsumerOffsetsTopic) continue;
-    for (const PartitionDescription& partition : topic.partitions) {
-      if (partition.leader == kNoNode)
-        return UnavailableError("partition {} of {} has no leader", partition.index, topic.name);
-      leaders.push_back(partition.leader);
-    }
+  const auto topic = std::ranges::find(*topics, kConsumerOffsetsTopic, &TopicDescription::name);
+  if (topic == topics->end() || topic->partitions.empty()) co_return leaders;
+  const std::vector<std::string> ids =
+      GroupIdsForAllPartitions(kGrowthGroupPrefix, static_cast<int32_t>(topic->partitions.size()));
+  ReadersById probes;
+  std::map<NodeId, std::vector<std::string>> by_leader;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const NodeId leader = topic->partitions[i].leader;
+    if (leader == kNoNode) co_return UnavailableError("partition {} of {} has no leader", i, topic->name);
+    leaders.push_back(leader);
+    by_leader[leader].push_back(ids[i]);
+    probes.try_emplace(ids[i]);
   }
-  return leaders;
+  for (const auto& entry : by_leader) {
+    const Status served = co_await ExamineReaders<OffsetFetchRequest, OffsetFetchResponse>(
+        client, entry.first, entry.second, kReaderOffsetVersions, &probes);
+    if (!served.ok())
+      co_return UnavailableError("broker {} may not list all groups: {}", entry.first.value(),
+                                 Message(served));
+  }
+  co_return leaders;
 }
 
 // Marks every group whose id is a prefix of the internal topic `name`, and returns the longest match or null.
@@ -225,12 +242,14 @@ env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers, To
   Admin admin(client);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto before, co_await admin.ListTopics());
   Status status = co_await CheckMayListAllGroups(client);
+  const StatusOr<std::vector<NodeId>> earlier = co_await FindServingCoordinators(client, &before);
+  status.Update(earlier.status());
   const GroupListings listings = co_await admin.ListGroups();
   status.Update(listings.status);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await admin.ListTopics());
-  const StatusOr<std::vector<NodeId>> coordinators = GroupCoordinatorsIn(topics);
+  const StatusOr<std::vector<NodeId>> coordinators = co_await FindServingCoordinators(client, &topics);
   status.Update(coordinators.status());
-  if (coordinators != GroupCoordinatorsIn(before))
+  if (coordinators != earlier)
     status.Update(UnavailableError("a group coordinator has moved while the groups were listed"));
 
   std::map<NodeId, GroupsOfCoordinator> by_coordinator;

@@ -212,5 +212,22 @@ TEST_F(TopicReadersTest, AnyGapMakesTheReadersUnknown) {
   EXPECT_EQ(Verdict(), "unknown");
 }
 
+TEST_F(TopicReadersTest, ALeaderThatHasNotLoadedItsGroupsProvesNothing) {
+  listed_.groups.clear();
+  int requests = 0, refused = 0;
+  broker_.On<OffsetFetchRequest, OffsetFetchResponse>([&](const OffsetFetchRequest& request, int16_t) {
+    OffsetFetchResponse response;
+    auto& group = response.groups.emplace_back();
+    group.group_id = Text::Copy(request.groups.at(0).group_id.view());
+    if (++requests == refused) group.error_code = ToCode(ErrorCode::kNotCoordinator);
+    return response;
+  });
+  EXPECT_EQ(Verdict(), "free");
+  for (const int request : {1, 2}) {  // These precede and follow ListGroups.
+    refused = requests + request;
+    EXPECT_EQ(Verdict(), "unknown") << request;
+  }
+}
+
 }  // namespace
 }  // namespace dohle::kafka::client

@@ -51,19 +51,7 @@ std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDe
 }
 
 std::vector<std::string> AnnouncementGroupIds(int32_t shard_count) {
-  DOHLE_CHECK(shard_count > 0);
-  std::vector<std::string> ids(static_cast<size_t>(shard_count));
-  // Java's hash spreads consecutive numbers badly, so the suffixes advance by a large odd step.
-  constexpr uint64_t kSuffixStep = 0x9e3779b97f4a7c15;
-  uint64_t suffix = 0;
-  for (int32_t missing = shard_count; missing > 0; suffix += kSuffixStep) {
-    std::string id = fmt::format("{}{:016x}", kafka::kGrowthGroupPrefix, suffix);
-    std::string& slot = ids[static_cast<size_t>(kafka::PartitionForGroup(id, shard_count).value())];
-    if (!slot.empty()) continue;
-    slot = std::move(id);
-    --missing;
-  }
-  return ids;
+  return kafka::GroupIdsForAllPartitions(kafka::kGrowthGroupPrefix, shard_count);
 }
 
 std::vector<int32_t> PartitionsWithoutOffset(const PartitionGrowth& growth,
