@@ -302,7 +302,8 @@ void Broker::Parts::MakeComponents() {
   loss_plane = std::make_unique<LossPlane>(
       security.controller_env(),
       LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
-                            private_services, has_backup ? &archive_plane->store() : nullptr});
+                            private_services, has_backup ? &archive_plane->store() : nullptr,
+                            rules.replication.report_found_losses});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =

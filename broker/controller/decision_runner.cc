@@ -202,7 +202,8 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
       }
       NoteDeletions(context, changes.records, sessions_);
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
-      AppendLosses(context, LossesOfElections(context, changes.records), &additions);
+      if (config_.rules.record_election_losses)
+        AppendLosses(context, LossesOfElections(context, changes.records), &additions);
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(additions));
       std::ranges::move(encoded, std::back_inserter(records));
       return records;

@@ -12,6 +12,8 @@ struct ControllerRules {
   bool unclean_shutdown_clears_elr = true;
   // A broker with a stale broker epoch can neither send requests nor join an ISR (KIP-903).
   bool check_broker_epochs = true;
+  // An election that may lose committed records adds a loss to the metadata.
+  bool record_election_losses = true;
 };
 
 }  // namespace dohle::controller

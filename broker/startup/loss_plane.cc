@@ -58,7 +58,7 @@ env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
       // The last check stores the losses that were reported just before the shutdown.
       losses = co_await components_.watcher.Check();
     }
-    if (losses.empty() || stop_.stopped()) continue;
+    if (losses.empty() || stop_.stopped() || !components_.reports) continue;
     const int64_t room = RoomForLosses(*components_.metadata_log.cache().Current());
     losses.resize(static_cast<size_t>(
         std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));

@@ -1,6 +1,6 @@
 // Collects the switches for the rules that keep a cluster from losing records. The product always runs with
-// all rules enabled. The cluster simulation disables one at a time, to prove that it detects the resulting
-// bug (tests/sim/sim_rules_test.cc).
+// all rules enabled. The simulations disable one at a time, to prove that they detect the resulting
+// bug (tests/sim/sim_rules_test.cc and tests/product/README.md).
 #pragma once
 
 #include "broker/archive/catalog/rules.h"

@@ -236,8 +236,9 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   if (IsFounder(subject, member)) {
     // Once the quorum has formed, an empty volume means a lost disk. The node must then join with a new directory
     // id. Even the only node must not found another quorum, because it would serve an empty cluster.
+    const bool founds_again = !subject.options.rules.never_start_empty && subject.members.size() == 1;
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
-        subject.quorum.formed ? "" : InitialControllers(subject);
+        subject.quorum.formed && !founds_again ? "" : InitialControllers(subject);
   }
   CompletePod(subject, member.role(), std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;

@@ -22,7 +22,8 @@ OperatorProcess::OperatorProcess(const Surroundings& surroundings)
       client_(surroundings.api.store(), surroundings.api.node().env().random) {
   surroundings.network.AddHost({node_.name(), "operator"});
   SetApiFaults(/*outage=*/false, /*error_share=*/0);
-  StartIfWanted();
+  // The test may change the options until the time begins to pass.
+  surroundings.sim.After(absl::ZeroDuration(), [this] { StartIfWanted(); });
 }
 
 OperatorProcess::~OperatorProcess() {

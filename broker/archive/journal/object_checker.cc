@@ -157,7 +157,7 @@ env::Task<uint64_t> ObjectChecker::Examine(std::vector<UnusableObject> objects) 
     bytes += verdicts[i].downloaded_bytes;
     if (verdicts[i].unusable()) failed.insert(objects[i].object.id());
   }
-  if (failed.empty()) co_return bytes;
+  if (failed.empty() || !options_.rules.record_unusable_objects) co_return bytes;
   // All objects seem unusable if this node's keys are unreadable, or if the bucket has been replaced.
   const Status readable = co_await writer_.CheckOwnership();
   if (!readable.ok()) co_return bytes;

@@ -261,13 +261,15 @@ struct Refiller::Driver {
 
     const auto config = partition->config();
     RefillOptions refill{job.leader_epoch};
-    refill.uses_backup = options.archive.backup_enabled && job.name.topic != kafka::kTransactionStateTopic;
+    const ArchiveRules& rules = options.archive.rules;
+    refill.uses_backup = options.archive.backup_enabled && rules.refill_from_backup &&
+                         job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
     refill.on_skip = [&](Offset first, Offset end) { return RecordSkip(job, options.losses, first, end); };
     RecallSkips(job, options);
     Catalog copies;
-    if ((config->remote_storage_enable || refill.uses_backup) && !config->restoring() &&
-        !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
+    if ((config->remote_storage_enable ? rules.refill_from_archive : refill.uses_backup) &&
+        !config->restoring() && !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
       const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(*partition);
       const bool proven =
           job.is_only_replica && log.ok() && job.progress.own_end == kNoOffset && bounds.Covers(job.id, *log);

@@ -80,8 +80,8 @@ env::Task<void> PersistLogStarts(WorkerContext& context, env::MonotonicTime obse
 // The part of the worker that the log calls on any thread.
 class PartitionWorker::Signals : public storage::UploadListener {
  public:
-  Signals(std::shared_ptr<env::AutoResetEvent> wake, bool verifies_skips)
-      : wake_(std::move(wake)), verifies_skips_(verifies_skips) {}
+  Signals(std::shared_ptr<env::AutoResetEvent> wake, const ArchiveRules& rules)
+      : wake_(std::move(wake)), rules_(rules) {}
 
   void SegmentClosed() override { RequestPass(); }
   bool FollowerWaits() override {
@@ -90,12 +90,13 @@ class PartitionWorker::Signals : public storage::UploadListener {
     return uploads_work;
   }
   Offset ConfirmDrop(Offset wanted) override {
+    if (!rules_.verify_before_drop) return wanted;
     const Offset confirmed = permit.Confirm(wanted);
     if (confirmed < wanted) RequestPass();
     return confirmed;
   }
   storage::VerifiedUploads VerifyForFollower(Offset from, Offset end) override {
-    if (!verifies_skips_) return {end};
+    if (!rules_.verify_before_move) return {end};
     const storage::VerifiedUploads verified = skips->Request(from, end);
     wake_->Notify();
     return verified;
@@ -118,13 +119,13 @@ class PartitionWorker::Signals : public storage::UploadListener {
 
  private:
   const std::shared_ptr<env::AutoResetEvent> wake_;
-  const bool verifies_skips_;
+  const ArchiveRules rules_;
 };
 
 PartitionWorker::PartitionWorker(WorkerContext& context, std::shared_ptr<replica::Partition> partition)
     : context_(context),
       partition_(std::move(partition)),
-      signals_(std::make_shared<Signals>(context.wake, context.options.rules.verify_before_move)),
+      signals_(std::make_shared<Signals>(context.wake, context.options.rules)),
       report_{.name = partition_->name()} {}
 
 void PartitionWorker::OnMetadata(LeaderEpoch leader_epoch) {
@@ -183,8 +184,9 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
   if (catalog != nullptr) report_.sizes = MeasureSizes(*log, *archived);
   if (log->leader_epoch != passes_.leader_epoch()) co_return StepResult::kSettled;
 
-  const Chunk* unusable =
-      catalog == nullptr ? nullptr : FirstUnusableChunk(*catalog, *archived, log->local_start);
+  const Chunk* unusable = catalog == nullptr || !context_.options.rules.replace_unusable_chunks
+                              ? nullptr
+                              : FirstUnusableChunk(*catalog, *archived, log->local_start);
   const bool in_doubt = !context_.accepts_uploads && ObjectsMayBeLost(context_.catalog.Health().problem);
   if (in_doubt || unusable != nullptr) {
     signals_->withheld_from = 0;

@@ -58,6 +58,7 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
   }
   followers_ = std::move(followers);
   established_replicas_ = kafka::CountEstablishedReplicas(leadership.replicas, leadership.adding_replicas);
+  if (!rules_.ignore_new_replicas) established_replicas_ = static_cast<int32_t>(leadership.replicas.size());
   must_sync_ = leadership.awaits_sync ? leadership.replicas : std::vector<NodeId>();
   std::erase_if(must_sync_, [&](NodeId id) { return Contains(leadership.removing_replicas, id); });
   if (new_epoch) {

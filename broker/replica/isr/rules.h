@@ -1,6 +1,6 @@
 // Defines a switch for each rule that makes replication safe, so that tests can prove that every rule is
 // needed. If any of them is turned off, the cluster simulation finds a violated guarantee
-// (tests/sim/sim_rules_test.cc). Only tests turn a rule off, through ReplicationContext::rules.
+// (see broker/startup/safety_rules.h). Only tests turn a rule off, through ReplicationContext::rules.
 #pragma once
 
 namespace dohle::replica {
@@ -33,6 +33,16 @@ struct ReplicationRules {
   bool list_aborted_transactions = true;
   // A follower that may have missed a tombstone or a transaction marker rebuilds its log from the leader.
   bool rebuild_stale_followers = true;
+  // A follower that is catching up syncs its log before it joins the ISR.
+  bool sync_before_joining = true;
+  // The replicas that a reassignment is still adding do not raise the effective min.insync.replicas.
+  bool ignore_new_replicas = true;
+  // A leader gives up a corrupt batch of which no replica has a copy.
+  bool give_up_corrupt_batches = true;
+  // A leader gives up a missing segment of which no replica has a copy.
+  bool give_up_lost_segments = true;
+  // A broker reports the losses that it has found to the controller.
+  bool report_found_losses = true;
 };
 
 }  // namespace dohle::replica

@@ -78,7 +78,8 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
       replaces_others && start < log.log_end_offset() && log.compaction().Withholds(start);
   const bool must_sync =
       (replaces_others && leadership.awaits_sync && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
-      catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) ||
+      (catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) &&
+       role_.context().rules.sync_before_joining) ||
       sync_token_ == pending_checkpoint_token_.load();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,

@@ -220,8 +220,10 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
     attempt.leadership = replica.leadership;
     attempt.high_watermark = replica.high_watermark;
-    attempt.may_give_up = attempt.damage && (IsLostSegment(replica.log, *attempt.damage) ||
-                                             IsCorrupt(replica.log, *attempt.damage));
+    const ReplicationRules& rules = partition.role().context().rules;
+    attempt.may_give_up =
+        attempt.damage && ((rules.give_up_lost_segments && IsLostSegment(replica.log, *attempt.damage)) ||
+                           (rules.give_up_corrupt_batches && IsCorrupt(replica.log, *attempt.damage)));
     if (attempt.may_give_up && replica.leadership.leader == node_id_ &&
         !MayBeUploaded(replica.log, attempt.damage->first_offset))
       own_epochs = replica.log.epochs();

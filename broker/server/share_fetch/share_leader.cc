@@ -145,8 +145,11 @@ env::Task<void> ShareLeader::Load() {
   const StatusOr<replica::PartitionBounds> leads = co_await partition_->CheckEpochAndBounds(log.leader_epoch);
   if (!log.leader || !leads.ok()) co_return Retire(ErrorCode::kNotLeaderOrFollower);
   const uint64_t ticket = TakeSessionChanges(/*is_idle=*/false).first;
-  share::PersisterResult stored =
-      co_await ReadCheckedState(context_.persister, key_, *partition_, log.leader_epoch);
+  env::Task<share::PersisterResult> read =
+      context_.rules.check_progress
+          ? ReadCheckedState(context_.persister, key_, *partition_, log.leader_epoch)
+          : context_.persister.Read(key_, log.leader_epoch);
+  share::PersisterResult stored = co_await std::move(read);
   StatusOr<Offset> reset_offset = stored.state.start_offset;
   if (stored.error == ErrorCode::kNone && *reset_offset < Offset(0)) reset_offset = co_await ResetOffset(log);
   if (stored.error != ErrorCode::kNone || !reset_offset.ok()) {

@@ -13,6 +13,8 @@ struct DeliveryRules {
   bool store_before_confirming = true;
   // The result of share.auto.offset.reset is stored before any delivery. Otherwise the next leader skips records.
   bool persist_start_offset = true;
+  // A leader checks the stored progress against its leader epochs. Otherwise it skips records that reuse lost offsets.
+  bool check_progress = true;
 };
 
 }  // namespace dohle::share

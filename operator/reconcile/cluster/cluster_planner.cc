@@ -47,8 +47,8 @@ struct DesiredState {
 };
 
 // Plans for deleted claims, unbound claims, trial claims and object storage, and adjusts `desired` to them.
-PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
-                         std::vector<DesiredObject>* desired) {
+PlannedSteps PlanStorage(const ClusterSnapshot& observed, const resources::OperatorRules& rules,
+                         int64_t now_ms, std::vector<DesiredObject>* desired) {
   const ClusterObservation& observation = observed.observation;
   const StorageInput input{
       *observation.cluster, observation.membership.members,  observation.membership.nodes,
@@ -58,7 +58,7 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
     if (const auto node = observed.observation.membership.replacement(role).checking)
       checking.push_back(*node);
   }
-  AddClaimFinalizers(input.nodes, desired);
+  if (rules.claim_finalizers) AddClaimFinalizers(input.nodes, desired);
   RecordHosts(input.nodes, desired);
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
@@ -112,7 +112,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
                 clients_reconnect);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
-  desired.storage = PlanStorage(observed, now_ms, &desired.objects);
+  desired.storage = PlanStorage(observed, options.rules, now_ms, &desired.objects);
   revision->RestorePods(&desired.objects);
   for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
   return desired;
@@ -250,7 +250,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
   const bool slowed = foreign_rate > 0 && (moves.throttle == 0 || foreign_rate < moves.throttle);
   plan.throttle_bytes_per_second = slowed ? foreign_rate : moves.throttle;
-  plan.throttle_warning = moves.foreign_throttles.warning;
+  if (options.rules.name_foreign_throttles) plan.throttle_warning = moves.foreign_throttles.warning;
   plan.deferred.rebalancing = moves.waits_for_window;
   plan.deferred.restarts = std::ssize(needed.deferred);
   plan.roll_halted = roll.halted;

@@ -205,6 +205,7 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
     return topic != nullptr && topic->meta.uid == uid;
   };
   inputs.deletions = &deletions_;
+  inputs.review_growth = dependencies_.review_growth;
   if (const auto pending = pending_.find(key); pending != pending_.end()) inputs.pending = pending->second;
   inputs.deletion_waiting = [this, key] {
     return std::ranges::any_of(topics_.Under(key), [](const auto& entry) {

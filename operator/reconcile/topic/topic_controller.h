@@ -41,6 +41,7 @@ class TopicController : public ResourceController {
     std::string own_ns = "dohle-system";
     // Is called when the pending deletions may have changed. This callback is optional.
     std::function<void()> on_deletions_changed = nullptr;
+    bool review_growth = true;  // See OperatorRules::review_growth.
   };
   // The objects that `dependencies` refers to must outlive the controller.
   TopicController(ControllerContext context, Dependencies dependencies);

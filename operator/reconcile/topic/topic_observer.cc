@@ -173,7 +173,7 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
       NeedsConfigs(resource, *input.status, input.topic))
     return std::nullopt;
   input.scaling = ScalingOf(resource, inputs);
-  if (input.topic != nullptr && candidate.owns_topic() &&
+  if (input.topic != nullptr && candidate.owns_topic() && inputs.review_growth &&
       NeedsReaders(resource, *input.topic, input.scaling)) {
     // The autoscaler may have made its request after the observation.
     if (!snapshot.readers) return std::nullopt;

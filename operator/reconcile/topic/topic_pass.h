@@ -44,6 +44,7 @@ struct TopicInputs {
   std::function<bool()> deletion_waiting;
   // Returns an error if the namespace has no quota left for another topic.
   std::function<env::Task<Status>()> check_quota;
+  bool review_growth = true;  // See OperatorRules::review_growth.
 };
 
 // A Topic that this pass examines.
