@@ -123,6 +123,14 @@ std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32
       current_brokers);
 }
 
+// Returns true if a broker that is being stopped may stay so. Only the broker reports its cordon, and it can fall silent
+// before the topology shows that it is fenced.
+bool StaysRemovable(const Topology& topology, NodeId id) {
+  const BrokerInfo* broker = FindBroker(topology, id);
+  if (broker == nullptr || !broker->silent) return IsRemovable(topology, id);
+  return !IsVoter(topology, id) && ReplicasOn(topology, id) == 0;
+}
+
 // Returns the next removal state of `member`.
 Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, bool has_pod,
                     const Topology* topology) {
@@ -140,7 +148,7 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
     case Removal::kStopping:
       // Replicas may have been assigned before the controller learned of the cordon. They must move away
       // first.
-      if (!leaves || verifies || (topology != nullptr && !IsRemovable(*topology, id)))
+      if (!leaves || verifies || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
       return topology != nullptr && !has_pod && FindBroker(*topology, id) == nullptr ? Removal::kDone
                                                                                      : Removal::kStopping;
@@ -183,7 +191,7 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
   // volume replacement may still hold replicas.
   if (!membership->refusal.empty()) {
     std::erase_if(leaving, [&](int32_t id) {
-      const bool holds = topology != nullptr && !IsRemovable(*topology, NodeId(id));
+      const bool holds = topology != nullptr && !StaysRemovable(*topology, NodeId(id));
       return members.at(id).removal != Removal::kStopping || holds;
     });
   }
@@ -201,7 +209,7 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.
     DOHLE_CHECK(!stops || membership->NeedsDrain(member.id));
-    DOHLE_CHECK(!stops || replacing || topology == nullptr || IsRemovable(*topology, node.id));
+    DOHLE_CHECK(!stops || replacing || topology == nullptr || StaysRemovable(*topology, node.id));
     // The claims of a removed broker may be deleted in this pass.
     DOHLE_CHECK(member.removal != Removal::kDone || !node.pod.exists());
     member.runs = !stops && CanRun(node);

@@ -73,6 +73,16 @@ TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
   EXPECT_TRUE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, AStoppedBrokerKeepsItsReportUntilItIsFenced) {
+  cluster_.spec.brokers = 3;
+  Report(0);
+  Settle();
+  topology_.Broker(3) = {.id = NodeId(3), .silent = true};
+  EXPECT_EQ(ComputeMembership(cluster_, live_, &*topology_).Find(3)->removal, resources::Removal::kStopping);
+  topology_.Topic("late", {{3}});
+  EXPECT_EQ(ComputeMembership(cluster_, live_, &*topology_).Find(3)->removal, resources::Removal::kDraining);
+}
+
 TEST_F(UnverifiedCopiesTest, ABrokerThatNeverReportsIsRemovedButKeepsItsVolume) {
   cluster_.spec.brokers = 3;
   GoDown();
