@@ -32,6 +32,7 @@ struct AutoGrow {
   int32_t when_used_percent = 80;
   // The smallest step by which a volume grows, in percent of its current size.
   int32_t step_percent = 25;
+  bool operator==(const AutoGrow&) const = default;
 };
 
 // One volume of each broker. The volume holds one log directory (log.dirs).
@@ -40,6 +41,7 @@ struct StorageVolume {
   std::string size = "10Gi";                      // A Kubernetes quantity.
   std::optional<std::string> storage_class_name;  // If unset, a new claim uses the default StorageClass.
   std::optional<AutoGrow> auto_grow;              // If unset, Storage::auto_grow applies.
+  bool operator==(const StorageVolume&) const = default;
 };
 
 struct Storage {
@@ -50,6 +52,7 @@ struct Storage {
   DeletionPolicy deletion_policy = DeletionPolicy::kRetain;
   // Selects what happens to the claims of a broker that is removed.
   DeletionPolicy scale_down_policy = DeletionPolicy::kRetain;
+  bool operator==(const Storage&) const = default;
 };
 
 enum class ListenerType { kInternal, kNodePort, kLoadBalancer, kGateway };
@@ -70,6 +73,7 @@ struct Listener {
   std::optional<ListenerAuthentication> authentication;  // If unset, every client is User:ANONYMOUS.
   // A list of networking.k8s.io/v1 NetworkPolicyPeer that may connect. If unset, all peers may.
   RawJson network_policy_peers;
+  bool operator==(const Listener&) const = default;
 };
 
 // The latest decision of the autoscaler of a Cluster or a Topic.
@@ -106,6 +110,7 @@ struct Balance {
   std::string throttle = kAutoThrottle;
   // The capacity of a broker's network in each direction, as a Kubernetes quantity.
   std::string network_bytes_per_second = "125M";
+  bool operator==(const Balance&) const = default;
 };
 
 // Configures the autoscaling of brokers. At least one target is set.
@@ -123,6 +128,7 @@ struct ClusterAutoscaling {
   int32_t cooldown_seconds = 300;
   // If true, the autoscaler reports its decisions but does not change `brokers`.
   bool dry_run = false;
+  bool operator==(const ClusterAutoscaling&) const = default;
 };
 
 // Configures the rolling restart that follows a change to the brokers' settings.
@@ -136,6 +142,7 @@ struct Roll {
   int32_t ready_timeout_seconds = 600;
   // The time that clients get to reconnect to a broker before another one is stopped.
   int32_t client_reconnect_seconds = 10;
+  bool operator==(const Roll&) const = default;
 };
 
 // Selects whether the operator carries out repairs, or only describes them in the Cluster's status.
@@ -146,6 +153,7 @@ struct Healing {
   HealingMode mode = HealingMode::kAuto;
   // The operator replaces a claim whose volume has been unusable for this long.
   int32_t replace_after_seconds = 300;
+  bool operator==(const Healing&) const = default;
 };
 
 // The core/v1 ResourceRequirements of a node for which the spec has none.
@@ -171,6 +179,7 @@ struct Controllers {
   int32_t dedicated_replicas() const { return dedicated() ? replicas.value_or(3) : 0; }
   // Returns the number of brokers that vote, if the spec states it.
   std::optional<int32_t> combined_replicas() const { return dedicated() ? std::nullopt : replicas; }
+  bool operator==(const Controllers&) const = default;
 };
 
 // Selects whether a Cluster without `image` keeps its image or follows the default of an upgraded operator.
@@ -184,6 +193,7 @@ struct Upgrade {
   int32_t soak_seconds = 86'400;
   FeatureMode features = FeatureMode::kAuto;
   DefaultImage default_image = DefaultImage::kKeep;
+  bool operator==(const Upgrade&) const = default;
 };
 
 struct ClusterSpec {
@@ -218,6 +228,7 @@ struct ClusterSpec {
   bool paused = false;
   // If true, the operator stops all brokers and keeps their volumes.
   bool hibernated = false;
+  bool operator==(const ClusterSpec&) const = default;
 };
 
 struct BrokerStatus {

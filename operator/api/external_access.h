@@ -22,6 +22,7 @@ enum class TrafficPolicy { kCluster, kLocal };
 struct TcpRoutes {
   int32_t bootstrap_port = 0;
   int32_t first_broker_port = 0;  // Broker N uses this port plus N.
+  bool operator==(const TcpRoutes&) const = default;
 };
 
 // The Gateway through which clients reach a listener. The settings of each kind of route are in a field of
@@ -31,6 +32,7 @@ struct GatewayAccess {
   std::string ns;    // If empty, the Gateway is in the Cluster's namespace.
   std::string host;  // The name or address at which clients reach the Gateway.
   TcpRoutes tcp_routes;
+  bool operator==(const GatewayAccess&) const = default;
 };
 
 // All of these fields are unset for a listener of type Internal.
@@ -46,6 +48,7 @@ struct ExternalAccess {
 
   // Returns the names of the fields that are set, as a manifest spells them.
   std::vector<std::string> StatedFields() const;
+  bool operator==(const ExternalAccess&) const = default;
 };
 
 // Describes the fields of `access` (see fields.h). In a manifest, they are direct fields of the listener.

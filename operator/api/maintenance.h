@@ -16,12 +16,14 @@ struct MaintenanceWindow {
   // Times of day such as "02:30". If `end` is not later than `start`, it belongs to the next day.
   std::string start, end;
   WindowScope applies_to = WindowScope::kAll;
+  bool operator==(const MaintenanceWindow&) const = default;
 };
 
 // Limits disruptive work to certain times. Work to which no window applies may run at any time.
 struct Maintenance {
   std::string time_zone = "UTC";  // A name from the IANA time zone database.
   std::vector<MaintenanceWindow> windows;
+  bool operator==(const Maintenance&) const = default;
 };
 
 // Tells whether one kind of work may start now, and when that changes.

@@ -14,6 +14,7 @@ namespace dohle::api {
 
 struct StoreEncryption {
   std::string secret_name, key;
+  bool operator==(const StoreEncryption&) const = default;
 };
 
 // Holds everything that is needed to read an archive.
@@ -22,11 +23,13 @@ struct StoreAccess {
   std::string credentials_secret_name, ca_secret_name;
   StringPairs service_account_annotations;
   std::optional<StoreEncryption> encryption;
+  bool operator==(const StoreAccess&) const = default;
 };
 
 struct Backup {
   int32_t interval_seconds = 5;
   int32_t retention_days = 7;
+  bool operator==(const Backup&) const = default;
 };
 
 struct ObjectStorage : StoreAccess {
@@ -34,6 +37,7 @@ struct ObjectStorage : StoreAccess {
   bool tier_by_default = false;
   std::string take_over_from;
   std::optional<Backup> backup;
+  bool operator==(const ObjectStorage&) const = default;
 };
 
 struct ClusterRestore {
@@ -41,6 +45,7 @@ struct ClusterRestore {
   std::string time;                 // An RFC 3339 time.
   bool allow_partial = false;
   std::string take_over_from;
+  bool operator==(const ClusterRestore&) const = default;
 };
 
 struct TopicRestore {

@@ -26,6 +26,7 @@ struct Probe {
   int32_t period_seconds = 5;
   int32_t timeout_seconds = 3;
   int32_t failure_threshold = 6;
+  bool operator==(const Probe&) const = default;
 };
 
 struct PodTemplate {
@@ -41,6 +42,7 @@ struct PodTemplate {
   std::string priority_class_name;
   int32_t termination_grace_period_seconds = 60;
   RawJson security_context, volumes, init_containers, containers;
+  bool operator==(const PodTemplate&) const = default;
 };
 
 // Describes the fields of a template. See fields.h for how descriptions work.

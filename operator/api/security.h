@@ -21,6 +21,7 @@ struct ListenerTls {
   // present a certificate from the cluster CA.
   std::optional<std::string> secret_name;
   std::vector<std::string> alternative_names;  // Further hosts for the certificate from the cluster CA.
+  bool operator==(const ListenerTls&) const = default;
 };
 
 enum class AuthenticationType {
@@ -38,6 +39,7 @@ struct OAuthAuthentication {
   // A Secret whose key ca.crt holds the authorities of `jwks_url`. If it is unset, the authorities in the
   // broker's image are trusted.
   std::optional<std::string> ca_secret_name;
+  bool operator==(const OAuthAuthentication&) const = default;
 };
 
 struct CustomAuthentication {
@@ -45,12 +47,14 @@ struct CustomAuthentication {
   StringPairs config;  // Kafka's properties for the listener, without the prefix listener.name.NAME.
   // The Secrets that the values in `config` may refer to. The brokers mount them.
   std::vector<std::string> secret_names;
+  bool operator==(const CustomAuthentication&) const = default;
 };
 
 struct ListenerAuthentication {
   AuthenticationType type = AuthenticationType::kTls;
   std::optional<OAuthAuthentication> oauth;    // In a valid spec, it is set exactly for the type kOAuth.
   std::optional<CustomAuthentication> custom;  // In a valid spec, it is set exactly for the type kCustom.
+  bool operator==(const ListenerAuthentication&) const = default;
 };
 
 // Enables the authorizer, so that clients may do only what ACLs allow.
@@ -58,6 +62,7 @@ struct Authorization {
   // The user names that may do everything, without the prefix "User:". The nodes and the operator are always
   // super users.
   std::vector<std::string> super_users;
+  bool operator==(const Authorization&) const = default;
 };
 
 // The stages through which a running Cluster passes when it enables internal TLS. It passes through them in
@@ -74,6 +79,7 @@ struct CertificateAuthority {
   // operator creates and replaces the authority.
   std::optional<std::string> secret_name;
   int32_t validity_seconds = 5 * 365 * 86'400;  // Applies only to an authority that the operator creates.
+  bool operator==(const CertificateAuthority&) const = default;
 };
 
 struct Certificates {
@@ -85,12 +91,14 @@ struct Certificates {
   int32_t client_grace_seconds = 14 * 86'400;
   CertificateAuthority cluster_ca;  // It signs the certificates of the nodes and the operator.
   CertificateAuthority clients_ca;  // It signs the certificates of Users.
+  bool operator==(const Certificates&) const = default;
 };
 
 struct NetworkPolicy {
   bool enabled = true;  // If false, the operator maintains no NetworkPolicy for the Cluster.
   // A list of networking.k8s.io/v1 NetworkPolicyPeer that may read the metrics. If unset, all peers may.
   RawJson metrics_peers;
+  bool operator==(const NetworkPolicy&) const = default;
 };
 
 // The status of one authority, or of one certificate or group of certificates. Times are Unix times in

@@ -13,6 +13,7 @@ using StringPairs = std::vector<std::pair<std::string, std::string>>;
 // The labels and annotations that the operator adds to an object.
 struct Metadata {
   StringPairs labels, annotations;
+  bool operator==(const Metadata&) const = default;
 };
 
 // The JSON text of a Kubernetes value that the operator passes on unchanged, such as an affinity or a list of

@@ -28,6 +28,7 @@ struct OwnerReference {
   std::string name;
   std::string uid;
   bool controller = false;
+  bool operator==(const OwnerReference&) const = default;
 };
 
 struct ObjectMeta {
@@ -49,6 +50,7 @@ struct ObjectMeta {
   bool HasFinalizer(std::string_view finalizer) const;
   // Returns true if the object's controller (the owner with `controller: true`) has the given uid.
   bool ControlledBy(std::string_view owner_uid) const;
+  bool operator==(const ObjectMeta&) const = default;
 };
 
 // Reads the metadata of `object`. Returns kInvalidArgument if metadata.name is missing or a field has the

@@ -22,6 +22,7 @@ namespace dohle::resources {
 struct InternalTlsSettings {
   api::InternalTlsStage stage = api::InternalTlsStage::kDisabled;  // The stage of new Pods.
   std::optional<bool> recorded;  // The value of kInternalTlsAnnotation on the claims, if they have one.
+  bool operator==(const InternalTlsSettings&) const = default;
 };
 
 // The Cluster for which objects are built. The referenced objects must outlive this struct.

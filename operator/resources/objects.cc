@@ -123,4 +123,30 @@ std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
   return objects;
 }
 
+struct ObjectCache::Input {
+  k8s::ObjectMeta meta;
+  api::ClusterSpec spec;
+  Options options;
+  Quorum quorum;
+  std::vector<Member> members;
+  InternalTlsSettings internal_tls;
+  std::optional<int64_t> restore_point;
+  ServiceAddressesByName services;
+  bool operator==(const Input&) const = default;
+};
+
+std::vector<DesiredObject> ObjectCache::Build(const ClusterContext& subject,
+                                              const ServiceAddressesByName& services) {
+  // This binding stops compiling if ClusterContext gets another field.
+  const auto& [meta, spec, options, quorum, members, internal_tls, restore_point] = subject;
+  Input input{meta, spec, options, quorum, members, internal_tls, restore_point, services};
+  input.meta.resource_version.clear();  // It changes with each write of the status.
+  if (input_ == nullptr || *input_ != input) {
+    objects_ =
+        BuildObjects({input.meta, spec, options, quorum, members, internal_tls, restore_point}, services);
+    input_ = std::make_shared<const Input>(std::move(input));
+  }
+  return objects_;
+}
+
 }  // namespace dohle::resources

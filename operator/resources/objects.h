@@ -1,6 +1,7 @@
-// Builds the complete set of a Cluster's objects. The functions are pure and may be called on any thread.
+// Builds the complete set of a Cluster's objects. The free functions are pure and may be called on any thread.
 #pragma once
 
+#include <memory>
 #include <vector>
 
 #include "operator/resources/cluster_context.h"
@@ -15,6 +16,20 @@ namespace dohle::resources {
 // assigned to the existing Services.
 std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
                                         const ServiceAddressesByName& services);
+
+// Remembers the last result of BuildObjects(), because most passes of a reconciler have the same input, and copying
+// the objects is much cheaper than building them. The class is not thread-safe.
+class ObjectCache {
+ public:
+  // Returns the same as BuildObjects().
+  std::vector<DesiredObject> Build(const ClusterContext& subject, const ServiceAddressesByName& services);
+
+ private:
+  struct Input;
+
+  std::shared_ptr<const Input> input_;
+  std::vector<DesiredObject> objects_;  // They were built from `input_` alone.
+};
 
 // Builds the nodes' ServiceAccount. It has no permissions, and its token is not mounted.
 DesiredObject BuildServiceAccount(const ClusterContext& subject);

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <utility>
 
 #include "operator/api/decode.h"
 #include "operator/api/yaml.h"
@@ -262,6 +263,29 @@ TEST(ObjectsTest, OneBrokerCanCreateTheTransactionLog) {
   const Built defaults(Cases()[0]);
   EXPECT_THAT(ServerProperties(defaults.subject()),
               HasSubstr("transaction.state.log.min.isr=1\ntransaction.state.log.replication.factor=1\n"));
+}
+
+TEST(ObjectCacheTest, FollowsChangesOfItsInput) {
+  Built built(Cases()[2]);
+  ServiceAddressesByName services;
+  ObjectCache cache;
+  std::string previous;
+  const auto expect_change = [&](const char* input) {
+    const std::string text = AsText(BuildObjects(built.subject(), services));
+    EXPECT_NE(std::exchange(previous, text), text) << input;
+    EXPECT_EQ(AsText(cache.Build(built.subject(), services)), text) << input;
+  };
+  expect_change("first");
+  built.meta.resource_version = "2";
+  EXPECT_EQ(AsText(cache.Build(built.subject(), services)), previous);
+  services = Cases()[2].services;
+  expect_change("services");
+  built.meta.annotations = {{std::string(kRollAnnotation), "1"}};
+  expect_change("metadata");
+  ++built.spec.pod_template.readiness.period_seconds;
+  expect_change("spec");
+  built.members = {Member{.id = 0, .runs = false}};
+  expect_change("members");
 }
 
 }  // namespace

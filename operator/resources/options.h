@@ -20,6 +20,7 @@ enum class Addressing {
 // Identifies the operator's own Pods by their namespace and one of their labels.
 struct OperatorPods {
   std::string ns, label, value;
+  bool operator==(const OperatorPods&) const = default;
 };
 
 // Switches for rules that protect applications and their records. No flag or setting changes them. The simulated product
@@ -30,6 +31,7 @@ struct OperatorRules {
   bool show_losses = true;             // The status shows the losses that nobody has acknowledged.
   bool name_foreign_throttles = true;  // The status names the throttles of other tools that slow a copy down.
   bool review_growth = true;  // A topic that a Kafka Streams application reads grows only with an approval.
+  bool operator==(const OperatorRules&) const = default;
 };
 
 struct Options {
@@ -40,6 +42,7 @@ struct Options {
   std::optional<OperatorPods> operator_pods = std::nullopt;
   std::string data_directory = "";  // The absolute path of local mode's state. It is empty on Kubernetes.
   OperatorRules rules = {};
+  bool operator==(const Options&) const = default;
 };
 
 }  // namespace dohle::resources

@@ -34,6 +34,7 @@ struct ServiceAddresses {
   // The ports that the load balancer reports. In local mode, they are the ports of localhost that lead to the
   // Service.
   std::vector<int64_t> load_balancer_ports = {};
+  bool operator==(const ServiceAddresses&) const = default;
 };
 using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 

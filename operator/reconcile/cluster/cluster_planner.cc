@@ -95,10 +95,10 @@ PlannedSteps AwaitCertificates(const CertificateReport& report) {
 // ClientReconnects::pending().
 DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStates& volumes, int64_t throttle,
                                const resources::Options& options, int64_t now_ms, bool clients_reconnect,
-                               ProvenRevision* revision) {
+                               ProvenRevision* revision, resources::ObjectCache* built) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
-  DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options)};
+  DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options, built)};
   AddRacks(observation.racks, observed.live, &desired.objects);
   if (observed.routes) {
     AddRoutes(cluster, observation.membership, *observed.routes, observation.observed_topology(),
@@ -192,8 +192,8 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, membership.nodes, topology, now_ms);
   ProvenRevision revision(cluster, membership, live, options);
-  DesiredState desired =
-      BuildDesiredState(observed, volumes, moves.throttle, options, now_ms, clients_.pending(), &revision);
+  DesiredState desired = BuildDesiredState(observed, volumes, moves.throttle, options, now_ms,
+                                           clients_.pending(), &revision, &built_);
   AddRecoveryRequests(recovery, &desired.objects);
   ProtectExistingData(membership, now_ms, &desired.objects);
   const ObjectSteps objects =

@@ -22,6 +22,7 @@
 #include "operator/reconcile/rolling/roll_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/status/cluster_observation.h"
+#include "operator/resources/objects.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -66,6 +67,7 @@ class ClusterPlanner {
   Balancer balancer_;
   HealingTracker healing_;
   ClientReconnects clients_;
+  resources::ObjectCache built_;
 };
 
 }  // namespace dohle::reconcile

@@ -12,7 +12,6 @@
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
-#include "operator/resources/objects.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/services.h"
 
@@ -59,7 +58,8 @@ void TrackAccountAnnotations(const LiveObjects& live, std::vector<resources::Des
 
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Membership& membership, const LiveObjects& live,
-                                                     const resources::Options& options) {
+                                                     const resources::Options& options,
+                                                     resources::ObjectCache* cache) {
   const InternalTlsPlan& tls = membership.internal_tls;
   api::ClusterSpec spec = SpecInForce(cluster.spec, tls.state, tls.settings.stage);
   spec.brokers = static_cast<int32_t>(membership.brokers().size());
@@ -72,10 +72,12 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
              !MayExist(member.copies);
     });
   }
-  std::vector<resources::DesiredObject> desired =
-      resources::BuildObjects({cluster.meta, spec, options, membership.quorum, std::move(members),
-                               tls.settings, cluster.restore_point},
-                              Services(live));
+  const resources::ClusterContext subject{
+      cluster.meta,         spec, options, membership.quorum, std::move(members), tls.settings,
+      cluster.restore_point};
+  std::vector<resources::DesiredObject> desired = cache != nullptr
+                                                      ? cache->Build(subject, Services(live))
+                                                      : resources::BuildObjects(subject, Services(live));
 
   KeepConfigsInUse(cluster, live, &desired);
   TrackAccountAnnotations(live, &desired);

@@ -12,16 +12,18 @@
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/desired_object.h"
+#include "operator/resources/objects.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
 // Returns the objects that the Cluster should have, in the order in which they must be created. The result is
 // not ready for PlanObjects() yet. The caller completes it with AddRacks(), SizeClaims(), HoldEvictions() and
-// ApplyLiveConfig().
+// ApplyLiveConfig(). `cache` may be null.
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Membership& membership, const LiveObjects& live,
-                                                     const resources::Options& options);
+                                                     const resources::Options& options,
+                                                     resources::ObjectCache* cache = nullptr);
 
 // Tightens the PodDisruptionBudgets in `desired`, so that a Node drain cannot make a failure worse. Call it only
 // once for the same `desired`.
