@@ -213,6 +213,11 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   return fmt::format("{}", fmt::join(changes, ", "));
 }
 
+std::optional<std::string> ChangesBetween(std::string_view recorded, std::string_view wanted) {
+  if (!wanted.empty() && recorded == wanted) return std::string();
+  return ChangesSince(recorded, k8s::ReadJson(wanted));
+}
+
 bool BreaksListener(std::string_view recorded, const Json& wanted) {
   const Json before = k8s::ReadJson(recorded);
   if (!before.is_object()) return false;

@@ -41,6 +41,8 @@ k8s::Json PodSettings(const ClusterContext& subject, const Member& member,
 // `wanted` must be a result of PodSettings(). Equivalent spellings of a value (see canonical_spec.h) and
 // properties that the brokers do not know are not reported as changes.
 std::optional<std::string> ChangesSince(std::string_view recorded, const k8s::Json& wanted);
+// Does the same for the annotation of a desired Pod. It parses nothing in the usual case that the texts are equal.
+std::optional<std::string> ChangesBetween(std::string_view recorded, std::string_view wanted);
 
 // Returns true if clients or the operator may be unable to reach a Pod with the annotation `recorded` until it
 // is restarted with the record `wanted`. The Services and the operator follow the spec at once, so that is the

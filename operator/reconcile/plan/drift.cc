@@ -65,10 +65,10 @@ using Difference = std::optional<std::string>;
 Difference DifferenceAt(const Json& desired, const Json& live, const std::string& path);
 
 Difference ObjectDifference(const Json& desired, const Json& live, const std::string& path) {
-  for (const auto& [key, value] : desired.items()) {
-    const std::string below = path.empty() ? key : path + "." + key;
+  for (const auto& [key, value] : desired.get_ref<const Json::object_t&>()) {
     const auto it = live.find(key);
-    if (it == live.end() && Empty(value)) continue;
+    if (it == live.end() ? Empty(value) : value == *it) continue;
+    const std::string below = path.empty() ? key : path + "." + key;
     if (it == live.end()) return below;
     if (Difference found = DifferenceAt(value, *it, below)) return found;
   }

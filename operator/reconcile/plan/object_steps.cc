@@ -35,8 +35,8 @@ std::string AnnotationOf(const Json& object, std::string_view name) {
 // Returns the changes of the spec that require a restart of `pod`, or "" if there are none.
 std::string RestartReason(const Json& desired, const OwnedObject& pod) {
   const std::string_view recorded = pod.meta.Annotation(resources::kPodSettingsAnnotation);
-  const Json wanted = k8s::ReadJson(AnnotationOf(desired, resources::kPodSettingsAnnotation));
-  if (const auto changes = resources::ChangesSince(recorded, wanted))
+  const std::string wanted = AnnotationOf(desired, resources::kPodSettingsAnnotation);
+  if (const auto changes = resources::ChangesBetween(recorded, wanted))
     return changes->empty() ? ""
                             : fmt::format("these settings changed after the Pod was created: {}", *changes);
   // The annotation was removed or damaged, so only the revisions can be compared.
@@ -45,18 +45,17 @@ std::string RestartReason(const Json& desired, const OwnedObject& pod) {
   return "the configuration or the Pod template has changed";
 }
 
-// Returns the desired Pod with the spec of the running one, so that only its metadata changes. The spec,
-// including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable, and
-// changing the rest would restart containers.
-DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& pod) {
-  DesiredObject kept = desired;
+// Returns the desired Pod without a spec, and with the annotations that describe the spec of the running one.
+DesiredObject MetadataOfRunningPod(const DesiredObject& desired, const OwnedObject& pod) {
+  DesiredObject kept{desired.resource, Json::object(), desired.blocked_by};
+  for (const auto& [key, value] : desired.body.items()) {
+    if (key != "spec") kept.body[key] = value;
+  }
   Json& annotations = kept.body["metadata"]["annotations"];
   const std::string_view recorded = pod.meta.Annotation(resources::kPodSettingsAnnotation);
   if (!recorded.empty()) annotations[std::string(resources::kPodSettingsAnnotation)] = recorded;
   annotations[std::string(resources::kRevisionAnnotation)] =
       pod.meta.Annotation(resources::kRevisionAnnotation);
-  // Apply the whole spec, because server-side apply removes the fields that a manager omits.
-  if (const Json* spec = k8s::Find(*pod.body, "spec")) kept.body["spec"] = *spec;
   // The UID keeps the apply from recreating a deleted Pod, which would be pinned to the same Node.
   kept.body["metadata"]["uid"] = pod.meta.uid;
   return kept;
@@ -131,6 +130,16 @@ class ObjectPlanner {
       step.priority = Priority::kBackground;
   }
 
+  // The spec, including changes by admission webhooks, stays until the Pod is replaced. Most of it is immutable,
+  // and changing the rest would restart containers.
+  void ChangePodMetadata(const DesiredObject& desired, const OwnedObject& pod) {
+    DesiredObject kept = MetadataOfRunningPod(desired, pod);
+    if (!FirstDifference(kept.body, *pod.body)) return;
+    // Apply the whole spec, because server-side apply removes the fields that a manager omits.
+    if (const Json* spec = k8s::Find(*pod.body, "spec")) kept.body["spec"] = *spec;
+    Change(kept, pod);
+  }
+
   void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
     const PodState& state = ReadPodState(pod);
     const std::string& phase = state.phase;
@@ -141,7 +150,7 @@ class ObjectPlanner {
     }
     std::string changes = RestartReason(desired.body, pod);
     if (changes.empty()) {
-      Change(WithRunningSpec(desired, pod), pod);
+      ChangePodMetadata(desired, pod);
     } else if (desired.blocked_by) {
       // Keep the old Pod, because its replacement could not be created yet.
       Apply(desired, std::move(changes)).description.action = "RestartBroker";

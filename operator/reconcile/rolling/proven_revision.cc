@@ -31,7 +31,7 @@ std::string SettingsOf(const DesiredObject& pod) {
 }
 
 bool HasSettingsOf(const PodState& pod, const DesiredObject& desired) {
-  return resources::ChangesSince(pod.settings, k8s::ReadJson(SettingsOf(desired))) == "";
+  return resources::ChangesBetween(pod.settings, SettingsOf(desired)) == "";
 }
 
 }  // namespace
