@@ -283,6 +283,17 @@ std::string Registry::Collect(int64_t now_ms) {
   return out.Take();
 }
 
+void Registry::CollectOnly(std::initializer_list<std::string_view> names, int64_t now_ms, Exposition& out) {
+  const std::lock_guard<std::mutex> lock(parts_->mutex);
+  for (auto& [name, family] : parts_->families) {
+    if (std::find(names.begin(), names.end(), std::string_view(name)) != names.end()) {
+      Write(name, family, now_ms, out);
+    } else {
+      std::erase_if(family.series, [](const auto& entry) { return entry.second.expired(); });
+    }
+  }
+}
+
 uint64_t Registry::dropped_series() const {
   const std::lock_guard<std::mutex> lock(parts_->mutex);
   return parts_->dropped;

@@ -200,6 +200,8 @@ class Registry {
   // Appends all families to `out`, ordered by name. `now_ms` advances the time window of the quantiles.
   void Collect(int64_t now_ms, Exposition& out);
   std::string Collect(int64_t now_ms);
+  // Appends only the families with these names. Like Collect(), it removes the unused series of all families.
+  void CollectOnly(std::initializer_list<std::string_view> names, int64_t now_ms, Exposition& out);
 
   // Returns the number of series that were rejected because their family was full or no cells were left.
   uint64_t dropped_series() const;

@@ -38,6 +38,15 @@ TEST(Metrics, CountersAddUpOverThreads) {
             "requests_total{api=\"Fetch\"} 400005\n");
 }
 
+TEST(Metrics, CollectsOnlyTheNamedFamilies) {
+  Registry registry;
+  const Counter wanted = registry.AddCounter("a_total", "A.");
+  const Counter other = registry.AddCounter("b_total", "B.");
+  Exposition out;
+  registry.CollectOnly({"a_total", "missing_total"}, 0, out);
+  EXPECT_EQ(out.text(), "# HELP a_total A.\n# TYPE a_total counter\na_total 0\n");
+}
+
 TEST(Metrics, SeriesLiveAsLongAsTheirHandlesAndStartAtZero) {
   Registry registry;
   for (int i = 0; i < 3; ++i) {

@@ -387,7 +387,9 @@ env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry&
   Exposition out;
   WriteMetric(out, "dohle_metrics_scrapes_total", ++scrapes_);
   co_await replica::OnIoThread(env_.blocking_pool, [&] {
-    registry.Collect(env_.clock.WallTimeMs(), out);
+    registry.CollectOnly(
+        {"kafka_server_brokertopicmetrics_bytesin_total", "kafka_server_brokertopicmetrics_bytesout_total"},
+        env_.clock.WallTimeMs(), out);
     WriteLag(groups, MetricsView::kOperator, out);
     if (components_.write_archive) components_.write_archive(out);
     WritePartitionTraffic(partitions, out);

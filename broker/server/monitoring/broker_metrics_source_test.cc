@@ -274,11 +274,15 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
 TEST_F(BrokerMetricsSourceTest, OperatorViewOmitsExpensiveSeries) {
   Append(*AddPartition(0), 1000);
   Commit(0, 0);
+  const TopicMetrics topic = server_metrics_.ForTopic("t");
   Scrape(MetricsView::kOperator);
+  EXPECT_EQ(Value(R"(kafka_server_brokertopicmetrics_bytesin_total{topic="t"})"), 0);
+  EXPECT_EQ(Value(R"(kafka_server_brokertopicmetrics_bytesout_total{topic="t"})"), 0);
   EXPECT_EQ(Value(R"(dohle_partition_bytes_in_total{topic="t",partition="0"})"), 0);
   EXPECT_GE(Value("process_cpu_seconds_total"), 0);
   EXPECT_GT(Value("process_start_time_seconds"), 0);
-  for (const char* omitted : {"kafka_consumergroup_lag", "kafka_log_log_size", "process_open_fds"})
+  for (const char* omitted :
+       {"kafka_consumergroup_lag", "kafka_log_log_size", "process_open_fds", "messagesin_total"})
     EXPECT_EQ(page_.find(omitted), std::string::npos) << omitted;
 }
 
