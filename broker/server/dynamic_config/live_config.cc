@@ -38,11 +38,18 @@ LiveConfig::LiveConfig(LoadedConfig startup_config, env::Env* env)
   current_.Set(startup_config_);
 }
 
-ConfigView LiveConfig::ViewOf(const metadata::MetadataImage& image) const {
+std::shared_ptr<const ConfigView> LiveConfig::ViewOf(const metadata::MetadataImage& image) const {
   constexpr auto kBroker = metadata::ConfigResourceType::kBroker;
-  return ConfigView(startup_config_->static_values,
-                    image.configs.Find(kBroker, std::to_string(startup_config_->config.node_id.value())),
-                    image.configs.Find(kBroker, ""));
+  const std::string self = std::to_string(startup_config_->config.node_id.value());
+  const ConfigMap& own = image.configs.Find(kBroker, self);
+  const ConfigMap& shared = image.configs.Find(kBroker, "");
+  std::shared_ptr<const LastView> last = last_view_.Current();
+  if (!last->view || last->own != own || last->shared != shared) {
+    last = std::make_shared<const LastView>(
+        LastView{own, shared, ConfigView(startup_config_->static_values, own, shared)});
+    last_view_.Set(last);
+  }
+  return std::shared_ptr<const ConfigView>(last, &*last->view);
 }
 
 env::Task<ConfigMap> LiveConfig::ResolvePlaceholders(EffectiveValues* values) const {

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "broker/metadata/publisher.h"
 #include "broker/server/config/broker_config.h"
@@ -31,8 +32,8 @@ class LiveConfig : public metadata::MetadataPublisher {
   // Returns the static configuration with which the broker started.
   const LoadedConfig& startup_config() const { return *startup_config_; }
   // Returns a view that combines the static configuration with the dynamic per-broker and cluster-wide
-  // settings in `image`. It shows the source of each value, as DescribeConfigs reports it.
-  ConfigView ViewOf(const metadata::MetadataImage& image) const;
+  // settings in `image`. It shows the source of each value, as DescribeConfigs reports it. It is never null.
+  std::shared_ptr<const ConfigView> ViewOf(const metadata::MetadataImage& image) const;
   // Replaces the placeholders in those of `values` that differ from the static configuration, and reads the
   // files on an I/O thread. Returns a message for each key that cannot be resolved. Such a key keeps its
   // placeholder. `values` must outlive the task.
@@ -46,9 +47,16 @@ class LiveConfig : public metadata::MetadataPublisher {
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
+  // The last result of ViewOf(), and the stored settings from which it was made.
+  struct LastView {
+    ConfigMap own, shared;
+    std::optional<ConfigView> view;
+  };
+
   env::Env* const env_;
   const std::shared_ptr<const LoadedConfig> startup_config_;
   metadata::Published<LoadedConfig> current_;
+  mutable metadata::Published<LastView> last_view_;
   std::atomic<int64_t> errors_{0};
   StoredConfigMonitor monitor_;
 };

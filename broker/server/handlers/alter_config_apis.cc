@@ -70,12 +70,12 @@ ConfigError CheckBroker(const AlterConfigComponents& components, ResourceChange&
   if (!resource.name.empty() && IsRestartPermit(resource.changes))
     return CheckRestartPermit(resource.changes.front());
   const metadata::ImagePtr image = components.metadata.Current();
-  const ConfigView view = components.live_config.ViewOf(*image);
+  const auto view = components.live_config.ViewOf(*image);
   ConfigMap current;
   if (!resource.replaces_all) {
     current = image->configs.Find(metadata::ConfigResourceType::kBroker, resource.name);
   }
-  return CheckBrokerChange(view, resource.name.empty(), resource.changes, std::move(current),
+  return CheckBrokerChange(*view, resource.name.empty(), resource.changes, std::move(current),
                            &resource.broker_values);
 }
 

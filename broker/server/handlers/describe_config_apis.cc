@@ -253,7 +253,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
                                                          const metadata::MetadataCache& metadata) {
   DescribeConfigsResponse response;
   const metadata::ImagePtr image = metadata.Current();
-  const ConfigView view = live_config.ViewOf(*image);
+  const auto view = live_config.ViewOf(*image);
   const NodeId node_id = live_config.startup_config().config.node_id;
   auto slice = env::TimeSlice::WithMaxWork(kDescribedEntriesPerTurn);
   std::set<std::string_view> described_topics;
@@ -285,7 +285,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
         result.error_message = "The response is too large. Describe fewer resources in one request.";
       }
     } else {
-      std::vector<ConfigEntry> entries = Describe(node_id, *image, view, requested, &result);
+      std::vector<ConfigEntry> entries = Describe(node_id, *image, *view, requested, &result);
       work += entries.size();
       // Entries that the request filters out count too, which also bounds the processor time.
       if (!new_topic) other_bytes += EntriesBytes(entries, request) + result.error_message->size();

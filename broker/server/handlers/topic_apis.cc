@@ -73,7 +73,7 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
   std::map<std::string_view, const CreateTopicsRequest::CreatableTopic*> requested;
   for (const auto& topic : request.topics) requested.emplace(topic.name.view(), &topic);
   const metadata::ImagePtr image = metadata.Current();
-  const ConfigView view = live_config.ViewOf(*image);
+  const auto view = live_config.ViewOf(*image);
   auto slice = env::TimeSlice::WithMaxWork(kMaxDescribedAtOnce);
   for (auto& result : response->topics) {
     const auto topic = requested.find(result.name.view());
@@ -87,7 +87,7 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
     // The controller adds remote.storage.enable if tiering is the default.
     for (const auto& stored : image->configs.Topic(result.name.view())) overrides.insert(stored);
     result.configs.emplace();
-    for (ConfigEntry& reply : view.DescribeTopic(overrides)) {
+    for (ConfigEntry& reply : view->DescribeTopic(overrides)) {
       CreateTopicsResponse::CreatableTopicConfigs config;
       config.name = kafka::Text(std::move(reply.name));
       if (reply.value) config.value = kafka::Text(std::move(*reply.value));
