@@ -21,12 +21,13 @@ std::string NewUid(env::Random& random) {
                      0x8000 | ((b >> 48) & 0x3fff), b & 0xffffffffffff);
 }
 
-bool SpecDiffers(Json a, Json b) {
-  for (const char* field : {"metadata", "status"}) {
-    a.erase(field);
-    b.erase(field);
+// Returns true if `a` has a field other than the metadata and the status that `b` lacks, or has with another value.
+bool HasOtherSpec(const Json& a, const Json& b) {
+  for (const auto& [key, value] : a.items()) {
+    if (key == "metadata" || key == "status") continue;
+    if (const auto found = b.find(key); found == b.end() || *found != value) return true;
   }
-  return a != b;
+  return false;
 }
 
 // Replaces the status of `object` with that of `source`, which may be null.
@@ -136,7 +137,7 @@ StatusOr<Json> ObjectRegistry::Update(const RequestTarget& target, Json object, 
     DOHLE_RETURN_IF_ERROR(store_.PutApplied(*target.kind, target.name, std::move(applied)));
     return object;
   }
-  if (SpecDiffers(object, before))
+  if (HasOtherSpec(object, before) || HasOtherSpec(before, object))
     object["metadata"]["generation"] = k8s::FindInt(before, "metadata.generation", 0) + 1;
   DOHLE_RETURN_IF_ERROR(store_.Put(*target.kind, target.name, object, std::move(applied)));
   object["metadata"]["resourceVersion"] = std::to_string(store_.version());

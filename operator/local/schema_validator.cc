@@ -51,8 +51,9 @@ const Json::object_t& PropertiesOf(const Json& schema) {
 
 // Returns the schema of the field `name` of an object, or null if the field is unknown.
 const Json* SchemaOfField(const Json& schema, const std::string& name) {
-  const auto found = PropertiesOf(schema).find(name);
-  return found == PropertiesOf(schema).end() ? k8s::Find(schema, "additionalProperties") : &found->second;
+  const Json::object_t& properties = PropertiesOf(schema);
+  const auto found = properties.find(name);
+  return found == properties.end() ? k8s::Find(schema, "additionalProperties") : &found->second;
 }
 
 // Adds the rules and patterns of `schema` and of all schemas within it to `compiled`.
@@ -133,6 +134,11 @@ bool HasType(const Json& value, const std::string& type) {
   return type == "integer" ? value.is_number_integer() : type.empty() || type == value.type_name();
 }
 
+// A scalar is always checked, because the comparison takes 1.0 for 1.
+bool IsUnchanged(const Json& value, const Json* before) {
+  return before != nullptr && value.is_structured() && value == *before;
+}
+
 class Validation {
  public:
   explicit Validation(const Schema& compiled) : compiled_(compiled) {}
@@ -141,7 +147,7 @@ class Validation {
 
   // Checks the type, the bounds and the structure of a value.
   void Check(const Json& schema, const Json& value, const Json* before, const std::string& path) {
-    if (Full()) return;
+    if (Full() || IsUnchanged(value, before)) return;
     const bool int_or_string = k8s::FindBool(schema, "x-kubernetes-int-or-string", false);
     const std::string type = int_or_string ? "integer or string" : k8s::FindString(schema, "type");
     if (!HasType(value, type))
@@ -155,7 +161,7 @@ class Validation {
 
   // Evaluates the CEL rules for a value that has passed Check().
   void EvaluateRules(const Json& schema, const Json& value, const Json* before, const std::string& path) {
-    if (Full() || value.is_null()) return;
+    if (Full() || value.is_null() || IsUnchanged(value, before)) return;
     for (const Json& rule : k8s::FindList(schema, kRulesKeyword)) EvaluateRule(rule, value, before, path);
     if (value.is_array() && schema.contains("items")) {
       for (size_t i = 0; i < value.size(); ++i)

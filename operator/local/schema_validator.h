@@ -8,7 +8,8 @@
 // preserve-unknown-fields, list-map-keys and validations. A field that is null counts as omitted.
 //
 // A real API server only warns about an unknown field by default. Here it is an error, unless the stored
-// object already has that field. The error names the field that was probably meant.
+// object already has that field. The error names the field that was probably meant. As in Kubernetes, an update
+// does not validate the objects and lists that it leaves unchanged.
 #pragma once
 
 #include <memory>
