@@ -1,8 +1,9 @@
-// Implements RunScenario() of script.h. The child process sends its history through a pipe, line by line, so that the
-// history survives a failed assertion.
+// Implements RunScenario() and ScenarioPool of script.h. The child process writes its history to a file in memory, line
+// by line, so that the history survives a failed assertion.
 
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,7 +27,7 @@
 namespace dohle::product {
 namespace {
 
-// The first character of a line in the pipe. Other lines are the child's standard error.
+// The first character of a line in the file. Other lines are the child's standard error.
 constexpr char kHistoryLine = '\1';
 constexpr char kElapsedLine = '\2';
 constexpr size_t kReportedLines = 60;
@@ -109,7 +110,8 @@ void PrintConditions(const World& world) {
   _exit(status.ok() ? 0 : 1);
 }
 
-std::string ReadUntilEnd(int descriptor) {
+std::string ReadWholeOutput(int descriptor) {
+  DOHLE_CHECK(lseek(descriptor, 0, SEEK_SET) == 0);
   std::string text;
   char buffer[1 << 16];
   for (;;) {
@@ -132,26 +134,8 @@ std::string Abridged(const std::vector<std::string>& history) {
   return text;
 }
 
-}  // namespace
-
-Outcome RunScenario(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions) {
-  int ends[2];
-  DOHLE_CHECK(pipe(ends) == 0);
-  std::fflush(nullptr);
-  const pid_t child = fork();
-  DOHLE_CHECK(child >= 0);
-  if (child == 0) {
-    close(ends[0]);
-    dup2(ends[1], STDERR_FILENO);
-    RunInChild(text, seed, extensions);
-  }
-  close(ends[1]);
-  const std::string received = ReadUntilEnd(ends[0]);
-  close(ends[0]);
-  int status = 0;
-  rusage usage{};
-  DOHLE_CHECK(wait4(child, &status, 0, &usage) == child);
-
+// `status` and `usage` are the results of wait4().
+Outcome OutcomeOf(int status, const rusage& usage, std::string_view received) {
   Outcome outcome;
   outcome.passed = WIFEXITED(status) && WEXITSTATUS(status) == 0;
   outcome.processor_time =
@@ -170,6 +154,39 @@ Outcome RunScenario(std::string_view text, uint64_t seed, const std::vector<Exte
     errors += fmt::format("The simulation ended with the signal {}.\n", WTERMSIG(status));
   if (!outcome.passed) outcome.report = Abridged(outcome.history) + "\n" + errors;
   return outcome;
+}
+
+}  // namespace
+
+void ScenarioPool::Start(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions) {
+  const int output = memfd_create("history", 0);
+  DOHLE_CHECK(output >= 0);
+  std::fflush(nullptr);
+  const pid_t child = fork();
+  DOHLE_CHECK(child >= 0);
+  if (child == 0) {
+    dup2(output, STDERR_FILENO);
+    RunInChild(text, seed, extensions);
+  }
+  children_[child] = {seed, output};
+}
+
+ScenarioPool::Finished ScenarioPool::AwaitAny() {
+  int status = 0;
+  rusage usage{};
+  const auto found = children_.find(wait4(-1, &status, 0, &usage));
+  DOHLE_CHECK(found != children_.end());
+  const Child child = found->second;
+  children_.erase(found);
+  const std::string received = ReadWholeOutput(child.output);
+  close(child.output);
+  return {child.seed, OutcomeOf(status, usage, received)};
+}
+
+Outcome RunScenario(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions) {
+  ScenarioPool pool;
+  pool.Start(text, seed, extensions);
+  return pool.AwaitAny().outcome;
 }
 
 }  // namespace dohle::product

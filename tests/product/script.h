@@ -113,6 +113,28 @@ struct Outcome {
 // variable DOHLE_SIM_LOG is "history", the history is printed. With "info" or "debug", so are the programs' logs.
 Outcome RunScenario(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions);
 
+// Runs several scenarios at a time, each as RunScenario() does. The process must have no other children meanwhile.
+class ScenarioPool {
+ public:
+  struct Finished {
+    uint64_t seed = 0;
+    Outcome outcome;
+  };
+
+  void Start(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions);
+  // Waits until any of the running scenarios has ended. At least one must be running.
+  Finished AwaitAny();
+  size_t running() const { return children_.size(); }
+
+ private:
+  struct Child {
+    uint64_t seed = 0;
+    int output = -1;  // The descriptor of the file to which the child writes.
+  };
+
+  std::map<int, Child> children_;  // The key is the process ID.
+};
+
 // Returns the extensions with which all scenarios run. extensions.cc lists them.
 std::vector<Extension> AllExtensions();
 

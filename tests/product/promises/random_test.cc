@@ -2,15 +2,22 @@
 //  - DOHLE_SIM_SEEDS=n runs n seeds, and DOHLE_SIM_SECONDS=s runs as many as fit into s seconds.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SEED=n repeats one seed, and prints its scenario and its whole history.
+//  - DOHLE_SIM_JOBS=n runs n seeds at a time.
+//  - DOHLE_SIM_OUTPUT=directory receives each failure at once as the scenario SEED.txt, and the current `report`.
 //  - DOHLE_SIM_PAIRS=1 adds every pair of features and faults to the report.
 //  - DOHLE_SIM_WITHOUT=rule disables a safety rule of DisableRule(), so that seeds must fail.
+//
+// After SIGINT, the running seeds finish, and the report covers them too.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <map>
 #include <set>
 #include <sstream>
@@ -19,6 +26,7 @@
 
 #include "broker/startup/safety_rules.h"
 #include "lib/base/check.h"
+#include "lib/base/text_list.h"
 #include "tests/product/promises/checker.h"
 #include "tests/product/promises/commands.h"
 #include "tests/product/promises/generator.h"
@@ -76,56 +84,101 @@ struct Coverage {
     }
   }
 
-  void Print() const {
+  std::string Report() const {
+    const size_t runs = static_cast<size_t>(seeds) + failed.size();
+    std::string text = fmt::format(
+        "{} of {} seeds from {} have passed, with {:.0f} simulated seconds. A seed cost {:.2f} "
+        "CPU-seconds.\n",
+        seeds, runs, first_seed, absl::ToDoubleSeconds(simulated),
+        absl::ToDoubleSeconds(cost) / static_cast<double>(runs));
+    if (!failed.empty()) text += fmt::format("Failed seeds: {}\n", fmt::join(failed, " "));
     for (const auto& [title, counts] :
          {std::pair{"Features and faults", &singles}, {"Events", &events}, {"Limits", &limits}}) {
-      fmt::print("{}:", title);
-      for (const auto& [name, count] : *counts) fmt::print(" {}={}", name, count);
-      fmt::print("\n");
+      text += fmt::format("{}:", title);
+      for (const auto& [name, count] : *counts) text += fmt::format(" {}={}", name, count);
+      text += "\n";
     }
     const size_t possible = singles.size() * (std::max<size_t>(singles.size(), 1) - 1) / 2;
-    fmt::print(
+    text += fmt::format(
         "{} of their {} pairs have occurred, and {} of them at least ten times. Some pairs are impossible.\n",
         pairs.size(), possible,
         std::ranges::count_if(pairs, [](const auto& pair) { return pair.second >= 10; }));
-    if (!NumberFromEnvironment("DOHLE_SIM_PAIRS")) return;
-    for (const auto& [pair, count] : pairs) fmt::print("{} {} {}\n", count, pair.first, pair.second);
+    if (!NumberFromEnvironment("DOHLE_SIM_PAIRS")) return text;
+    for (const auto& [pair, count] : pairs) text += fmt::format("{} {} {}\n", count, pair.first, pair.second);
+    return text;
   }
 
+  uint64_t first_seed = 0;
   int seeds = 0;
+  std::set<uint64_t> failed;
   absl::Duration simulated;
+  absl::Duration cost;  // This includes the failed seeds.
   std::map<std::string, int> singles, events, limits;
   std::map<std::pair<std::string, std::string>, int> pairs;
 };
 
+// Writes a file into DOHLE_SIM_OUTPUT, and returns its path. Returns "" if that variable is not set.
+std::string SaveOutput(const std::string& name, const std::string& text) {
+  const char* directory = std::getenv("DOHLE_SIM_OUTPUT");
+  if (directory == nullptr) return "";
+  std::filesystem::create_directories(directory);
+  const std::string path = fmt::format("{}/{}", directory, name);
+  std::ofstream file(path);
+  file << text << std::flush;
+  EXPECT_TRUE(file.good()) << "Cannot write " << path;
+  return path;
+}
+
+void ReportFailedSeed(uint64_t seed, const std::string& scenario, const Outcome& outcome) {
+  std::string commented = scenario + "\n";
+  for (const std::string_view line : NonEmptyParts(outcome.report, '\n'))
+    commented += fmt::format("# {}\n", line);
+  const std::string path = SaveOutput(fmt::format("{}.txt", seed), commented);
+  ADD_FAILURE() << (path.empty() ? fmt::format("Seed {} has drawn this scenario:\n{}\n{}\n", seed, scenario,
+                                               outcome.report)
+                                 : fmt::format("Seed {} has failed, as {} shows. ", seed, path))
+                << "Repeat it with DOHLE_SEED=" << seed << " tests/run RandomScenarioTest";
+}
+
+// The children inherit the handler that sets this flag, so the signal does not end them.
+volatile std::sig_atomic_t search_interrupted = 0;
+
 TEST(RandomScenarioTest, PromisesHold) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
   const auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
+  const uint64_t jobs = std::max<uint64_t>(NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(1), 1);
   const std::vector<uint64_t> seeds = SimulationSeeds(3, 40);
   std::vector<Extension> extensions = AllExtensions();
   extensions.push_back(&DisableRule);
   Coverage coverage;
-  absl::Duration cost;
-  size_t runs = 0;
-  for (; seconds ? cost < absl::Seconds(*seconds) : runs < seeds.size(); ++runs) {
-    const uint64_t seed = seeds.at(0) + runs;
+  coverage.first_seed = seeds.at(0);
+  ScenarioPool pool;
+  const auto previous_handler = std::signal(SIGINT, [](int) { search_interrupted = 1; });
+  for (size_t started = 0;;) {
+    const bool more = seconds ? coverage.cost < absl::Seconds(*seconds) : started < seeds.size();
+    if (more && search_interrupted == 0 && pool.running() < jobs) {
+      const uint64_t next = coverage.first_seed + started++;
+      const std::string text = DrawScenario(next).text;
+      if (only) fmt::print("{}\n", text);
+      pool.Start(text, next, extensions);
+      continue;
+    }
+    if (pool.running() == 0) break;
+    const auto [seed, outcome] = pool.AwaitAny();
     const DrawnScenario drawn = DrawScenario(seed);
-    if (only) fmt::print("{}\n", drawn.text);
-    std::fflush(stdout);
-    const Outcome outcome = RunScenario(drawn.text, seed, extensions);
-    cost += outcome.processor_time;
+    coverage.cost += outcome.processor_time;
     if (only) fmt::print("{}\n", fmt::join(outcome.history, "\n"));
-    if (outcome.passed) coverage.Add(drawn.features, outcome);
-    EXPECT_TRUE(outcome.passed) << fmt::format(
-        "Seed {0} has drawn this scenario:\n{1}\n{2}\nRepeat it with DOHLE_SEED={0} "
-        "tests/run RandomScenarioTest",
-        seed, drawn.text, outcome.report);
+    if (outcome.passed) {
+      coverage.Add(drawn.features, outcome);
+    } else {
+      coverage.failed.insert(seed);
+      ReportFailedSeed(seed, drawn.text, outcome);
+    }
+    SaveOutput("report", coverage.Report());
   }
-  fmt::print(
-      "{} of {} seeds from {} have passed, with {:.0f} simulated seconds. A seed cost {:.1f} CPU-seconds.\n",
-      coverage.seeds, runs, seeds.at(0), absl::ToDoubleSeconds(coverage.simulated),
-      absl::ToDoubleSeconds(cost) / static_cast<double>(runs));
-  coverage.Print();
+  std::signal(SIGINT, previous_handler);
+  fmt::print("{}", coverage.Report());
+  EXPECT_FALSE(search_interrupted != 0) << "The search was interrupted.";
   // The two additional seeds keep a short search from failing by chance.
   for (const Limit& limit : kLimits)
     EXPECT_LE(coverage.limits[std::string(limit.name)], 2 + coverage.seeds * limit.ceiling_percent / 100)
