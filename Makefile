@@ -6,7 +6,7 @@ SHELL := /bin/bash
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
 .PHONY: test test-all test-release shipped-tests unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
-.PHONY: cli-reference docs screenshots
+.PHONY: cli-reference docs screenshots search
 
 JOBS ?= $(shell nproc)
 export JOBS
@@ -188,6 +188,12 @@ sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
 	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) \
 	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
+
+search: configure  ## Runs SEEDS new random scenarios of the simulated product on all cores
+	@$(NINJA) -C build product_test
+	@first=$${DOHLE_SIM_FIRST:-$$(date +%s)}; echo "The failures and the current report are in build/seeds-$$first."; \
+	  DOHLE_SIM_FIRST=$$first DOHLE_SIM_SEEDS=$(SEEDS) DOHLE_SIM_JOBS=$(JOBS) DOHLE_SIM_OUTPUT=build/seeds-$$first \
+	  build/bin/product_test --gtest_filter='RandomScenarioTest.*'
 
 bench: deps-test-all configure programs shipped-programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (PRESET, ARGS=--help)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench

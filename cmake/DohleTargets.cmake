@@ -58,8 +58,9 @@ dohle_profile(broker_unoptimised HEADERS common broker OPTIMIZE -O0 NO_EXCEPTION
 dohle_profile(compact HEADERS common client OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(operator HEADERS common client operator OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(operator_unoptimised HEADERS common client operator OPTIMIZE -O0 NO_EXCEPTIONS AFTER kafka_protocol)
+dohle_profile(json NO_EXCEPTIONS)
 # Without exceptions, a misuse of nlohmann-json would abort the program without any message.
-foreach(profile operator operator_unoptimised)
+foreach(profile json operator operator_unoptimised)
   target_compile_options(${profile}_profile INTERFACE
     "-DJSON_THROW_USER(error)=std::__throw_logic_error(__PRETTY_FUNCTION__)")
 endforeach()
