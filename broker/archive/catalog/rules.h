@@ -5,10 +5,11 @@
 namespace dohle::archive {
 
 struct ArchiveRules {
-  bool drop_only_committed = true;  // A local record is dropped only after the catalog names its upload.
-  bool upload_only_stable = true;   // A chunk ends at or below the last stable offset.
-  bool truncate_diverged = true;    // A leader removes archived records that contradict its leader epochs.
-  bool verify_downloads = true;     // Downloaded bytes are compared with their checksums.
+  // A local record is dropped only after the catalog names its upload, and the replica has verified that object.
+  bool drop_only_committed = true;
+  bool upload_only_stable = true;  // A chunk ends at or below the last stable offset.
+  bool truncate_diverged = true;   // A leader removes archived records that contradict its leader epochs.
+  bool verify_downloads = true;    // Downloaded bytes are compared with their checksums.
   // A move gives up local records only after the chunks that replace them have been verified.
   bool verify_before_move = true;
   bool verify_before_drop = true;  // A replica verifies a chunk right before it drops the local segment.

@@ -90,7 +90,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
     return uploads_work;
   }
   Offset ConfirmDrop(Offset wanted) override {
-    if (!rules_.verify_before_drop) return wanted;
+    if (!rules_.drop_only_committed || !rules_.verify_before_drop) return wanted;
     const Offset confirmed = permit.Confirm(wanted);
     if (confirmed < wanted) RequestPass();
     return confirmed;
