@@ -5,6 +5,7 @@
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/refill/refill_plan.h"
 #include "broker/archive/restore/partition_fill.h"
+#include "broker/archive/tiering/planner.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
@@ -411,6 +412,10 @@ env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& 
                                   RefillProgress& progress) {
   PartitionBackup source(catalog, {partition.topic_id(), partition.name().partition});
   if (!options.uses_backup) source.log = std::make_shared<const BackupLog>();
+  const storage::ArchivedRange chunks = RangeWithUploadTimes(*source.archived);
+  const std::optional<Offset> reused = co_await replica::FindReusedOffset(partition, chunks);
+  // A history that a rollback has ended cannot continue this log. Tiering sets it aside.
+  if (reused) source = PartitionBackup(Catalog(), source.id);
   PartitionRefill refill{partition, std::move(source), downloads, options, progress, catalog.sequence};
   co_return co_await refill.Run();
 }

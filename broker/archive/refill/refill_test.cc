@@ -215,6 +215,15 @@ TEST_F(RefillTest, ServesNobodyUntilItContinuesAtTheEndOfTheArchive) {
   EXPECT_EQ(partition->local_log().log().EpochForOffset(Offset(4)), LeaderEpoch(3));
 }
 
+TEST_F(RefillTest, KeepsRecordsThatHaveReusedTheOffsetsAndTheEpochOfTheArchive) {
+  AddChunk({SimpleBatch(5, /*timestamp_ms=*/1000)});
+  std::string newer = SimpleBatch(2, node_.env().clock.WallTimeMs() + 60'000);
+  kafka::SetPartitionLeaderEpoch(newer.data(), LeaderEpoch(3));
+  const auto partition = Elect({newer});
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-1:2 ");
+}
+
 TEST_F(RefillTest, EndsTheTransactionsOfTheLastChunkAsTheyEnded) {
   AddChunk(
       {ProducerBatchOf(7, 0, 0, 1, true), ProducerBatchOf(8, 0, 0, 1, true), ProducerBatchOf(9, 0, 0, 1)},

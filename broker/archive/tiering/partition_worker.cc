@@ -219,6 +219,7 @@ TieringStep PartitionWorker::Plan(const ObservedLog& log, const Catalog* catalog
   PlanOptions options{now_ms, passes_.retention_due(), passes_.settled_start(), context_.options.rules};
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
+  options.reused_from = reused_from_;
   if (backup != nullptr) options.backup_start = backup->start_offset;
   if (catalog != nullptr) options.unusable_bytes = UnusableBytes(*catalog, archived);
   if (log.leader && !archived.set_aside.empty() && context_.options.stored_losses != nullptr) {
@@ -257,6 +258,7 @@ env::Task<StatusOr<ObservedLog>> PartitionWorker::Observe() {
 env::Task<StatusOr<StepResult>> PartitionWorker::Synchronize(const ObservedLog& log,
                                                              const ArchivedLog& archived,
                                                              const Chunk* unusable, bool in_doubt) {
+  reused_from_.reset();
   const PassState::Sync sync = passes_.NextSync(log, archived, in_doubt);
   if (sync == PassState::Sync::kNone) co_return StepResult::kSettled;
   if (sync == PassState::Sync::kForgetUploads) {
@@ -273,9 +275,12 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Synchronize(const ObservedLog& 
     passes_.OnRefreshed(log, FindOrEmpty(catalog->get(), id_)->sequence);
     co_return StepResult::kChanged;
   }
+  const storage::ArchivedRange uploads = RangeWithUploadTimes(archived);
+  reused_from_ = co_await replica::FindReusedOffset(*partition_, uploads);
   storage::ArchivedRange range = RangeOf(archived);
   // The replica neither drops the records of an unusable chunk, nor lets a new follower skip them.
   if (unusable != nullptr) range.end_offset = std::max(unusable->base_offset, log.local_start);
+  if (reused_from_) range.end_offset = std::min(range.end_offset, *reused_from_);
   if (!context_.options.rules.drop_only_committed)
     range = {log.log_start, log.segments.back().base_offset, log.epochs};
   const StatusOr<Offset> agreed = co_await replica::RecordArchivedRange(*partition_, std::move(range));

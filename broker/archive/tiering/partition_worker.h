@@ -89,6 +89,7 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
 
   PassState passes_{context_.options};
   TransferState transfers_;
+  std::optional<Offset> reused_from_;  // Synchronize() sets it for the plan of the same step.
 
   std::optional<DirectoryId> directory_id_;  // The directory whose path is in the report.
   PartitionReport report_;                   // Its problem comes from the last plan.

@@ -106,7 +106,7 @@ std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const Arch
   if (has_gap && (!log.start_is_certain || (has_remote && archived.highest_end_offset < log.local_start)))
     return TieringStep{Action::kReportMissing, has_remote ? std::max(end, log.log_start) : end,
                        log.local_start};
-  if (const Offset agreed = CommonEnd(log, archived);
+  if (const Offset agreed = options.reused_from.value_or(CommonEnd(log, archived));
       has_chunks && agreed < end && options.rules.truncate_diverged)
     return TieringStep{log.start_is_certain ? Action::kTruncateArchive : Action::kReportConflict, agreed};
   if (has_gap && has_chunks && log.log_start < end) return TieringStep{Action::kFill, end, log.local_start};
@@ -204,6 +204,13 @@ storage::ArchivedRange RangeOf(const ArchivedLog& archived) {
   for (const Chunk& chunk : archived.chunks)
     max_timestamp_ms = std::max(max_timestamp_ms, RetentionTimestampMs(chunk));
   return {archived.start_offset, archived.end_offset(), archived.epochs, max_timestamp_ms};
+}
+
+storage::ArchivedRange RangeWithUploadTimes(const ArchivedLog& archived) {
+  storage::ArchivedRange range = RangeOf(archived);
+  for (const Chunk& chunk : archived.chunks)
+    range.max_timestamp_ms = std::max(range.max_timestamp_ms, chunk.upload_time_ms);
+  return range;
 }
 
 TieredSizes MeasureSizes(const ObservedLog& log, const ArchivedLog& archived) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "broker/archive/catalog/catalog.h"
 #include "broker/archive/catalog/rules.h"
@@ -46,7 +47,8 @@ struct PlanOptions {
   Offset backup_start{INT64_MAX};
   // The size of the chunks that are unusable. A partial replacement would make their records count twice.
   int64_t unusable_bytes = 0;
-  bool set_aside_may_expire = true;  // It is false until the loss of those chunks is acknowledged.
+  bool set_aside_may_expire = true;   // It is false until the loss of those chunks is acknowledged.
+  std::optional<Offset> reused_from;  // The result of replica::FindReusedOffset().
 };
 
 // Returns the next step. `archived` is a default value if the catalog lacks the partition. It must come from a catalog
@@ -64,6 +66,9 @@ inline bool HasObjects(const ArchivedLog& archived) {
 
 // Describes `archived` for replica::RecordArchivedRange().
 storage::ArchivedRange RangeOf(const ArchivedLog& archived);
+// Describes it for replica::FindReusedOffset(). The timestamp also covers the times of the uploads, because a chunk can
+// lack records of the same history that another replica still has, for example after a compaction.
+storage::ArchivedRange RangeWithUploadTimes(const ArchivedLog& archived);
 
 // The sizes of one replica, for metrics.
 struct TieredSizes {

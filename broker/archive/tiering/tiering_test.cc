@@ -607,6 +607,36 @@ TEST_F(TieringTest, EmptyLeaderSetsTheArchiveAside) {
   EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
 }
 
+TEST_F(TieringTest, RecordsThatReuseTheOffsetsAndTheEpochOfAChunkReplaceIt) {
+  const PartitionId id{topic_id_, PartitionIndex(0)};
+  catalog_.refresh_error = UnavailableError("The store is down.");
+  Publish();
+  Write(4);
+  const Chunk older{.end_offset = Offset(2), .nonce = 7, .max_timestamp_ms = 999, .record_bytes = 50};
+  const LogChange upload{.partition = id, .append = older, .epochs = {{LeaderEpoch(0), Offset(0)}}};
+  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  catalog_.refresh_error = OkStatus();
+  Wait(100);
+  EXPECT_EQ(catalog_.catalog.Find(id)->set_aside, std::vector<Chunk>{older});
+  EXPECT_EQ(ChunkAt(0).max_timestamp_ms, 1000);
+  ASSERT_EQ(losses_.size(), 1u);
+  EXPECT_EQ(LostOffsetsText(losses_[0]), "0 to 1");
+}
+
+TEST_F(TieringTest, AChunkMayLackTheNewestRecordsOfTheSameHistory) {
+  catalog_.refresh_error = UnavailableError("The store is down.");
+  Publish();
+  Write(2);
+  const Chunk compacted{
+      .end_offset = Offset(1), .max_timestamp_ms = 999, .upload_time_ms = 1000, .record_bytes = 50};
+  const PartitionId id{topic_id_, PartitionIndex(0)};
+  const LogChange upload{.partition = id, .append = compacted, .epochs = {{LeaderEpoch(0), Offset(0)}}};
+  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  catalog_.refresh_error = OkStatus();
+  Wait(30);
+  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+}
+
 TEST_F(TieringTest, ChunksThatAreSetAsideExpireOnlyAfterTheirLossIsAcknowledged) {
   const PartitionId id{topic_id_, PartitionIndex(0)};
   const LogChange upload{.partition = id,

@@ -118,6 +118,26 @@ env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::A
   co_return local.log().archived_end();
 }
 
+env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage::ArchivedRange archived) {
+  LocalLog& local = partition.local_log();
+  env::LaneGuard in_lane = co_await local.EnterLane();
+  if (!local.usable() || archived.max_timestamp_ms == INT64_MAX) co_return std::nullopt;
+  const storage::Log& log = local.log();
+  const std::vector<storage::EpochStart> epochs = log.epochs().entries();
+  const Offset from = std::max(archived.start_offset, log.local_start_offset());
+  const Offset end = storage::AgreedEnd(archived, epochs, log.log_start_offset(), log.log_end_offset());
+  if (from >= end) co_return std::nullopt;
+  auto search = [&] {
+    return storage::TimestampSearch(log.segments(), from, end, nullptr)
+        .FirstAtOrAfter(archived.max_timestamp_ms + 1);
+  };
+  const storage::TimestampSearch::Result newer = co_await OnIoThread(local.pool(), search);
+  if (!newer.ok() || !newer->has_value()) co_return std::nullopt;
+  // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+  const auto earlier = storage::EpochsBetween(epochs, from, (*newer)->offset + 1);
+  co_return earlier.empty() ? from : earlier.back().start_offset;
+}
+
 env::Task<Status> RaiseLogStart(Partition& partition, LeaderEpoch leader_epoch, Offset offset) {
   LocalLog& local = partition.local_log();
   auto raise = [&](const ReplicaAccess& replica) -> Status {

@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -79,6 +80,11 @@ env::Task<void> ReportDamagedExport(Partition& partition);
 // disabling tiering clears it. A leader should call this after every commit, because ListOffsets and waiting
 // followers use the result.
 env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::ArchivedRange archived);
+
+// Returns the offset from which the local records differ from `archived` despite equal leader epochs, or nothing. That
+// happens if the replica and the metadata were both replaced by older copies, and have used an epoch again. The evidence
+// is a local record that is newer than all archived ones. A replica that cannot be read provides none.
+env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage::ArchivedRange archived);
 
 // Raises the log start offset to `offset` if this broker leads in `leader_epoch`. The followers adopt it with
 // their next fetch. Returns kOutOfRange if `offset` is above the high watermark.
