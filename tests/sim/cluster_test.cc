@@ -6,11 +6,14 @@
 
 #include "broker/raft/types.h"
 #include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/messages/alter_partition_request.h"
+#include "lib/kafka/messages/alter_partition_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/produce_response.h"
+#include "lib/kafka/private_request.h"
 #include "lib/kafka/record_batch.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/producer.h"
@@ -148,6 +151,19 @@ class ClusterTest : public ::testing::Test {
   std::optional<Client> survivor;
   bool led = false;  // The result of AwaitOtherLeaders().
 };
+
+TEST_F(ClusterTest, AnInactiveControllerRefusesTheCarrierOfAPrivateRequest) {
+  StartAndWarmUp();
+  const std::vector<env::Endpoint> standby = {
+      cluster.controller_endpoints().at((ActiveController() + 1) % 3)};
+  survivor.emplace(client_node.env(), standby, "broker");
+  kafka::AlterPartitionRequest carrier;
+  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kRestoreReport, "{}");
+  auto call = survivor->Call<kafka::AlterPartitionResponse>(RequestTarget::Any(), std::move(carrier), 3);
+  const auto response = env::RunInWorld(world, survivor->executor(), std::move(call)).value();
+  ASSERT_TRUE(response.ok()) << response.status();
+  EXPECT_EQ(kafka::ErrorFromCode(response->message.error_code), kafka::ErrorCode::kNotController);
+}
 
 TEST_F(ClusterTest, ControlledShutdownDoesNotWaitForHeartbeatInterval) {
   for (size_t i = 0; i < cluster.size(); ++i) cluster.Start(i);
