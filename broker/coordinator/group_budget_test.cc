@@ -30,8 +30,10 @@ class GroupBudgetTest : public testing::Test {
     budget_ = std::make_shared<GroupBudget>(config_.max_bytes, config_.max_bytes_per_address);
     shard_ = std::make_unique<GroupShard>(config_, random_, nullptr, budget_);
     shard_->StartLoading(now_);
-    for (const Record& record : log_)
+    for (const Record& record : log_) {
       ASSERT_TRUE(shard_->Replay(Offset(0), kNoProducerId, record.key, record.value).ok());
+      if (!record.address.empty()) shard_->ReplayAddress(record.key, record.address);
+    }
     Apply(shard_->OnLoaded(now_));
   }
 
@@ -168,9 +170,21 @@ TEST_F(GroupBudgetTest, LoadedStateIsAcceptedBeyondTheLimits) {
   EXPECT_EQ(JoinAndSync("/a0", "/a", 100), ErrorCode::kNone);
 }
 
-TEST_F(GroupBudgetTest, ALoadedGroupBelongsToItsClientAgain) {
+TEST_F(GroupBudgetTest, FailoversDoNotLetOneAddressFillTheMemoryWithIdleGroups) {
+  int groups = 0;
+  for (int failover = 0; failover < 3; ++failover) {
+    while (Commit(std::to_string(groups++), "/a") == ErrorCode::kNone) ASSERT_LT(groups, 1000);
+    Reload();
+  }
+  EXPECT_EQ(budget_->used_by("/a"), budget_->used_bytes());
+  EXPECT_LE(budget_->used_bytes(), config_.max_bytes_per_address);
+  EXPECT_EQ(Commit("other", "/b"), ErrorCode::kNone);
+}
+
+TEST_F(GroupBudgetTest, AGroupWithoutAStoredAddressBelongsToItsNextClient) {
   ASSERT_EQ(Commit("assigned", "/a"), ErrorCode::kNone);
   ASSERT_EQ(JoinAndSync("joined", "/b", 100), ErrorCode::kNone);
+  for (Record& record : log_) record.address.clear();
   Reload();
   ASSERT_EQ(Commit("assigned", "/a"), ErrorCode::kNone);
   EXPECT_GT(budget_->used_by("/a"), 0u);

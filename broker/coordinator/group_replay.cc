@@ -14,15 +14,6 @@ Status InGroup(std::string_view group_id, const Status& problem) {
   return MakeStatus(problem.code(), "group {:.256}: {}", group_id, Message(problem));
 }
 
-// The keys of all record types start with the group ID, encoded as a non-flexible string.
-StatusOr<std::string_view> GroupIdInKey(std::string_view key) {
-  kafka::Reader reader(key);
-  reader.Int16();
-  const std::string_view group_id = reader.String(/*flexible=*/false).view();
-  DOHLE_RETURN_IF_ERROR(reader.status());
-  return group_id;
-}
-
 Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::string_view key_bytes,
                     std::optional<std::string_view> value_bytes) {
   DOHLE_ASSIGN_OR_RETURN(DecodedOffset record, DecodeOffsetRecord(offset, key_bytes, value_bytes));
@@ -53,6 +44,18 @@ Status GroupReplay::Replay(Offset offset, ProducerId producer, std::string_view 
   return MakeStatus(StatusCode::kUnimplemented, "the record type {} is unknown", type);
 }
 
+void GroupReplay::ReplayAddress(std::string_view key, std::string_view address) {
+  const StatusOr<std::string_view> group_id = GroupIdInKey(key);
+  if (group_id.ok() && (collected_.contains(*group_id) || core_.FindGroup(*group_id) != nullptr))
+    addresses_[std::string(*group_id)] = address;
+}
+
+void GroupReplay::ChargeAddresses() {
+  for (const auto& [group_id, address] : std::exchange(addresses_, {})) {
+    if (Group* group = core_.FindGroup(group_id)) group->reservation.Adopt(address);
+  }
+}
+
 Status GroupReplay::ReplayClassicGroup(Offset offset, std::string_view key,
                                        std::optional<std::string_view> value) {
   kafka::GroupMetadataKey decoded;
@@ -60,6 +63,7 @@ Status GroupReplay::ReplayClassicGroup(Offset offset, std::string_view key,
   const std::string_view group_id = decoded.group;
   if (!value) {
     core_.RemoveGroup(group_id);
+    if (!collected_.contains(group_id)) addresses_.erase(std::string(group_id));
     return OkStatus();
   }
   if (const auto found = collected_.find(group_id); found != collected_.end())
@@ -87,6 +91,7 @@ Status GroupReplay::Collect(Offset offset, GroupType type, std::string_view key,
       !core_.offsets.pending().HasGroup(group_id)) {
     core_.RemoveGroup(group_id);
   }
+  if (core_.FindGroup(group_id) == nullptr) addresses_.erase(std::string(group_id));
   return OkStatus();
 }
 

@@ -28,6 +28,11 @@ class GroupReplay {
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value);
 
+  // Notes the Record::address of the record with `key`. The last address of a group counts.
+  void ReplayAddress(std::string_view key, std::string_view address);
+  // Charges the groups to those addresses. Their reservations must have been settled.
+  void ChargeAddresses();
+
   // Builds the collected groups after the last record. If a group has records of several types,
   // the newest record decides. Returns the writes that the caller should append to repair damaged groups.
   std::vector<std::vector<Record>> Finish();
@@ -45,6 +50,7 @@ class GroupReplay {
 
   ShardCore& core_;
   std::map<std::string, CollectedGroup, std::less<>> collected_;
+  std::map<std::string, std::string, std::less<>> addresses_;  // The key is the group id.
   StringSet groups_with_unknown_records_;
 };
 

@@ -261,6 +261,10 @@ Status GroupShard::Replay(Offset offset, ProducerId producer, std::string_view k
   return replay_.Replay(offset, producer, key, value);
 }
 
+void GroupShard::ReplayAddress(std::string_view key, std::string_view address) {
+  replay_.ReplayAddress(key, address);
+}
+
 Effects GroupShard::OnLoaded(Instant now) {
   core_.now = now;
   std::vector<std::vector<Record>> repairs = replay_.Finish();
@@ -268,6 +272,7 @@ Effects GroupShard::OnLoaded(Instant now) {
   for (std::vector<Record>& records : repairs) core_.AppendRecords(std::move(records));
   if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
   for (const std::string& id : core_.GroupIds()) Resume(id);
+  replay_.ChargeAddresses();
   growth_.OnLoaded();
   ScheduleExpiry(absl::Milliseconds(core_.config.offsets_retention_check_interval_ms));
   return core_.TakeEffects();

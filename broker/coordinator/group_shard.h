@@ -71,6 +71,7 @@ class GroupShard final : public ReplayTarget {
   void StartLoading(Instant now);
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;
+  void ReplayAddress(std::string_view key, std::string_view address) override;
   Effects OnLoaded(Instant now);
   // Fails all waiting requests because this broker no longer leads the partition. The shard must not be used
   // afterwards.

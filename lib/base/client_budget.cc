@@ -71,6 +71,15 @@ bool ClientCharge::TrySet(ClientBudget& budget, std::string_view client, size_t 
   return true;
 }
 
+void ClientCharge::Set(ClientBudget& budget, std::string_view client, size_t amount) {
+  DOHLE_CHECK(budget_ == nullptr || budget_ == &budget);
+  budget_ = &budget;
+  ShrinkTo(0);
+  budget.Charge(client, amount);
+  client_ = client;
+  amount_ = amount;
+}
+
 void ClientCharge::ShrinkTo(size_t amount) {
   if (amount_ > amount) budget_->Release(client_, std::exchange(amount_, amount) - amount);
 }

@@ -57,6 +57,8 @@ class ClientCharge {
   // Replaces the present charge with `amount` for `client`. Returns false and changes nothing if
   // ClientBudget::TryCharge() refuses the amount that `client` does not hold yet.
   bool TrySet(ClientBudget& budget, std::string_view client, size_t amount, size_t eighths = 8);
+  // Does the same regardless of the limits.
+  void Set(ClientBudget& budget, std::string_view client, size_t amount);
   // Releases the part that exceeds `amount`.
   void ShrinkTo(size_t amount);
 

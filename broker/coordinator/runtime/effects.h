@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/coordinator/runtime/versioned.h"
@@ -22,6 +23,8 @@ struct Instant {
   env::MonotonicTime monotonic;
 };
 
+inline constexpr std::string_view kAddressHeader = "dohle.address";
+
 struct Record {
   std::string key;
   std::optional<std::string> value;  // A record without a value is a tombstone.
@@ -31,6 +34,9 @@ struct Record {
   // If true, the write counts as committed only when it would survive a power failure of all replicas. That also
   // covers all earlier writes of the shard. It has no effect in a transaction.
   bool durable = false;
+  // The client address to which the memory of the record's group, id or state is charged, or an empty string. It is
+  // stored in the header kAddressHeader, which Apache Kafka ignores, so that a failover does not reset the client's share.
+  std::string address;
 
   size_t size() const { return key.size() + (value ? value->size() : 0); }
 };

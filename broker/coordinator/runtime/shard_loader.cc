@@ -1,5 +1,6 @@
 #include "broker/coordinator/runtime/shard_loader.h"
 
+#include "broker/coordinator/runtime/effects.h"
 #include "fmt/format.h"
 #include "lib/base/log.h"
 #include "lib/kafka/control_record.h"
@@ -23,7 +24,12 @@ Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, 
 Status ReplayRecord(const kafka::RecordBatchView& batch, const kafka::Record& record, ReplayTarget* shard) {
   if (!record.key) return DataLossError("the record has no key");
   if (batch.is_control()) return ReplayControl(batch, *record.key, shard);
-  return shard->Replay(record.offset, batch.producer_id(), *record.key, record.value);
+  DOHLE_RETURN_IF_ERROR(shard->Replay(record.offset, batch.producer_id(), *record.key, record.value));
+  if (record.headers.count != 1) return OkStatus();
+  for (const kafka::RecordHeader& header : record.headers.Decode()) {
+    if (header.key == kAddressHeader && header.value) shard->ReplayAddress(*record.key, *header.value);
+  }
+  return OkStatus();
 }
 
 // Returns an error if the rest of the batch cannot be split into records.

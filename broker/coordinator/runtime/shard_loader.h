@@ -18,6 +18,8 @@ class ReplayTarget {
   // The state must remain consistent, because the replay continues with the next record.
   virtual Status Replay(Offset offset, ProducerId producer, std::string_view key,
                         std::optional<std::string_view> value) = 0;
+  // Follows the successful Replay() of a record that has a Record::address.
+  virtual void ReplayAddress(std::string_view /*key*/, std::string_view /*address*/) {}
   // Commits or aborts the transactional records of `producer`, because its transaction marker was found.
   virtual void EndTransaction(ProducerId producer, bool commit) = 0;
 };

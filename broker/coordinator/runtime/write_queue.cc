@@ -1,6 +1,7 @@
 #include "broker/coordinator/runtime/write_queue.h"
 
 #include <algorithm>
+#include <span>
 
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
@@ -18,11 +19,16 @@ constexpr size_t kMaxCompressibleWriteBytes = size_t{8} << 20;
 
 size_t SizeOf(const Write& write) {
   size_t size = 0;
-  for (const Record& record : write.records) size += kafka::MaxRecordSize(record.key, record.value);
+  for (const Record& record : write.records) size += MaxEncodedSize(record);
   return size;
 }
 
 }  // namespace
+
+size_t MaxEncodedSize(const Record& record) {
+  const kafka::RecordHeader header{kAddressHeader, record.address};
+  return kafka::MaxRecordSize(record.key, record.value, std::span(&header, record.address.empty() ? 0U : 1U));
+}
 
 std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms, kafka::Codec codec,
                         const TransactionalWrite* transaction) {
@@ -36,7 +42,11 @@ std::string EncodeBatch(const std::vector<Record>& records, int64_t timestamp_ms
     options.transactional = true;
   }
   kafka::RecordBatchBuilder builder(options);
-  for (const Record& record : records) builder.Append(timestamp_ms, record.key, record.value);
+  for (const Record& record : records) {
+    const kafka::RecordHeader header{kAddressHeader, record.address};
+    builder.Append(timestamp_ms, record.key, record.value,
+                   std::span(&header, record.address.empty() ? 0U : 1U));
+  }
   StatusOr<std::string> batch = builder.Build();
   if (batch.ok()) return *std::move(batch);
   // Without compression, only a batch of more than 1 GiB fails, and the memory limits keep writes far

@@ -12,6 +12,9 @@
 
 namespace dohle::coordinator {
 
+// Returns an upper bound for the size of `record` within an uncompressed batch.
+size_t MaxEncodedSize(const Record& record);
+
 // Encodes `records` as one batch like Kafka's coordinator does: with the timestamp type CreateTime, the base
 // sequence 0 and no producer ID. If the codec fails, the batch is not compressed. With `transaction`, the
 // batch is transactional, and has that producer and no sequence number. A durable record makes the base

@@ -45,9 +45,9 @@ size_t VersionBytes(const share::SharePartitionKey& key, const StoredShareState*
   return 384 + key.group_id.size() + BatchBytes(stored);
 }
 
-// Returns true if `client` may hold `bytes` for the batches of a state, instead of `charge`. The batches that were
-// loaded from the log belong to no client, so a client gets a new share after each failover. The second half of the
-// memory is therefore open only to clients that hold little of the free memory.
+// Returns true if `client` may hold `bytes` for the batches of a state, instead of `charge`. The batches that
+// Apache Kafka has stored belong to no client, and a few clients could fill the rest. The second half of the memory
+// is therefore open only to clients that hold little of the free memory.
 bool LeavesRoomForOthers(const GroupBudget& budget, const ClientCharge& charge, const std::string& client,
                          size_t bytes) {
   const size_t used = budget.used() - charge.amount() + bytes;
@@ -83,6 +83,14 @@ Status ShareStateShard::Replay(Offset offset, ProducerId, std::string_view key,
   NoteCommitted(entry->second, record.ok() ? record->type : RecordType::kUpdate, offset);
   Settle(entry);
   return record.status();
+}
+
+void ShareStateShard::ReplayAddress(std::string_view key, std::string_view address) {
+  const StatusOr<share::SharePartitionKey> decoded = DecodeShareKey(key);
+  const Entries::iterator entry = decoded.ok() ? entries_.find(*decoded) : entries_.end();
+  if (entry == entries_.end()) return;
+  entry->second.batch_charge.Set(*budget_, address, BatchBytes(entry->second.stored.Latest()));
+  Settle(entry);
 }
 
 void ShareStateShard::NoteCommitted(Entry& entry, RecordType type, Offset offset) {
@@ -209,6 +217,8 @@ share::PersisterResult ShareStateShard::Store(const share::SharePartitionKey& ke
   std::vector<Record> records;
   records.push_back(EncodeShareRecord(key, record));
   records.back().durable = sets_start;
+  if (const ClientCharge& charge = entry->second.batch_charge; charge.amount() > 0)
+    records.back().address = charge.client();
   writes_.Append(std::move(records), change, nullptr, now.monotonic + config_.write_timeout);
   return {};
 }

@@ -66,6 +66,7 @@ class ShareStateShard final : public ReplayTarget {
   // beyond that record until a call replaces or deletes the state.
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;
+  void ReplayAddress(std::string_view key, std::string_view address) override;
   void EndTransaction(ProducerId, bool) override {}  // This topic has no transactional records.
   void SetLeadership(PartitionIndex partition, LeaderEpoch epoch) {
     partition_ = partition;

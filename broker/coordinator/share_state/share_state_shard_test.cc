@@ -26,6 +26,7 @@ class ShareStateShardTest : public testing::Test, public ShareShardHost {
       const Record& record = log_[static_cast<size_t>(offset)];
       EXPECT_EQ(shard_->Replay(Offset(offset), kNoProducerId, record.key, record.value).ok(),
                 record.value != "?");
+      if (!record.address.empty()) shard_->ReplayAddress(record.key, record.address);
     }
     Apply(shard_->OnLoaded(now_));
   }
@@ -174,11 +175,12 @@ TEST_F(ShareStateShardTest, FailoversDoNotLetOneAddressFillTheMemory) {
     Send(kRead, {}, partitions);
     return Send(kWrite, gaps, partitions++);
   };
+  while (write_as(1, 1000) == ErrorCode::kNone) ASSERT_LT(partitions, 100);
   for (int failover = 0; failover < 10; ++failover) {
-    while (write_as(1, 1000) == ErrorCode::kNone) ASSERT_LT(partitions, 100);
     Reload();
+    EXPECT_EQ(write_as(1, 1000), ErrorCode::kCoordinatorNotAvailable);
   }
-  EXPECT_LT(budget_->used_bytes(), budget_->max_bytes() / 4 * 3);
+  EXPECT_LT(budget_->used_bytes(), budget_->max_bytes() / 2);
   EXPECT_EQ(write_as(2, 100), ErrorCode::kNone);
 }
 

@@ -18,7 +18,7 @@ size_t GroupAdmission::UsedBytes(const Group& group) const {
 }
 
 ErrorCode GroupAdmission::Reserve(Group& group, const GroupGrowth& growth) {
-  // A client must not get rid of its groups through a failover.
+  // The records of Apache Kafka name no address.
   if (!growth.unsolicited) group.reservation.Adopt(growth.address);
   const bool is_new = group.reservation.bytes() == 0;
   const size_t added_bytes =

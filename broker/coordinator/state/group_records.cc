@@ -49,6 +49,15 @@ StatusOr<DecodedOffset> DecodeOffsetAs(Offset offset, std::string_view key_bytes
 
 }  // namespace
 
+// The keys of all record types start with the group ID, encoded as a non-flexible string.
+StatusOr<std::string_view> GroupIdInKey(std::string_view key) {
+  kafka::Reader reader(key);
+  reader.Int16();
+  const std::string_view group_id = reader.String(/*flexible=*/false).view();
+  DOHLE_RETURN_IF_ERROR(reader.status());
+  return group_id;
+}
+
 bool IsOffsetRecord(std::string_view key) {
   const int16_t type = kafka::CoordinatorRecordType(key);
   return type == kafka::OffsetCommitKey::kCoordinatorRecordType ||

@@ -19,6 +19,8 @@ Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t p
                     const CommittedOffset& offset);
 Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_t partition);
 
+// Returns the group of a record of any type. The result borrows from `key`.
+StatusOr<std::string_view> GroupIdInKey(std::string_view key);
 // Returns true if `key` belongs to a committed offset or to its tombstone.
 bool IsOffsetRecord(std::string_view key);
 struct DecodedOffset {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/coordinator/state/group_records.h"
 #include "lib/kafka/codec.h"
 
 namespace dohle::coordinator {
@@ -139,10 +140,19 @@ void ShardCore::RespondWhenCommitted(RequestId request, Response response) {
   writes_.RespondWhenCommitted(request, std::move(response), WriteDeadline());
 }
 
+// One record suffices, because compaction keeps the group's newest write. Large commits therefore do not grow.
+void ShardCore::SetAddress(std::vector<Record>& records) {
+  if (records.empty()) return;
+  const StatusOr<std::string_view> group_id = GroupIdInKey(records.front().key);
+  const Group* group = group_id.ok() ? FindGroup(*group_id) : nullptr;
+  if (group != nullptr) records.front().address = group->reservation.first_address();
+}
+
 void ShardCore::AppendRecords(std::vector<Record> records, Continuation continuation) {
   DOHLE_CHECK(!loading_);
   DOHLE_CHECK(touched_.offsets.size() <= records.size());  // Each changed offset has a record.
   for (const TouchedOffset& offset : touched_.offsets) DOHLE_CHECK(offset.record_index < records.size());
+  SetAddress(records);
   writes_.Append(std::move(records), std::exchange(touched_, {}), std::move(continuation), WriteDeadline());
 }
 
@@ -152,6 +162,7 @@ void ShardCore::AppendTransactional(std::shared_ptr<const TransactionalWrite> tr
   DOHLE_CHECK(!loading_ && touched_.offsets.empty());
   DOHLE_CHECK(records.size() == (transaction->marker ? 1 : staged.size()));
   for (const auto& [key, offset] : staged) offsets.pending().BeginWrite(key, offset);
+  if (!transaction->marker) SetAddress(records);
   touched_.transaction = transaction;
   touched_.staged = std::move(staged);
   // Other responses may wait for the same write, and a rejection must not fail them.

@@ -136,6 +136,8 @@ class ShardCore {
   };
 
   WritePosition next_position() const { return loading_ ? kLoaded : writes_.next_position(); }
+  // Names the address of the group in the first record of a write.
+  void SetAddress(std::vector<Record>& records);
   void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
   // Ends a transactional write. `first_offset` is the offset of its first record, or nullopt if it has failed.
   void EndTransactionalWrite(const Touched& touched, std::optional<int64_t> first_offset);

@@ -47,8 +47,9 @@ class TransactionCoordinatorTest : public testing::Test {
   static constexpr PartitionIndex kShard{0};
   using Names = std::vector<std::string>;
 
-  TransactionCoordinatorTest() {
+  explicit TransactionCoordinatorTest(size_t max_bytes_per_address = SIZE_MAX) {
     TransactionConfig config;
+    config.max_bytes_per_address = max_bytes_per_address;
     config.transaction_state_log_num_partitions = 1;
     env::Env& env = node_.env();
     coordinator_ = std::make_unique<TransactionCoordinator>(
@@ -122,6 +123,20 @@ class TransactionCoordinatorTest : public testing::Test {
   std::shared_ptr<CommitGate> gate_ = std::make_shared<CommitGate>(node_.env().clock);
   std::unique_ptr<TransactionCoordinator> coordinator_;
 };
+
+class TransactionAddressLimitTest : public TransactionCoordinatorTest {
+ protected:
+  TransactionAddressLimitTest() : TransactionCoordinatorTest(4096) {}
+};
+
+TEST_F(TransactionAddressLimitTest, IdleIdsCountTowardsTheirAddressAfterAFailover) {
+  int ids = 10;
+  while (Init(std::to_string(ids)) == ErrorCode::kNone) ASSERT_LT(++ids, 99);
+  coordinator_->OnResigned(kShard, LeaderEpoch(0));
+  Elect(1);
+  EXPECT_EQ(Init("99"), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(Init("10"), ErrorCode::kNone);
+}
 
 TEST_F(TransactionCoordinatorTest, ValidatesRequestsAndUsesTheErrorsOfTheirVersions) {
   EXPECT_EQ(Init(""), ErrorCode::kInvalidRequest);

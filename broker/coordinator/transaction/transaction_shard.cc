@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/coordinator/runtime/write_queue.h"
 #include "fmt/format.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/record_batch.h"
@@ -84,6 +85,11 @@ Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
   return OkStatus();
 }
 
+void TransactionShard::ReplayAddress(std::string_view key, std::string_view address) {
+  if (const StatusOr<std::string_view> id = DecodeTransactionKey(key); id.ok())
+    table_.SetAddress(*id, address);
+}
+
 TransactionShard::Effects TransactionShard::OnLoaded(Instant now) {
   loaded_at_ = now.monotonic;
   expiry_scan_.due = now.monotonic + ExpiryScanInterval(config_);
@@ -152,8 +158,11 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   // The size is checked here, because a write that the driver refuses also fails later writes of other ids.
   const bool open = next && next->is_open();
   const bool prepared = next && next->is_prepared();
-  const size_t batch_bytes = kafka::kBatchHeaderSize + kafka::MaxRecordSize(record.key, record.value) +
-                             (open && !prepared ? kDecisionReserveBytes : 0);
+  if (next) record.address = table_.AddressOf(id);
+  // The decision of a transaction must not need more room than its earlier records.
+  if (next && !prepared && address && record.address.empty()) record.address = *address;
+  const size_t batch_bytes =
+      kafka::kBatchHeaderSize + MaxEncodedSize(record) + (open && !prepared ? kDecisionReserveBytes : 0);
   const size_t max_batch_bytes = host_.MaxBatchBytes(partition_);
   if (record.encoding_failed || (max_batch_bytes > 0 && batch_bytes > max_batch_bytes)) {
     log::LimitedWarning(
@@ -184,6 +193,7 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   if (open && (latest == nullptr || !latest->is_open())) next->started_at = now.monotonic;
   if (open && timeout_scan_.due == env::MonotonicTime::Max())
     timeout_scan_.due = now.monotonic + TimeoutScanInterval(config_);
+  if (!record.address.empty()) table_.SetAddress(id, record.address);
   table_.Set(id, std::move(next), change.position);
   std::vector<Record> records;
   records.push_back(std::move(record));

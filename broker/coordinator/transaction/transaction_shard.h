@@ -63,6 +63,7 @@ class TransactionShard final : public ReplayTarget {
   // record.
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value) override;
+  void ReplayAddress(std::string_view key, std::string_view address) override;
   void EndTransaction(ProducerId, bool) override {}  // This topic has no transactional records.
   // Names the shard's partition and its leader epoch, which is the coordinator epoch of later markers.
   void SetLeadership(PartitionIndex partition, LeaderEpoch epoch) {

@@ -54,6 +54,20 @@ bool TransactionTable::TryReserve(std::string_view id, const TransactionState& n
   return true;
 }
 
+std::string_view TransactionTable::AddressOf(std::string_view id) const {
+  const auto found = entries_.find(id);
+  return found == entries_.end() ? std::string_view() : std::string_view(found->second.address);
+}
+
+void TransactionTable::SetAddress(std::string_view id, std::string_view address) {
+  const auto found = entries_.find(id);
+  if (found == entries_.end() || found->second.address == address) return;
+  Entry& entry = found->second;
+  budget_->Charge(address, entry.charged_bytes);
+  budget_->Release(entry.address, entry.charged_bytes);
+  entry.address = address;
+}
+
 void TransactionTable::Set(std::string_view id, std::optional<TransactionState> state,
                            WritePosition position) {
   auto found = entries_.find(id);

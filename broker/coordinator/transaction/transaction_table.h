@@ -21,7 +21,7 @@ class TransactionTable {
   struct Entry {
     Versioned<TransactionState> state;
     int uncommitted_writes = 0;
-    std::string address;  // The client that created the id. It is empty if the id was loaded from the log.
+    std::string address;  // The client that created the id. It is empty if no record of the id names one.
     size_t charged_bytes = 0;
   };
   // The containers are ordered, so that a long scan can continue from an id after a pause.
@@ -40,6 +40,10 @@ class TransactionTable {
   // Reserves the memory for `next`, and returns false if a limit refuses it. Set() must follow a success. The
   // memory of a new id, and all memory that it needs later, is charged to `address`.
   bool TryReserve(std::string_view id, const TransactionState& next, std::string_view address);
+  // Returns the address to which `id` is charged, or an empty string.
+  std::string_view AddressOf(std::string_view id) const;
+  // Charges `id` to `address` from now on, regardless of the limits. Does nothing if the id is unknown.
+  void SetAddress(std::string_view id, std::string_view address);
   // Stores the state that the write at `position` contains, regardless of the limits. nullopt removes the id.
   // Unless the position is kLoaded, either Commit() or Revert() must follow once for each call.
   void Set(std::string_view id, std::optional<TransactionState> state, WritePosition position);
