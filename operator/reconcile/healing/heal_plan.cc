@@ -121,6 +121,14 @@ class HealPlanner {
             "PersistentVolume, the "
             "claim and the Pod manually, which gives up their records";
       if (input_.topology == nullptr) return refusal;
+      // Only the user's consent is missing.
+      if (refusal->kind == Obstacle::Kind::kNeedsUser) {
+        refusal->text += fmt::format(
+            "; repair the disk, or give up all volumes of the broker with `kubectl dohle replace-volumes {} "
+            "{}`",
+            input_.cluster.meta.name.name, broker.id.value());
+        return refusal;
+      }
       return Obstacle::NeedsUser(
           refusal->text +
           "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");

@@ -54,6 +54,7 @@ enum class VoterRule {
 // States the evidence for the tiered records that the broker has set aside (see resources::UnverifiedCopies).
 enum class CopyRule {
   kAnyCopies,  // The broker can neither report nor verify anything on a failed disk, which must be replaceable.
+  kOnlyLost,  // The first volume has failed. The others go with it, so they need kReported unless they are lost too.
   kUnlessDrained,  // The user may give up a broker that cannot report, unless a drain has set records aside on it.
   kReported,       // The broker has reported that it holds none.
 };
@@ -104,8 +105,8 @@ const SafetyRule& SafetyRuleOf(Intent intent) {
       {kStop,            kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kKeepsData,    nullptr},
       {kForceDelete,     kAnyReplicas,       kAnyVote,    kAnyCopies,     kForced,           kKeepsData,    kRunning},
       {kWipeDirectory,   kOfflineRefillable, kAnyVote,    kAnyCopies,     kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipe,            kRefillable,        kNewVoter,   kAnyCopies,     kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kAnyCopies,     kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipe,            kRefillable,        kNewVoter,   kOnlyLost,      kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kOnlyLost,      kPermitOrShort,    kDiscardsData, kOthers},
       {kDiscard,         kRefillable,        kNewVoter,   kUnlessDrained, kGraceful,         kDiscardsData, kOthers},
       {kGiveUp,          kOneUnlessVoter,    kNewVoter,   kUnlessDrained, kPermitOrGraceful, kDiscardsData, kWhere},
       {kDeleteGivenUp,   kOneOther,          kLeft,       kUnlessDrained, kGone,             kDiscardsData, kWhere},
@@ -289,6 +290,12 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
                                        kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation));
   }
   if (auto refusal = check.CheckQuorum(rule.voters)) return Obstacle::Brief(*std::move(refusal));
+  if (rule.copies != CopyRule::kOnlyLost || !MayExist(node.copies)) return std::nullopt;
+  for (const Claim& claim : node.claims) {
+    if (claim.index > 0 && !claim.unbound && !node.HasLost(claim))
+      return Obstacle::NeedsUser(fmt::format("claim {} may be intact and would be replaced too, but {}",
+                                             claim.name, kCopiesNotVerified));
+  }
   return std::nullopt;
 }
 

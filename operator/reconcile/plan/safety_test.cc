@@ -92,6 +92,19 @@ TEST_F(SafetyTest, OnlyAFailedOrGivenUpVolumeNeedsNoReportOfItsCopies) {
   EXPECT_TRUE(Allows(Intent::kWipe, 3));
 }
 
+TEST_F(SafetyTest, AFailedFirstVolumeDoesNotTakeIntactTieredCopiesWithIt) {
+  TakeDown(3);
+  topology_->partitions[0].in_sync = {NodeId(2), NodeId(4)};
+  Node& node = nodes_.by_id[3];
+  node.claims = {{.lost = true, .index = 0}, {.index = 1}};
+  EXPECT_TRUE(Allows(Intent::kWipe, 3)) << "the Cluster has no object storage";
+  node.copies = resources::UnverifiedCopies::kUnknown;
+  EXPECT_FALSE(Allows(Intent::kWipe, 3) || Allows(Intent::kWipeLostNode, 3));
+  EXPECT_TRUE(Allows(Intent::kGiveUp, 3));
+  node.claims[1].lost = true;
+  EXPECT_TRUE(Allows(Intent::kWipe, 3));
+}
+
 TEST_F(SafetyTest, KeepsAPodUntilTheVolumeOfItsDeletedClaimIsRetained) {
   Claim& claim = nodes_.by_id[3].claims.emplace_back();
   claim.deleted_under_pod = true;

@@ -34,6 +34,10 @@ struct Node {
   // The broker's current report, or else the last one that its claims record.
   resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
 
+  // Returns true if `claim`, which must be one of `claims`, is known to have lost its volume or its disk.
+  bool HasLost(const Claim& claim) const {
+    return claim.lost || claim.failed || (pod.volume_affinity_conflict && IsOff(claim.host_state));
+  }
   // A Pod that was created now would wait for such a claim.
   bool has_terminating_claim() const { return std::ranges::any_of(claims, &Claim::deleting); }
   bool has_claim_deleted_under_pod() const { return std::ranges::any_of(claims, &Claim::deleted_under_pod); }

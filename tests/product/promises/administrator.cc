@@ -110,7 +110,8 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   for (const api::BrokerStatus& broker : status.brokers) {
     if (reason == "VolumeUnwritable" && Mentions(advice, broker.pod))
       Try(fmt::format("run dohle restart main {}", broker.id));
-    if (reason == "DataDamaged" && Mentions(advice, broker.pod))
+    if ((reason == "DataDamaged" && Mentions(advice, broker.pod)) ||
+        Mentions(advice, fmt::format("`kubectl dohle replace-volumes main {}`", broker.id)))
       Try(fmt::format("run dohle replace-volumes main {}", broker.id));
   }
   if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
