@@ -27,8 +27,8 @@ enum class Removal {
 // may be the last copy of records. A stopped broker cannot report them, so its claims record its last report.
 enum class UnverifiedCopies {
   kNotTiered,  // The Cluster has no object storage, or the node is a dedicated controller.
-  kUnknown,    // The broker has not been drained, or it has never reported.
-  kPossible,   // The drain has begun, and the broker has copies or may have made some since its last report.
+  kUnknown,    // The broker does not report, and nothing suggests that it has copies.
+  kPossible,   // The last report named copies, or a drain may have made some since.
   kNone,
 };
 

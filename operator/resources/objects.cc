@@ -63,9 +63,9 @@ Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
     annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
-  if (member.removal != Removal::kNone && member.copies == UnverifiedCopies::kNone)
+  if (member.copies == UnverifiedCopies::kNone)
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "none";
-  if (member.removal != Removal::kNone && member.copies == UnverifiedCopies::kPossible)
+  if (member.copies == UnverifiedCopies::kPossible)
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "possible";
   return annotations;
 }

@@ -180,8 +180,8 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
       continue;
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
-    // The count reads the whole directory, and it only matters before a drained broker loses its volume.
-    if (result.is_cordoned)
+    // The count reads the whole directory, and it only matters for tiered records.
+    if (result.is_cordoned || !live_config.Current()->config.dohle_object_storage_url.empty())
       result.unverified_copies = co_await replicas.directories().CountUnverifiedCopies(directory);
     std::map<std::string, DescribeLogDirsResponse::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {

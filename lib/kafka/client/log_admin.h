@@ -36,7 +36,7 @@ struct LogDirDescription {
   std::vector<ReplicaSize> replicas;
   std::vector<ReplicaSize> future_replicas = {};
   // The number of former replicas that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
-  // reports it, and only for a cordoned directory.
+  // reports it, and only with object storage or for a cordoned directory.
   int32_t unverified_copies = -1;
 };
 struct LogDirs {

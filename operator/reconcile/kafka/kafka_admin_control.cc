@@ -75,8 +75,8 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
       log_dir.bytes += replica.bytes;
       PartitionInfo* info = Find(*topology, start_indexes, replica.topic, replica.partition);
       if (info == nullptr) continue;
-      // The broker has not learned yet that this replica has moved away.
-      if (copies && !Has(info->replicas, dir.broker)) ++*copies;
+      // The broker may set this replica aside and fail before the next observation.
+      if (copies && (!Has(info->replicas, dir.broker) || Has(info->removing, dir.broker))) ++*copies;
       log_dir.replicas.push_back({static_cast<uint32_t>(info - topology->partitions.data()), replica.bytes});
       info->bytes = std::max(info->bytes, replica.bytes);
       if (Has(info->adding, dir.broker)) info->copied_bytes += replica.bytes;

@@ -58,7 +58,7 @@ struct BrokerInfo {
   // True if the broker is not fenced, but did not describe its log directories.
   bool silent = false;
   int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
-  // The number of former replicas that may have the last copy of tiered records. Only a cordoned broker reports it.
+  // The number of former and departing replicas that may have the last copy of tiered records, if the broker reports it.
   std::optional<int32_t> unverified_copies;
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.

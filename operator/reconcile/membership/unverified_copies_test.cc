@@ -122,6 +122,16 @@ TEST_F(UnverifiedCopiesTest, ABrokerThatCrashesAfterADrainWithoutAReportKeepsIts
   EXPECT_FALSE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, CopiesFromBalancingCountWhenABrokerIsGivenUp) {
+  Report(1);
+  Settle();
+  GoDown();
+  topology_.SetLag(3, 60'000);
+  RequestNewVolumes();
+  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
+  EXPECT_FALSE(lost_volume_);
+}
+
 TEST_F(UnverifiedCopiesTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
   GoDown();
   topology_.SetLag(3, 60'000);

@@ -55,8 +55,8 @@ enum class VoterRule {
 enum class CopyRule {
   kAnyCopies,  // The broker can neither report nor verify anything on a failed disk, which must be replaceable.
   kOnlyLost,  // The first volume has failed. The others go with it, so they need kReported unless they are lost too.
-  kUnlessDrained,  // The user may give up a broker that cannot report, unless a drain has set records aside on it.
-  kReported,       // The broker has reported that it holds none.
+  kUnlessPossible,  // The user may give up a broker that cannot report, unless it is likely to hold some.
+  kReported,        // The broker has reported that it holds none.
 };
 
 // States how the Pod ends. Only the last value concerns claims.
@@ -96,30 +96,30 @@ const SafetyRule& SafetyRuleOf(Intent intent) {
   constexpr const char* kWhere = "where the replicas are";
   // clang-format off
   static constexpr SafetyRule kTable[] = {
-      {kRestart,         kAllInSync,         kIfPossible, kAnyCopies,     kPermit,           kKeepsData,    kInSync},
-      {kRestartUnready,  kAnyReplicas,       kIfPossible, kAnyCopies,     kPermit,           kKeepsData,    kQuorum},
-      {kRestartDown,     kAnyReplicas,       kIfVoting,   kAnyCopies,     kGraceful,         kKeepsData,    nullptr},
-      {kRestartAtOnce,   kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kKeepsData,    nullptr},
-      {kFenceController, kAnyReplicas,       kMajority,   kAnyCopies,     kPermit,           kKeepsData,    kQuorum},
-      {kRestartHung,     kAnyReplicas,       kMajority,   kAnyCopies,     kPermitOrShort,    kKeepsData,    kQuorum},
-      {kStop,            kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kKeepsData,    nullptr},
-      {kForceDelete,     kAnyReplicas,       kAnyVote,    kAnyCopies,     kForced,           kKeepsData,    kRunning},
-      {kWipeDirectory,   kOfflineRefillable, kAnyVote,    kAnyCopies,     kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipe,            kRefillable,        kNewVoter,   kOnlyLost,      kPermitOrShort,    kDiscardsData, kOthers},
-      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kOnlyLost,      kPermitOrShort,    kDiscardsData, kOthers},
-      {kDiscard,         kRefillable,        kNewVoter,   kUnlessDrained, kGraceful,         kDiscardsData, kOthers},
-      {kGiveUp,          kOneUnlessVoter,    kNewVoter,   kUnlessDrained, kPermitOrGraceful, kDiscardsData, kWhere},
-      {kDeleteGivenUp,   kOneOther,          kLeft,       kUnlessDrained, kGone,             kDiscardsData, kWhere},
-      {kStartDrain,      kWritable,          kDynamic,    kAnyCopies,     kGraceful,         kKeepsData,    kWhere},
-      {kStopDrained,     kWritable,          kHandOver,   kReported,      kPermitOrGraceful, kDiscardsData, kWhere},
-      {kStayStopped,     kNotLast,           kAnyVote,    kReported,      kGraceful,         kKeepsData,    kWhere},
-      {kDeleteDrained,   kOneOther,          kLeft,       kReported,      kGone,             kDiscardsData, kWhere},
-      {kRemove,          kNoReplicas,        kNoVote,     kAnyCopies,     kGraceful,         kDiscardsData, kWhere},
-      {kDeleteRemoved,   kNoReplicas,        kNoVote,     kReported,      kGone,             kDiscardsData, kWhere},
-      {kDeleteUnbound,   kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kDiscardsData, nullptr},
-      {kRelease,         kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kDiscardsData, nullptr},
-      {kPrune,           kAnyReplicas,       kAnyVote,    kAnyCopies,     kGraceful,         kKeepsData,    nullptr},
-      {kFail,            kWritable,          kMajority,   kAnyCopies,     kGraceful,         kKeepsData,    kInSync},
+      {kRestart,         kAllInSync,         kIfPossible, kAnyCopies,      kPermit,           kKeepsData,    kInSync},
+      {kRestartUnready,  kAnyReplicas,       kIfPossible, kAnyCopies,      kPermit,           kKeepsData,    kQuorum},
+      {kRestartDown,     kAnyReplicas,       kIfVoting,   kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
+      {kRestartAtOnce,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
+      {kFenceController, kAnyReplicas,       kMajority,   kAnyCopies,      kPermit,           kKeepsData,    kQuorum},
+      {kRestartHung,     kAnyReplicas,       kMajority,   kAnyCopies,      kPermitOrShort,    kKeepsData,    kQuorum},
+      {kStop,            kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
+      {kForceDelete,     kAnyReplicas,       kAnyVote,    kAnyCopies,      kForced,           kKeepsData,    kRunning},
+      {kWipeDirectory,   kOfflineRefillable, kAnyVote,    kAnyCopies,      kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipe,            kRefillable,        kNewVoter,   kOnlyLost,       kPermitOrShort,    kDiscardsData, kOthers},
+      {kWipeLostNode,    kOneUnlessVoter,    kNewVoter,   kOnlyLost,       kPermitOrShort,    kDiscardsData, kOthers},
+      {kDiscard,         kRefillable,        kNewVoter,   kUnlessPossible, kGraceful,         kDiscardsData, kOthers},
+      {kGiveUp,          kOneUnlessVoter,    kNewVoter,   kUnlessPossible, kPermitOrGraceful, kDiscardsData, kWhere},
+      {kDeleteGivenUp,   kOneOther,          kLeft,       kUnlessPossible, kGone,             kDiscardsData, kWhere},
+      {kStartDrain,      kWritable,          kDynamic,    kAnyCopies,      kGraceful,         kKeepsData,    kWhere},
+      {kStopDrained,     kWritable,          kHandOver,   kReported,       kPermitOrGraceful, kDiscardsData, kWhere},
+      {kStayStopped,     kNotLast,           kAnyVote,    kReported,       kGraceful,         kKeepsData,    kWhere},
+      {kDeleteDrained,   kOneOther,          kLeft,       kReported,       kGone,             kDiscardsData, kWhere},
+      {kRemove,          kNoReplicas,        kNoVote,     kAnyCopies,      kGraceful,         kDiscardsData, kWhere},
+      {kDeleteRemoved,   kNoReplicas,        kNoVote,     kReported,       kGone,             kDiscardsData, kWhere},
+      {kDeleteUnbound,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
+      {kRelease,         kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
+      {kPrune,           kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
+      {kFail,            kWritable,          kMajority,   kAnyCopies,      kGraceful,         kKeepsData,    kInSync},
   };
   // clang-format on
   static_assert(std::size(kTable) == static_cast<size_t>(kFail) + 1);
@@ -285,7 +285,7 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
       return Obstacle::Brief(*std::move(refusal));
   }
   if (rule.copies == CopyRule::kReported && MayExist(node.copies)) return Obstacle::Brief(kCopiesNotVerified);
-  if (rule.copies == CopyRule::kUnlessDrained && node.copies == resources::UnverifiedCopies::kPossible) {
+  if (rule.copies == CopyRule::kUnlessPossible && node.copies == resources::UnverifiedCopies::kPossible) {
     return Obstacle::Brief(fmt::format("{}; to give them up, remove the annotation {} from its claims",
                                        kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation));
   }

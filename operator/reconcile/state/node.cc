@@ -36,7 +36,9 @@ void ReadRecordedState(const k8s::ObjectMeta& claim, Member* member) {
   const Removal removal = resources::ReadRemoval(claim);
   member->removal = std::max(member->removal, removal);
   const std::string_view copies = claim.Annotation(resources::kUnverifiedCopiesAnnotation);
-  if (removal != Removal::kNone && !copies.empty() && member->copies != UnverifiedCopies::kPossible)
+  // A broker that is not being drained may have set records aside since it reported none.
+  if (copies.empty() || (copies == "none" && removal == Removal::kNone)) return;
+  if (member->copies != UnverifiedCopies::kPossible)
     member->copies = copies == "none" ? UnverifiedCopies::kNone : UnverifiedCopies::kPossible;
 }
 

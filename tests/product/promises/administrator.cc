@@ -126,6 +126,11 @@ void Administrator::RunQuotedCommands(std::string_view message) {
     if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
   }
   if (Mentions(message, "`kubectl delete configmap main-healing`")) Try("delete ConfigMap/main-healing");
+  if (Mentions(message, "remove the annotation dohle.dev/unverified-copies")) {
+    for (const Object& claim : world_.List("PersistentVolumeClaim"))
+      Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
+                      k8s::FindString(*claim, "metadata.name")));
+  }
   constexpr std::string_view kRestart = "`kubectl dohle restart main ";
   if (const size_t at = message.find(kRestart);
       at != std::string_view::npos && Mentions(message, "no other broker")) {
