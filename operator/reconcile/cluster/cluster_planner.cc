@@ -312,7 +312,7 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .topology = topology,
        .changing = changing,
        .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
-       .pause = ScalingRestartBlocker(observation.membership, scaling),
+       .pause = ScalingRestartBlocker(observation.membership, topology, scaling),
        .now_ms = dependencies_.clock.WallTimeMs(),
        .kept = std::move(kept)},
       pending);

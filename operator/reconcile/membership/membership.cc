@@ -132,12 +132,16 @@ bool StaysRemovable(const Topology& topology, NodeId id) {
 }
 
 // Returns the next removal state of `member`.
-Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, bool has_pod,
+Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool leaves, const PodState& pod,
                     const Topology* topology) {
   const NodeId id(member.id);
-  // A broker that is down cannot verify anything, so it is removed and its claims are kept.
+  // A broker that has failed cannot verify anything, so it is removed and its claims are kept.
+  const bool restarts = member.removal == Removal::kDraining &&
+                        member.copies == resources::UnverifiedCopies::kPossible &&
+                        pod.problem_reason.empty() && !pod.kubelet_silent;
   const bool verifies = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete &&
-                        MayExist(member.copies) && topology != nullptr && IsServing(*topology, id);
+                        MayExist(member.copies) && topology != nullptr &&
+                        (IsServing(*topology, id) || restarts);
   switch (member.removal) {
     case Removal::kNone:
       return leaves ? Removal::kDraining : Removal::kNone;
@@ -150,8 +154,9 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
       // first.
       if (!leaves || verifies || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
-      return topology != nullptr && !has_pod && FindBroker(*topology, id) == nullptr ? Removal::kDone
-                                                                                     : Removal::kStopping;
+      return topology != nullptr && !pod.exists() && FindBroker(*topology, id) == nullptr
+                 ? Removal::kDone
+                 : Removal::kStopping;
     case Removal::kDone:
       return Removal::kNone;  // The broker's ID is needed again.
   }
@@ -202,9 +207,9 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
   for (Member& member : membership->members) {
     const Node& node = membership->nodes[member.id];
     const bool replacing = membership->IsReplacingVolumes(member.id);
-    member.removal = replacing ? NextReplacementState(member, *membership, topology)
-                               : NextRemoval(cluster, member, membership->IsLeaving(member.id),
-                                             node.pod.exists(), topology);
+    member.removal = replacing
+                         ? NextReplacementState(member, *membership, topology)
+                         : NextRemoval(cluster, member, membership->IsLeaving(member.id), node.pod, topology);
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.

@@ -173,6 +173,13 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
                                       : "the controller has left the quorum and is being removed");
 }
 
+// Returns true if the drain of the broker `id` only waits for the report that its tiered copies are verified.
+bool AwaitsVerification(const Membership& membership, int32_t id, const Topology* topology) {
+  const Member& member = *membership.Find(id);
+  if (topology == nullptr || member.removal != Removal::kDraining || !MayExist(member.copies)) return false;
+  return membership.IsLeaving(id) ? IsRemovable(*topology, NodeId(id)) : !DrainBlocker(*topology, NodeId(id));
+}
+
 // Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes
 // it. For a controller, the operator first records it on the claim, and the controller is no longer a member
 // afterwards.
@@ -213,8 +220,7 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
   for (const auto& [id, node] : membership.nodes.by_id) {
     if (!node.recorded || !MayExist(node.copies)) continue;
     const bool kept = node.recorded->removal == Removal::kDone && membership.Find(id) == nullptr;
-    const bool verifies = membership.IsLeaving(id) && membership.Find(id)->runs && topology != nullptr &&
-                          IsRemovable(*topology, NodeId(id));
+    const bool verifies = membership.IsLeaving(id) && AwaitsVerification(membership, id, topology);
     if (!kept && !verifies) continue;
     const char* advice = kept ? "; add the broker again, or delete its claims if their data is not needed"
                               : "; to remove the broker now, set spec.storage.scaleDownPolicy to Retain";
@@ -255,10 +261,13 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
   return {BlockedStep({"Fence", ObjectText(cluster), reason}, Obstacle::NeedsUser(membership.fence_refusal))};
 }
 
-std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps) {
-  if (!membership.leaving.empty())
+std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
+                                  const PlannedSteps& scale_steps) {
+  // The verification may need the restart, for example for new credentials.
+  const auto drains = [&](int32_t id) { return !AwaitsVerification(membership, id, topology); };
+  if (std::ranges::any_of(membership.leaving, drains))
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
-  if (membership.broker_replacement.node)
+  if (membership.broker_replacement.node && drains(*membership.broker_replacement.node))
     return fmt::format("the volumes of broker {} are being replaced", *membership.broker_replacement.node);
   if (membership.controller_replacement.node)
     return fmt::format("the volume of controller {} is being replaced",

@@ -40,6 +40,9 @@ class UnverifiedCopiesTest : public testing::Test {
     }
     return ToText(steps);
   }
+  std::string RestartBlocker() {
+    return ScalingRestartBlocker(ComputeMembership(cluster_, live_, &*topology_), &*topology_, {});
+  }
   void RequestNewVolumes() {
     cluster_.meta.annotations = {{resources::ReplaceVolumesAnnotation(3), "uid-of-data-quickstart-3"}};
   }
@@ -98,12 +101,14 @@ TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
   topology_.Topic("late", {{3}});
   Report(0);
   Settle();
+  EXPECT_EQ(RestartBlocker(), "the volumes of broker 3 are being replaced");
   topology_->partitions.pop_back();
   GoDown();
   EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
   topology_.Broker(3).fenced = false;
   Report(1);
-  EXPECT_THAT(Settle(), testing::ContainsRegex("has not reported.*cancel the replacement"));
+  EXPECT_THAT(Settle(), testing::ContainsRegex("has not reported.*see its log"));
+  EXPECT_EQ(RestartBlocker(), "");
   EXPECT_FALSE(lost_volume_);
   Report(0);
   Settle();

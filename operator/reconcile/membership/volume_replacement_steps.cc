@@ -49,9 +49,7 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
     // The balance planner drains the broker and reports its progress.
     if (DrainBlocker(*topology, node.id)) return {};
     obstacle = Judge(Intent::kStopDrained, node, topology).value_or(Obstacle{});
-    // Restarts wait for the replacement, so they cannot repair a broker that is unable to verify its copies.
-    if (MayExist(node.copies))
-      obstacle->text += "; see its log, and cancel the replacement if the broker needs a restart first";
+    if (MayExist(node.copies)) obstacle->text += "; see its log and the condition ObjectStorageReady";
   }
   if (obstacle) return {WaitingReplacement(member.id, plan.reason, *obstacle)};
   const char* safety =
