@@ -113,7 +113,11 @@ class HealPlanner {
     if (auto report = ReportOnly()) return report;
     const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
     const bool may_recover = broker.unusable_ms < seconds * 1000;
-    if (auto refusal = Judge(intent, broker, input_.topology)) {
+    std::vector<NodeId> failed;
+    for (const HealNode& other : input_.brokers) {
+      if (other.has_failed_disk()) failed.push_back(other.id);
+    }
+    if (auto refusal = Judge(intent, broker, input_.topology, {.failed = failed})) {
       // If this is the only broker, none will ever answer.
       if (input_.topology == nullptr && !may_recover)
         refusal->text +=

@@ -23,7 +23,8 @@ enum class ReplicaRule {
   kAnyReplicas,
   kAllInSync,  // All replicas are in sync, and min.insync.replicas remain unless the node stops alone.
   kWritable,  // min.insync.replicas other replicas are in sync, even if the partition already refuses writes.
-  // The same, or all other replicas are in sync if there are fewer. A failed disk could never be replaced otherwise.
+  // The same, or all other replicas on working disks are in sync if there are fewer. A failed disk could never be
+  // replaced otherwise, and two of them would wait for each other.
   kRefillable,
   kOfflineRefillable,  // The same, but only for the replicas that the broker's remaining directories do not serve.
   // A voter needs kRefillable. For another node, one other in-sync replica is enough, because two lost nodes would wait
@@ -169,7 +170,10 @@ struct SafetyCheck {
                          name());
     if (rule == kOneOther || rule == kNotLast || (rule == kOneUnlessVoter && !IsVoter(topology, id)))
       return std::nullopt;
-    needed = std::min<int64_t>(needed, std::ssize(partition.replicas) - 1);
+    const auto can_be_in_sync = [&](NodeId other) {
+      return other != id && (Has(partition.in_sync, other) || std::ranges::count(failed, other) == 0);
+    };
+    needed = std::min<int64_t>(needed, std::ranges::count_if(partition.replicas, can_be_in_sync));
     if (others >= needed) return std::nullopt;
     return fmt::format("partition {} has only {} and needs {}", name(),
                        CountText(others, "other in-sync replica"), needed);
@@ -219,7 +223,7 @@ struct SafetyCheck {
 
   const Topology& topology;
   NodeId id;
-  std::span<const NodeId> stopping;
+  std::span<const NodeId> stopping, failed;
 };
 
 std::optional<Obstacle> ForcedDeletionObstacle(const Node& node, const Topology& topology) {
@@ -279,7 +283,7 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
     return Obstacle::Brief(fmt::format("the {} must stop first", resources::ComponentOf(node.id.value())));
   if (rule.pod == PodRule::kGone && IsServing(*topology, node.id))
     return Obstacle::Brief("the controller has not fenced the broker yet");
-  const SafetyCheck check{*topology, node.id, scope.stopping};
+  const SafetyCheck check{*topology, node.id, scope.stopping, scope.failed};
   for (const PartitionInfo& partition : scope.partitions.value_or(std::span(topology->partitions))) {
     if (auto refusal = check.CheckPartition(rule.replicas, partition))
       return Obstacle::Brief(*std::move(refusal));
@@ -300,7 +304,10 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
 }
 
 void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
-  std::vector<NodeId> stopping;
+  std::vector<NodeId> stopping, failed;
+  for (const auto& [id, node] : input.nodes.by_id) {
+    if (node.has_failed_disk()) failed.push_back(node.id);
+  }
   for (PlannedStep& step : *steps) {
     if (step.wish() == nullptr) continue;
     Deletion deletion(*step.wish());
@@ -328,7 +335,8 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
       step.obstacle = Obstacle::Brief("a claim of the Pod was deleted, so its volume must be replaced first");
       step.action = std::monostate();  // The status must not report a rolling restart.
     }
-    if (step.runnable()) step.obstacle = Judge(wish.intent, node, input.topology, {.stopping = stopping});
+    if (step.runnable())
+      step.obstacle = Judge(wish.intent, node, input.topology, {.stopping = stopping, .failed = failed});
     if (!step.runnable()) continue;
     if (is_pod || rule.unobserved != nullptr) stopping.push_back(wish.node);
     const bool conditional = rule.pod == PodRule::kPermitOrGraceful || rule.pod == PodRule::kPermitOrShort;

@@ -26,6 +26,8 @@ struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.
   std::optional<std::span<const PartitionInfo>>
       partitions;  // If it is set, the other partitions are ignored.
+  std::span<const NodeId>
+      failed;  // The nodes with a failed disk, whose replicas will not catch up by themselves.
 };
 
 // Returns why the rules forbid `intent` for `node`, or nothing if they allow it. `topology` is null if the cluster

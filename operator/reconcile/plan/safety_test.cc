@@ -79,6 +79,9 @@ TEST_F(SafetyTest, APartitionBelowItsMinimumAllowsOnlyRepairs) {
   EXPECT_FALSE(Allows(Intent::kStopDrained, 3) || Allows(Intent::kWipe, 3));
   EXPECT_TRUE(Allows(Intent::kWipeLostNode, 3) && Allows(Intent::kGiveUp, 3) &&
               Allows(Intent::kDeleteGivenUp, 3));
+  nodes_.by_id[4].pod.exit_code = kDiskFailureExitCode;
+  EXPECT_TRUE(Granted(Intent::kWipe, {3})[0].runnable())
+      << "the other missing replica will not return either";
 }
 
 TEST_F(SafetyTest, OnlyAFailedOrGivenUpVolumeNeedsNoReportOfItsCopies) {

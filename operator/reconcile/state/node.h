@@ -38,6 +38,10 @@ struct Node {
   bool HasLost(const Claim& claim) const {
     return claim.lost || claim.failed || (pod.volume_affinity_conflict && IsOff(claim.host_state));
   }
+  bool has_failed_disk() const {
+    return pod.ExitedWith(kDiskFailureExitCode) ||
+           std::ranges::any_of(claims, [this](const Claim& claim) { return HasLost(claim); });
+  }
   // A Pod that was created now would wait for such a claim.
   bool has_terminating_claim() const { return std::ranges::any_of(claims, &Claim::deleting); }
   bool has_claim_deleted_under_pod() const { return std::ranges::any_of(claims, &Claim::deleted_under_pod); }
