@@ -26,6 +26,24 @@ bool RepairsFailedNode(Intent intent) {
          intent == Intent::kWipeDirectory || intent == Intent::kWipeLostNode;
 }
 
+// Returns the nodes that the status of an earlier operator has reported as failed, in the form of `since_ms` below.
+// The Pod that replaces a failed one would otherwise look like an ordinary start.
+std::map<NodeId, int64_t> FailedNodesIn(const api::ClusterStatus& status, const std::vector<PodState>& pods) {
+  static constexpr std::string_view kFailures[] = {
+      kReasonBrokerHung,          kReasonUnreachable, kReasonNodeDown,  kReasonNodeLost,
+      kReasonPodStuckTerminating, kReasonDiskFailed,  kReasonVolumeLost};
+  std::map<NodeId, int64_t> failed;
+  if (std::ranges::count(kFailures, DegradedReason(status)) == 0) return failed;
+  for (const PodState& pod : pods) failed[pod.id] = kFailedNodeSinceMs;
+  for (const api::BrokerStatus& broker : status.brokers) {
+    if (broker.ready) failed.erase(NodeId(broker.id));
+  }
+  for (const api::ControllerStatus& controller : status.controllers) {
+    if (controller.ready) failed.erase(NodeId(controller.id));
+  }
+  return failed;
+}
+
 // Returns the nodes that have not been ready for kMaxStartMs, and updates `since_ms`. The time of a Pod's
 // condition survives a restart of the operator, and `since_ms` survives the replacement of the Pod. A failed
 // node is added to `dropped_out` until it is seen to serve.
@@ -95,6 +113,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   if (history.uid != cluster.meta.uid) {
     history = History{.uid = cluster.meta.uid};
     status = cluster.status;
+    history.not_ready_since_ms = FailedNodesIn(status, observed->pods);
   }
   const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   observed->was_ready = ready != nullptr && ready->status == "True";

@@ -14,8 +14,8 @@
 namespace dohle::reconcile {
 
 // Keeps the history that a status depends on: how long a problem has lasted, how fast an operation advances
-// and which events have been emitted. The history is lost when the operator restarts, which only delays an
-// estimate or repeats an event. All methods must be called on the operator's executor.
+// and which events have been emitted. After a restart, the operator finds the failed nodes in the stored status. The
+// loss of the remaining history only delays an estimate or repeats an event. All methods must be called on the operator's executor.
 class StatusReporter {
  public:
   // `events` and `clock` must outlive the reporter.
