@@ -17,13 +17,16 @@ namespace {
 using kafka::ManagerMark;
 
 // Returns the refusal of a change whose manager is unknown because of `cause`.
-Status RefuseInDoubt(const Status& cause) {
+// Only the mark of a topic needs a permission on another resource than the cluster.
+Status RefuseInDoubt(const Status& cause, std::string_view view) {
+  const char* remedy = view.starts_with(kafka::kTopicMarkViewPrefix)
+                           ? "Obtain the permission DescribeConfigs on the topic"
+                           : "Obtain the permission DescribeConfigs on the cluster";
   return MakeStatus(
       cause.code(),
       "{}\nNothing was changed, because the operator might undo it. {}, or let `dohle` make the "
       "change anyway with --ignore-operator.",
-      Message(cause),
-      absl::IsPermissionDenied(cause) ? "Obtain the permission DescribeConfigs" : "Try again");
+      Message(cause), absl::IsPermissionDenied(cause) ? remedy : "Try again");
 }
 
 StatusOr<std::optional<ManagerMark>> ReadMark(Session& session, const std::string& view,
@@ -41,7 +44,7 @@ StatusOr<std::optional<ManagerMark>> ReadMark(Session& session, const std::strin
   };
   const Status status =
       RetryAction(session, fmt::format("find out whether the operator manages the {}", object), attempt);
-  if (!status.ok()) return RefuseInDoubt(status);
+  if (!status.ok()) return RefuseInDoubt(status, view);
   return mark;
 }
 
@@ -89,7 +92,7 @@ Status CheckSettingChanges(Session& session, const ConfigResource& resource,
   if (const auto rate = mark->fields.find(ManagerMark::kThrottles);
       rate != mark->fields.end() && resource.name.empty()) {
     const auto current = ListSettings(session, resource, /*all=*/false);
-    if (!current.ok()) return RefuseInDoubt(current.status());
+    if (!current.ok()) return RefuseInDoubt(current.status(), kafka::kClusterMarkView);
     const auto is_rate = [&](const Setting& setting) {
       return setting.name == "leader.replication.throttled.rate" && setting.value == rate->second;
     };

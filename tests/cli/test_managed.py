@@ -98,6 +98,17 @@ def test_a_change_is_refused_if_the_mark_cannot_be_read(secured, tmp_path):  # n
     alice = tool_of("alice", port, tmp_path)
     alice("topic", "delete", "free", "--yes")
     error = alice.run("topic", "delete", "managed", "--yes", code=4).err
-    for part in ("whether the operator manages the topic managed", "DescribeConfigs", "--ignore-operator"):
+    for part in (
+        "whether the operator manages the topic managed",
+        "DescribeConfigs on the topic",
+        "--ignore-operator",
+    ):
         contains(error, part, "the refusal")
+    dohle("acl", "create", "--principal", "User:alice", "--operation", "Alter", "--cluster-resource")
+    mark(cluster, "cluster", "Cluster", {})
+    move = ("cluster", "reassign", "managed", "-p", "0", "--replicas", "1,2", "--yes")
+    error = alice.run(*move, code=4).err
+    for part in ("DescribeConfigs on the cluster", "--ignore-operator"):
+        contains(error, part, "the refusal")
+    alice(*move, "--ignore-operator")
     alice("topic", "delete", "managed", "--yes", "--ignore-operator")
