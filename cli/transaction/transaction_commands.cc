@@ -1,6 +1,6 @@
 #include "cli/transaction/transaction_commands.h"
 
-#include "cli/transaction/hanging.h"
+#include "cli/transaction/transaction_requests.h"
 #include "lib/base/shell_word.h"
 
 namespace dohle::cli {
