@@ -108,6 +108,7 @@ nav:
       - runbooks/DohleCertificateExpiring.md
       - runbooks/DohleCertificatesNotReady.md
       - runbooks/DohleClusterNotReady.md
+      - runbooks/DohleTransactionHanging.md
       - runbooks/DohleConsumerLag.md
       - runbooks/DohleDamagedReplicas.md
       - runbooks/DohleInvalidSettings.md

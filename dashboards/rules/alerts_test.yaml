@@ -234,6 +234,16 @@ tests:
         eval_time: 23m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleLastStableOffsetStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", topic="t", partition="0"}', value: 1}
+  - name: DohleTransactionHanging
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_condition{namespace="n", dohle_cluster="c", condition="TransactionHanging"}', values: "1x5"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleTransactionHanging", alertstate="firing"}', eval_time: 0m}
+      - expr: ALERTS{alertname="DohleTransactionHanging", alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleTransactionHanging", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}
   - name: DohleInvalidSettings
     interval: 1m
     input_series:

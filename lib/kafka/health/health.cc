@@ -81,6 +81,7 @@ class Assessor {
         AddMissingQuorum();
       } else {
         AddPartitions();
+        AddHangingTransactions();
       }
       for (const Broker& broker : observed_.brokers) AddBroker(broker);
       AddVoters();
@@ -225,6 +226,24 @@ class Assessor {
     result_.below_min_in_sync_partitions = below_min.count;
   }
 
+  void AddHangingTransactions() {
+    const std::vector<HangingTransaction>& hanging = observed_.hanging_transactions;
+    if (hanging.empty()) return;
+    const auto& [partition, offset] = hanging.front();
+    const std::string others = hanging.size() == 1 ? "" : fmt::format(" (and {} more)", hanging.size() - 1);
+    const std::string abort = fmt::format("transaction abort {} --partition {} --start-offset {}",
+                                          partition.topic, partition.partition.value(), offset);
+    Add({.kind = ProblemKind::kHangingTransaction,
+         .text = fmt::format(
+             "A transaction without a coordinator blocks read_committed consumers at offset {} of {}{}.",
+             offset, ToString(partition), others),
+         .next_step = fmt::format("Run {}. Consumers then skip its records in this partition, even if other "
+                                  "partitions have committed theirs.",
+                                  Command(abort)),
+         .count = std::ssize(hanging),
+         .stops_reads = true});
+  }
+
   // Describes the first unacknowledged losses, and counts the others.
   void AddLosses() {
     constexpr int64_t kMaxDescribed = 10;
@@ -261,13 +280,16 @@ class Assessor {
     }
     const Problem& cause = problems.front();
     DOHLE_CHECK(!cause.text.empty() && !cause.next_step.empty());
-    const bool outage = std::ranges::any_of(problems, &Problem::stops_writes);
+    const auto stops_clients = [](const Problem& problem) {
+      return problem.stops_writes || problem.stops_reads;
+    };
+    const bool outage = std::ranges::any_of(problems, stops_clients);
     result_.verdict = outage ? Verdict::kUnavailable : Verdict::kDegraded;
     result_.next_step = cause.next_step;
     result_.summary = cause.text;
     if (cause.kind == ProblemKind::kLostRecords) {
       result_.summary = "Records were lost, and the loss is not acknowledged yet.";
-    } else if (!cause.stops_writes && (outage || observed_.failures.empty())) {
+    } else if (!stops_clients(cause) && (outage || observed_.failures.empty())) {
       result_.summary[0] = absl::ascii_tolower(static_cast<unsigned char>(cause.text[0]));
       result_.summary.insert(
           0, outage ? "Some partitions refuse clients, and " : "All partitions serve clients, but ");
@@ -284,9 +306,10 @@ class Assessor {
 
 std::string_view ProblemName(ProblemKind kind) {
   static constexpr std::string_view kNames[] = {
-      "unreachable",       "no_quorum",        "offline_broker",     "silent_broker",  "offline_log_dir",
-      "full_log_dir",      "lagging_voter",    "offline_partitions", "refill_pending", "leader_not_serving",
-      "below_min_in_sync", "under_replicated", "lost_records"};
+      "unreachable",      "no_quorum",          "offline_broker",    "silent_broker",
+      "offline_log_dir",  "full_log_dir",       "lagging_voter",     "offline_partitions",
+      "refill_pending",   "leader_not_serving", "below_min_in_sync", "hanging_transaction",
+      "under_replicated", "lost_records"};
   static_assert(std::size(kNames) == static_cast<size_t>(ProblemKind::kLostRecords) + 1);
   return kNames[static_cast<size_t>(kind)];
 }

@@ -33,6 +33,7 @@ enum class ProblemKind : uint8_t {
   kRefillPending,
   kLeaderNotServing,
   kBelowMinInSync,
+  kHangingTransaction,
   kUnderReplicated,
   kLostRecords,
 };
@@ -49,7 +50,7 @@ struct Problem {
   std::string text;
   std::string next_step;
   NodeId node = kNoNode;      // The node that has the problem, if it concerns a single one.
-  int64_t count = 1;          // The number of affected partitions or losses.
+  int64_t count = 1;          // The number of affected partitions, transactions or losses.
   bool stops_writes = false;  // True if a producer with acks=all cannot write to some partition.
   bool stops_reads = false;   // True if a consumer cannot read some partition.
 };

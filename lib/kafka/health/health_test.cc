@@ -88,6 +88,14 @@ TEST_F(HealthTest, ALossIsAProblemUntilItIsAcknowledged) {
   EXPECT_EQ(Kinds(), "");
 }
 
+TEST_F(HealthTest, AHangingTransactionIsAnOutage) {
+  observed_.hanging_transactions.push_back({{"a", PartitionIndex(0)}, 7});
+  EXPECT_EQ(Kinds(), "hanging_transaction;");
+  EXPECT_EQ(Assessed().verdict, Verdict::kUnavailable);
+  EXPECT_TRUE(
+      Assessed().next_step.starts_with("Run `dohle transaction abort a --partition 0 --start-offset 7`."));
+}
+
 TEST_F(HealthTest, TheNextStepExistsWhereItIsPrinted) {
   observed_.quorum.voters = {{NodeId(1), 0}, {NodeId(2), 10'000}, {NodeId(3), 10'001}};
   EXPECT_EQ(Kinds(), "lagging_voter;");

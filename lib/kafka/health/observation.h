@@ -85,6 +85,12 @@ struct Topic {
   std::vector<Partition> partitions = {};  // They are sorted by index.
 };
 
+// A transaction that is open in a partition although no coordinator will end it (KIP-664).
+struct HangingTransaction {
+  TopicPartition partition;
+  int64_t start_offset = -1;
+};
+
 struct Observation {
   std::string cluster_id = {};
   // It is an error if no broker has returned the metadata. All other fields are then empty.
@@ -94,7 +100,8 @@ struct Observation {
   std::vector<Topic> topics = {};  // The topics that the principal may describe, sorted by name.
   // True if `adding` and `removing` are known. Otherwise a new replica looks like one that has fallen behind.
   bool reassignments_known = true;
-  std::vector<Loss> losses = {};  // They include the acknowledged losses.
+  std::vector<Loss> losses = {};                              // They include the acknowledged losses.
+  std::vector<HangingTransaction> hanging_transactions = {};  // They are sorted by partition.
   // The errors of the parts that could not be read. Each message is a sentence that names its part.
   std::vector<Status> failures = {};
 

@@ -15,6 +15,7 @@
 #include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "lib/kafka/client/transaction_admin.h"
 #include "lib/kafka/health/health.h"
 #include "lib/kafka/registry_views.h"
 #include "lib/kafka/replica_id.h"
@@ -105,6 +106,28 @@ LeaderResponse ResponseOf(const Status& status) {
 
 bool Refuses(const Partition& partition) { return partition.response == LeaderResponse::kRefuses; }
 
+// Appends those of `partitions` to `held` whose last stable offset is behind the earlier high watermark in `ends`.
+env::Task<void> AddHeldPartitions(ClusterClient& cluster,
+                                  const std::vector<client::PartitionWithLeader>* partitions,
+                                  const std::vector<StatusOr<int64_t>>* ends,
+                                  std::vector<client::PartitionWithLeader>* held) {
+  client::LogAdmin admin(cluster);
+  const std::vector<StatusOr<int64_t>> stable = co_await admin.LastStableOffsets(*partitions);
+  for (size_t i = 0; i < stable.size(); ++i) {
+    if (stable[i].ok() && *stable[i] < (*ends)[i].value_or(-1)) held->push_back((*partitions)[i]);
+  }
+}
+
+env::Task<StatusOr<std::vector<HangingTransaction>>> HangingTransactionsIn(
+    ClusterClient& cluster, std::vector<client::PartitionWithLeader> held) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto open, co_await client::FindOpenTransactions(cluster, std::move(held)));
+  std::vector<HangingTransaction> hanging;
+  for (const client::OpenTransaction& one : open) {
+    if (!one.owner) hanging.push_back({one.producer.partition, one.producer.start_offset});
+  }
+  co_return hanging;
+}
+
 }  // namespace
 
 struct Observer::State {
@@ -181,7 +204,8 @@ struct Observer::State {
     if (losses.ok()) observed->losses = *std::move(losses);
   }
 
-  env::Task<void> Probe(Broker* broker, Observation* observed, Status* failure) {
+  env::Task<void> Probe(Broker* broker, Observation* observed, Status* failure,
+                        std::vector<client::PartitionWithLeader>* held) {
     if (broker->state == BrokerState::kFenced) co_return;
     client::LogAdmin admin(*links.at(broker->id).client);
     const client::LogDirs dirs = co_await admin.DescribeLogDirsOf(broker->id);
@@ -203,12 +227,13 @@ struct Observer::State {
         wanted.push_back({topic.name, partition.index, broker->id});
       }
     }
-    const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(std::move(wanted));
+    const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(wanted);
     for (size_t i = 0; i < led.size(); ++i) {
       led[i]->response = ResponseOf(ends[i].status());
       led[i]->end_offset = ends[i].value_or(-1);
       if (led[i]->response == LeaderResponse::kUnknown) failure->Update(ends[i].status());
     }
+    co_await AddHeldPartitions(*links.at(broker->id).client, &wanted, &ends, held);
   }
 
   // Finds out which of the leaders that refuse clients are waiting for the bucket.
@@ -242,10 +267,17 @@ struct Observer::State {
     SetQuorum(quorum, observed);
     if (!observed.stale()) co_await ReadDetails(&observed);
     Status failure;
-    const auto probe = [&](size_t i) { return Probe(&observed.brokers[i], &observed, &failure); };
+    std::vector<client::PartitionWithLeader> held;
+    const auto probe = [&](size_t i) { return Probe(&observed.brokers[i], &observed, &failure, &held); };
     co_await env::ForEachBounded(observed.brokers.size(), kMaxConcurrentProbes, probe);
     AddFailure(observed, "inspect every broker", failure);
-    if (!observed.stale()) co_await ReadRefills(&observed);
+    if (observed.stale()) co_return observed;
+    co_await ReadRefills(&observed);
+    const auto hanging = co_await HangingTransactionsIn(*source, std::move(held));
+    if (hanging.ok()) observed.hanging_transactions = *hanging;
+    // The search needs the permission to read records. Without it, every open transaction would spoil the verdict.
+    if (!absl::IsPermissionDenied(hanging.status()))
+      AddFailure(observed, "search for hanging transactions", hanging.status());
     co_return observed;
   }
 
@@ -318,6 +350,15 @@ env::Task<Observation> ObserveCluster(std::shared_ptr<ClusterClient> client, abs
                                       std::vector<std::string> topics) {
   Observer observer(std::move(client));
   co_return co_await observer.Observe(patience, std::move(topics));
+}
+
+env::Task<StatusOr<std::vector<HangingTransaction>>> FindHangingTransactions(
+    ClusterClient& cluster, std::vector<client::PartitionWithLeader> partitions) {
+  client::LogAdmin admin(cluster);
+  const std::vector<StatusOr<int64_t>> ends = co_await admin.LatestOffsets(partitions);
+  std::vector<client::PartitionWithLeader> held;
+  co_await AddHeldPartitions(cluster, &partitions, &ends, &held);
+  co_return co_await HangingTransactionsIn(cluster, std::move(held));
 }
 
 Voter VoterOf(const client::QuorumDescription& quorum, const client::QuorumReplica& replica) {

@@ -4,7 +4,7 @@
 //   const health::Observation observation = co_await observer.Observe(absl::Seconds(3));
 //   const health::Assessment assessment = health::Assess(observation, deployment);
 //
-// An observation costs about six requests for the cluster and two for each broker. An observer must be used and destroyed
+// An observation costs about six requests for the cluster and three for each broker. An observer must be used and destroyed
 // on the executor of its client, and its calls must not overlap.
 #pragma once
 
@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "lib/env/task.h"
 #include "lib/kafka/client/cluster_admin.h"
+#include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/health/observation.h"
 
 namespace dohle::kafka::health {
@@ -37,6 +38,11 @@ class Observer {
 // Makes one observation, and closes the connections.
 env::Task<Observation> ObserveCluster(std::shared_ptr<client::ClusterClient> client, absl::Duration patience,
                                       std::vector<std::string> topics = {});
+
+// Returns the hanging transactions in `partitions`. It sends two requests to each leader, and more only if a transaction
+// is open. It skips the partitions whose offsets cannot be read. `cluster` must outlive the task.
+env::Task<StatusOr<std::vector<HangingTransaction>>> FindHangingTransactions(
+    client::ClusterClient& cluster, std::vector<client::PartitionWithLeader> partitions);
 
 // Converts a voter or an observer of `quorum`. The function is pure.
 Voter VoterOf(const client::QuorumDescription& quorum, const client::QuorumReplica& replica);

@@ -6,6 +6,7 @@
 
 #include "lib/env/with_timeout.h"
 #include "operator/reconcile/adoption/volume_identity.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
@@ -18,6 +19,19 @@ namespace {
 
 constexpr absl::Duration kObserveTimeoutWithMissingNodes = absl::Seconds(3);
 constexpr absl::Duration kBrokerListTimeout = absl::Milliseconds(1500);
+constexpr absl::Duration kTransactionSearchInterval = absl::Seconds(10);
+// A search fails whenever a leader or a coordinator moves, so the previous result stays valid for this many failures.
+constexpr int kMaxFailedTransactionSearches = 5;
+
+std::vector<kafka::client::PartitionWithLeader> ServedPartitions(const Topology& topology) {
+  std::vector<kafka::client::PartitionWithLeader> partitions;
+  for (const PartitionInfo& partition : topology.partitions) {
+    const BrokerInfo* leader = FindBroker(topology, partition.leader);
+    if (leader != nullptr && !leader->fenced && !leader->silent)
+      partitions.push_back({topology.topics[partition.topic].name, partition.index, partition.leader});
+  }
+  return partitions;
+}
 
 std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
 
@@ -67,6 +81,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.cluster = cluster.get();
   const std::vector<PodState> pods = LiveBrokerPods(*cluster, live_(name));
   co_await ObserveKafka(cluster, pods, security, &observation);
+  co_await ObserveTransactions(&observation);
   const std::vector<PodState> with_version = LivePods(*cluster, live_(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
@@ -213,6 +228,27 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
   }
+}
+
+env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observation) {
+  History& history = histories_[observation->cluster->meta.name];
+  const env::MonotonicTime now = context_.env.clock.Now();
+  // An earlier operator has found one, so only a successful search can show that it has ended.
+  if (history.next_transaction_search == env::MonotonicTime() &&
+      api::FindCondition(observation->cluster->status.conditions, kTransactionHangingCondition) != nullptr)
+    history.failed_transaction_searches = kMaxFailedTransactionSearches + 1;
+  const bool due = now >= history.next_transaction_search || !history.hanging_transactions.empty();
+  if (due && observation->observe_status.ok()) {
+    history.next_transaction_search = now + kTransactionSearchInterval;
+    auto search = dependencies_.kafka.FindHangingTransactions(observation->bootstrap,
+                                                              ServedPartitions(observation->topology));
+    const absl::Duration timeout = kObserveTimeoutWithMissingNodes + 2 * history.duration;
+    const auto found = co_await env::WithTimeout(timeout, std::move(search));
+    history.failed_transaction_searches = found.ok() ? 0 : history.failed_transaction_searches + 1;
+    if (found.ok()) history.hanging_transactions = *found;
+  }
+  observation->hanging_transactions = history.hanging_transactions;
+  observation->transactions_known = history.failed_transaction_searches <= kMaxFailedTransactionSearches;
 }
 
 void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,

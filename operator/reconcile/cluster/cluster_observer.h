@@ -90,6 +90,9 @@ class ClusterObserver {
     bool unresponsive = false;    // True if HaveBrokersChanged() has reached none of `addresses`.
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
+    std::vector<kafka::health::HangingTransaction> hanging_transactions;
+    env::MonotonicTime next_transaction_search;
+    int64_t failed_transaction_searches = 0;
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
     bool may_retain_volumes = true;  // False once no retained PersistentVolume is known to be left.
@@ -99,6 +102,9 @@ class ClusterObserver {
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
+
+  // Sets `observation->hanging_transactions`, and searches for them again if that is due.
+  env::Task<void> ObserveTransactions(ClusterObservation* observation);
 
   // Sets `observation->dropped_out`. `before` holds the brokers' Pods from before the topology was read.
   void FindDroppedBrokers(const std::vector<PodState>& before, ClusterObservation* observation);

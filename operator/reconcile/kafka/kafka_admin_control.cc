@@ -11,6 +11,7 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
+#include "lib/kafka/health/observer.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -380,6 +381,13 @@ env::Task<StatusOr<std::vector<std::string>>> KafkaAdminControl::SelectTieredTop
 env::Task<StatusOr<std::vector<kafka::Loss>>> KafkaAdminControl::DescribeLosses(KafkaAddress bootstrap) {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> cluster, clusters_.Get(bootstrap));
   co_return co_await client::DescribeLosses(cluster->client);
+}
+
+env::Task<StatusOr<std::vector<kafka::health::HangingTransaction>>>
+KafkaAdminControl::FindHangingTransactions(KafkaAddress bootstrap,
+                                           std::vector<client::PartitionWithLeader> partitions) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> cluster, clusters_.Get(bootstrap));
+  co_return co_await kafka::health::FindHangingTransactions(cluster->client, std::move(partitions));
 }
 
 env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {

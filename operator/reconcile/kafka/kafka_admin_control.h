@@ -35,6 +35,8 @@ class KafkaAdminControl : public KafkaControl {
                                                                    std::vector<std::string> topics) override;
   env::Task<StatusOr<backup::BackupStatus>> DescribeBackup(KafkaAddress bootstrap) override;
   env::Task<StatusOr<std::vector<kafka::Loss>>> DescribeLosses(KafkaAddress bootstrap) override;
+  env::Task<StatusOr<std::vector<kafka::health::HangingTransaction>>> FindHangingTransactions(
+      KafkaAddress bootstrap, std::vector<kafka::client::PartitionWithLeader> partitions) override;
   env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:

@@ -13,6 +13,8 @@
 #include "lib/base/error_cause.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
+#include "lib/kafka/client/log_admin.h"
+#include "lib/kafka/health/observation.h"
 #include "lib/kafka/loss.h"
 #include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/features.h"
@@ -63,6 +65,11 @@ class KafkaControl {
   // Returns all losses, including the acknowledged ones.
   virtual env::Task<StatusOr<std::vector<kafka::Loss>>> DescribeLosses(KafkaAddress /*bootstrap*/) {
     co_return std::vector<kafka::Loss>();
+  }
+  // See kafka::health::FindHangingTransactions().
+  virtual env::Task<StatusOr<std::vector<kafka::health::HangingTransaction>>> FindHangingTransactions(
+      KafkaAddress /*bootstrap*/, std::vector<kafka::client::PartitionWithLeader> /*partitions*/) {
+    co_return std::vector<kafka::health::HangingTransaction>();
   }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.

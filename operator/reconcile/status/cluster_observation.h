@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/kafka/health/observation.h"
 #include "lib/kafka/loss.h"
 #include "operator/reconcile/balancing/remaining_moves.h"
 #include "operator/reconcile/certificates/certificate_report.h"
@@ -64,6 +65,9 @@ struct ClusterObservation {
   Topology topology;
   // The losses in the metadata. Like `topology`, they need `observe_status`. They are unset if their request has failed.
   std::optional<std::vector<kafka::Loss>> losses = std::vector<kafka::Loss>();
+  std::vector<kafka::health::HangingTransaction>
+      hanging_transactions;                // The result of the last complete search.
+  bool transactions_known = true;          // False if that search is too long ago.
   std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
   KafkaAddress bootstrap;              // The address of the broker that responded. Actions are sent to it.
   std::optional<Operation> operation;  // The long operation that is in progress.

@@ -81,6 +81,10 @@ ConditionValue WithLosses(const ClusterObservation& s, ConditionValue degraded, 
   if (degraded.reason != kReasonHealthy) return degraded;
   if (!loss.empty()) return {true, kRecordsLost, loss};
   if (!s.losses) return {std::nullopt, kReasonNotObserved, "The operator cannot read the list of losses."};
+  if (!s.transactions_known)
+    return {
+        std::nullopt, kReasonNotObserved,
+        "The operator cannot search for hanging transactions. Run `kubectl dohle transaction find-hanging`."};
   return degraded;
 }
 
@@ -298,6 +302,14 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   } else {
     set(kRecordsLost, {true, kReasonUnacknowledged, loss});
     if (status.phase == api::ClusterPhase::kReady) status.phase = api::ClusterPhase::kDegraded;
+  }
+  // Another problem may outrank this one in Degraded, so the alert needs a condition of its own.
+  const auto hanging =
+      std::ranges::find(diagnosis.problems, std::string_view(kReasonNoCoordinator), &ClusterProblem::reason);
+  if (hanging != diagnosis.problems.end()) {
+    set(kTransactionHangingCondition, {true, hanging->reason, hanging->message});
+  } else if ((diagnosis.summary.known() && s.transactions_known) || Stopped(s)) {
+    api::RemoveCondition(status.conditions, kTransactionHangingCondition);
   }
   status.replicas = static_cast<int32_t>(
       std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));

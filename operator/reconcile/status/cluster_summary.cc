@@ -44,7 +44,9 @@ api::Observed<ClusterSummary> Summarize(const ClusterObservation& observation) {
   const Topology* topology = observation.observed_topology();
   if (topology == nullptr) return {};
   ClusterSummary summary;
-  summary.health = kafka::health::Assess(HealthObservationOf(*topology), DeploymentOf(observation));
+  kafka::health::Observation observed = HealthObservationOf(*topology);
+  observed.hanging_transactions = observation.hanging_transactions;
+  summary.health = kafka::health::Assess(observed, DeploymentOf(observation));
   for (const BrokerInfo& broker : topology->brokers) {
     BrokerSummary& figures = summary.brokers[broker.id];
     if (!broker.fenced) ++summary.unfenced_brokers;

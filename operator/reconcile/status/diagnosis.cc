@@ -322,6 +322,8 @@ class ProblemFinder {
         Add({kReasonOffline, MessageOf(problem), changing || !s_.all_ready(), problem.stops_writes});
       } else if (problem.kind == HealthKind::kBelowMinInSync) {
         Add({kReasonBelowMinInSync, MessageOf(problem), /*transient=*/true, problem.stops_writes});
+      } else if (problem.kind == HealthKind::kHangingTransaction) {
+        Add({kReasonNoCoordinator, MessageOf(problem)});
       } else if (problem.kind == HealthKind::kUnderReplicated && !diagnosis_.catches_up && !changing) {
         Add({kReasonUnderReplicated, MessageOf(problem), /*transient=*/true});
       }

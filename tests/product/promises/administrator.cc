@@ -114,6 +114,7 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
         Mentions(advice, fmt::format("`kubectl dohle replace-volumes main {}`", broker.id)))
       Try(fmt::format("run dohle replace-volumes main {}", broker.id));
   }
+  if (IsTrue(status, "TransactionHanging")) AbortHangingTransactions();
   if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
     AcknowledgeLosses().IgnoreError();
   return OkStatus();
@@ -156,7 +157,7 @@ void Administrator::GiveUpDestroyedVolumes() {
   }
 }
 
-// Follows the runbook DohleRecordsLost.
+// Follows the runbooks DohleTransactionHanging and DohleRecordsLost.
 bool Administrator::AbortHangingTransactions() {
   constexpr int kMaxTransactions = 20;
   for (int i = 0; i < kMaxTransactions; ++i) {

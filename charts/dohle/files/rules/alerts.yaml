@@ -279,6 +279,14 @@ groups:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is not Ready.
           description: Run `kubectl describe clusters.dohle.dev -n {{ $labels.namespace }} {{ $labels.dohle_cluster }}` to see the reason.
           runbook: docs/runbooks/DohleClusterNotReady.md
+      - alert: DohleTransactionHanging
+        expr: max by (namespace, dohle_cluster) (dohle_cluster_condition{condition="TransactionHanging"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A transaction without a coordinator blocks consumers of {{ $labels.namespace }}/{{ $labels.dohle_cluster }}.
+          description: Consumers with read_committed wait until you abort it. The Cluster's condition TransactionHanging names the command.
+          runbook: docs/runbooks/DohleTransactionHanging.md
       - alert: DohleCertificateExpiring
         # A certificate with a short life is excluded until its renewal is due.
         expr: >-
