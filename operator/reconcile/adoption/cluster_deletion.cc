@@ -9,7 +9,7 @@
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/state/claim.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/names.h"
 #include "operator/resources/secrets.h"
 
@@ -38,14 +38,20 @@ env::Task<StatusOr<bool>> KeepsStorage(k8s::Client* client, const ClusterResourc
 env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* cluster, k8s::Resource resource,
                                 std::string name) {
   const k8s::ObjectName key{cluster->meta.name.ns, std::move(name)};
-  const StatusOr<k8s::ObjectMeta> object = co_await GetMeta(client, resource, key);
-  Status result = object.status();
-  if (object.ok() && BelongsToCluster(*object, cluster->meta) &&
-      object->Annotation(kForeignVolumeAnnotation) != "true") {
-    k8s::DeleteOptions options;
-    options.uid = object->uid;
-    result = co_await client->Delete(resource, key, options);
-  }
+  const StatusOr<k8s::Json> object = co_await client->Get(resource, key);
+  if (!object.ok()) co_return absl::IsNotFound(object.status()) ? OkStatus() : object.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*object));
+  constexpr const char* kReason = "the Cluster is deleted";
+  Nodes nodes;
+  PlannedSteps steps;
+  if (resource == k8s::kPersistentVolumeClaims) nodes.other_claims.push_back(ReadClaim(meta, *object));
+  steps.push_back(nodes.other_claims.empty() ? PruneStep(resource, meta, kReason)
+                                             : DeleteStep(Intent::kDeleteCluster, nodes.other_claims.front(),
+                                                          "DeleteClaim", kReason));
+  GrantWishes({cluster->spec, nodes}, &steps);
+  const Deletion* deletion = steps.front().deletion();
+  if (deletion == nullptr || !BelongsToCluster(meta, cluster->meta)) co_return OkStatus();
+  const Status result = co_await client->Delete(resource, key, deletion->options());
   co_return absl::IsNotFound(result) ? OkStatus() : result;
 }
 

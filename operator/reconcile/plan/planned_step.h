@@ -71,6 +71,7 @@ enum class Intent : uint8_t {
   kDeleteDrained,  // Deletes its claims, or those of a controller that has left the quorum.
   kRemove,         // Stops a node that has neither replicas nor a vote any more.
   kDeleteRemoved,  // Deletes the claims of a removed node.
+  kDeleteCluster,  // Deletes a claim of a deleted Cluster whose deletionPolicy is Delete.
   kDeleteUnbound,
   kRelease,  // Ends the deletion of a claim whose volume is retained or holds nothing that is needed.
   kPrune,    // Deletes an object that the Cluster no longer needs, but never the claim of a node.

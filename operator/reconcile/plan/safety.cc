@@ -117,6 +117,7 @@ const SafetyRule& SafetyRuleOf(Intent intent) {
       {kDeleteDrained,   kOneOther,          kLeft,       kReported,       kGone,             kDiscardsData, kWhere},
       {kRemove,          kNoReplicas,        kNoVote,     kAnyCopies,      kGraceful,         kDiscardsData, kWhere},
       {kDeleteRemoved,   kNoReplicas,        kNoVote,     kReported,       kGone,             kDiscardsData, kWhere},
+      {kDeleteCluster,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
       {kDeleteUnbound,   kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
       {kRelease,         kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kDiscardsData, nullptr},
       {kPrune,           kAnyReplicas,       kAnyVote,    kAnyCopies,      kGraceful,         kKeepsData,    nullptr},
@@ -320,6 +321,8 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
       DOHLE_CHECK(claim != nullptr && (claim->node < 0 || rule.data == DataRule::kDiscardsData));
       DOHLE_CHECK((wish.intent != Intent::kRelease || claim->deleting) &&
                   (wish.intent != Intent::kDeleteUnbound || claim->unbound));
+      DOHLE_CHECK(wish.intent != Intent::kDeleteCluster ||
+                  input.spec.storage.deletion_policy == api::DeletionPolicy::kDelete);
       // An unbound claim may have been bound since it was observed.
       if (wish.intent == Intent::kDeleteUnbound) deletion.options_.resource_version = claim->resource_version;
       if (claim->foreign == true && !claim->deleting) {
