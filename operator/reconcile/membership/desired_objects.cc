@@ -28,11 +28,10 @@ resources::ServiceAddressesByName Services(const LiveObjects& live) {
 
 // Keeps the ConfigMap with a Pod's server.properties for as long as that Pod exists. The history of replaced
 // volumes is kept for as long as the Cluster exists.
-void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
+void KeepConfigsInUse(const ClusterResource& cluster, const Nodes& nodes, const LiveObjects& live,
                       std::vector<resources::DesiredObject>* desired) {
   std::set<std::string> names = {resources::WipeHistoryName(cluster.meta.name.name)};
-  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods))
-    names.insert(resources::PropertiesMapOf(*pod->body));
+  for (const auto& [id, node] : nodes.by_id) names.insert(node.pod.properties_map);
   for (const resources::DesiredObject& object : *desired) {
     if (object.resource == k8s::kConfigMaps) names.erase(k8s::FindString(object.body, "metadata.name"));
   }
@@ -79,7 +78,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
                                                       ? cache->Build(subject, Services(live))
                                                       : resources::BuildObjects(subject, Services(live));
 
-  KeepConfigsInUse(cluster, live, &desired);
+  KeepConfigsInUse(cluster, membership.nodes, live, &desired);
   TrackAccountAnnotations(live, &desired);
   return desired;
 }

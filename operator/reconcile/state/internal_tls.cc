@@ -6,8 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/api/security_fields.h"
-#include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
@@ -33,11 +32,9 @@ bool ReadRecordedGoal(const LiveObjects& live, InternalTlsState* state) {
 }
 
 void ReadPodStages(const ClusterResource& cluster, const LiveObjects& live, InternalTlsState* state) {
-  for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPods)) {
+  for (const PodState& pod : LivePods(cluster, live)) {
     // The Pods of a deleted Cluster with the same name may still be terminating.
-    if (object->meta.deleting() && !object->meta.ControlledBy(cluster.meta.uid)) continue;
-    if (NodeOf(object->meta) < 0 || !BelongsToCluster(object->meta, cluster.meta)) continue;
-    const PodState& pod = ReadPodState(*object);
+    if (!pod.owned || (pod.deleting && !pod.controlled)) continue;
     state->lowest = std::min(state->lowest.value_or(pod.internal_tls), pod.internal_tls);
     state->highest = std::max(state->highest.value_or(pod.internal_tls), pod.internal_tls);
     if (pod.internal_tls >= Stage::kPreferred || !state->plaintext_listener.empty()) continue;
@@ -79,9 +76,8 @@ InternalTlsState ReadInternalTls(const ClusterResource& cluster, const LiveObjec
 bool UsesCertificates(const ClusterResource& cluster, const LiveObjects& live) {
   const InternalTlsState state = ReadInternalTls(cluster, live);
   const auto has_tls = [](const api::Listener& listener) { return listener.tls.has_value(); };
-  const auto mounts_certificates = [](const auto& pod) { return ReadPodState(*pod.second).has_certificates; };
   return state.wanted || std::ranges::any_of(cluster.spec.listeners, has_tls) ||
-         std::ranges::any_of(ObjectsOfKind(live, k8s::kPods), mounts_certificates);
+         std::ranges::any_of(LivePods(cluster, live), &PodState::has_certificates);
 }
 
 std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec,

@@ -30,10 +30,6 @@ const OwnedObject* FindLive(const LiveObjects& live, const k8s::Resource& resour
   return it == objects.end() ? nullptr : it->second.get();
 }
 
-const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
-  return FindLive(live, k8s::kPods, {cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)});
-}
-
 const OwnedObject* FindClaim(const ClusterResource& cluster, const LiveObjects& live, std::string_view volume,
                              int32_t id) {
   return FindLive(live, k8s::kPersistentVolumeClaims,

@@ -37,13 +37,11 @@ using OwnedObjects = std::map<k8s::ObjectName, std::shared_ptr<const OwnedObject
 // necessarily own all of them. The NetworkPolicies are all those of the Cluster's namespace.
 using LiveObjects = std::map<std::string_view, OwnedObjects>;
 
-// The results of the next four functions point into `live`. An object that is being deleted is found too.
+// The results of the next three functions point into `live`. An object that is being deleted is found too.
 const OwnedObjects& ObjectsOfKind(const LiveObjects& live, const k8s::Resource& resource);
 // Returns the object, or null if it does not exist.
 const OwnedObject* FindLive(const LiveObjects& live, const k8s::Resource& resource,
                             const k8s::ObjectName& name);
-// Returns the Pod of node `id`, or null if it has none.
-const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
 // Returns the claim of node `id` for the volume named `volume`, or null if it has none.
 const OwnedObject* FindClaim(const ClusterResource& cluster, const LiveObjects& live, std::string_view volume,
                              int32_t id);

@@ -152,6 +152,7 @@ std::vector<PodState> LivePods(const ClusterResource& cluster, const LiveObjects
     PodState& pod = pods.emplace_back(ReadPodState(*object));
     pod.id = NodeId(id);
     pod.owned = BelongsToCluster(object->meta, cluster.meta);
+    pod.controlled = object->meta.ControlledBy(cluster.meta.uid);
   }
   std::ranges::sort(pods, {}, &PodState::id);
   return pods;

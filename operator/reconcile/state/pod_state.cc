@@ -13,6 +13,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod.h"
+#include "operator/resources/pod_parts.h"
 #include "operator/resources/pod_settings.h"
 #include "operator/resources/secrets.h"
 
@@ -153,6 +154,7 @@ PodState Read(const OwnedObject& pod) {
   state.withheld_revision = pod.meta.Annotation(kWithheldAnnotation);
   state.recovery_request = pod.meta.Annotation(resources::kQuorumRecoveryAnnotation);
   state.template_digest = resources::RecordedPodTemplate(state.settings);
+  state.properties_map = resources::PropertiesMapOf(body);
   ReadPodSecurity(pod, state);
   state.node = FindString(body, "spec.nodeName");
   if (pod.meta.Annotation(resources::kRackNodeAnnotation) == state.node)

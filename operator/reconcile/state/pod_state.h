@@ -62,11 +62,13 @@ struct PodState {
   // True if Kubernetes has marked the Pod as not ready because its kubelet has stopped reporting.
   bool kubelet_silent = false;
   std::string ns;
-  bool owned = false;  // True if the Pod belongs to the Cluster. Only LivePods() sets it.
+  // Only LivePods() sets these. An orphan, or the Pod of a deleted Cluster with the same name, is only `owned`.
+  bool owned = false, controlled = false;
   int64_t created_ms = 0;
   bool container_running = false;
   std::string termination_message;   // The message of the broker container's last exit.
   std::vector<std::string> secrets;  // The Secrets that the Pod mounts.
+  std::string properties_map;        // The ConfigMap with the Pod's server.properties.
   std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
   std::string withheld_revision, recovery_request;  // The values of these annotations.
   std::optional<std::string> rack;  // The rack that the Pod was given on its present Node. It may be empty.

@@ -39,6 +39,11 @@ inline void Store(LiveObjects& live, const k8s::Resource& resource, k8s::Json bo
   live[resource.plural][object->meta.name] = object;
 }
 
+// Returns the Pod of node `id`, or null if it has none.
+inline const OwnedObject* FindPod(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
+  return FindLive(live, k8s::kPods, {cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)});
+}
+
 // These overloads assume that the Kafka cluster could not be observed.
 inline std::vector<DesiredObject> DesiredObjects(const ClusterResource& cluster, const LiveObjects& live,
                                                  const resources::Options& options) {
