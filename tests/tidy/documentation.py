@@ -153,6 +153,29 @@ def check_conditions(texts):
                 )
 
 
+# The operator names the reason of an event in a call of an EventSink, in a call of a
+# TopicDecision, or in a ResourceEvent.
+_EVENT = re.compile(
+    r"(?:\b(?:Normal|Warning)\(\s*k8s::k\w+,\s*(?:\{[^}]*\}|[^,]+),"
+    r"|\bEventType::k\w+,|\b(?:Inform|Warn)\(|\bLeaveTopic\(decision, input,"
+    r"|\bevents(?:\.|->)push_back\(\s*\{[^,]+,|\bResourceEvent\{[^,]+, \.reason =)"
+    r'\s*(?:[^,"]*\?\s*"(\w+)"\s*:\s*)?"(\w+)"'
+)
+
+
+def check_events(texts):
+    """Reports the events that the page lacks, except for those that repeat a condition or a step."""
+    documented = set(re.findall(r"`(\w+)`", texts["docs/reference/conditions.md"]))
+    for path, text in texts.items():
+        if not re.fullmatch(r"operator/(reconcile|local_mode)/.*(?<!_test)\.cc", path):
+            continue
+        for event in _EVENT.finditer(text):
+            for name in sorted(set(event.groups()) - documented - {None}):
+                yield Finding(
+                    "conditions", path, _line(text, event.start()), f"The event {name} is not explained."
+                )
+
+
 def check_all(texts, names):
     """Returns all findings. `names` lists the files of the tree, including those that are not text."""
     return [
@@ -161,4 +184,5 @@ def check_all(texts, names):
         *check_links(texts, names),
         *check_mentioned_pages(texts),
         *check_conditions(texts),
+        *check_events(texts),
     ]

@@ -35,6 +35,19 @@ class Conditions(unittest.TestCase):
         self.assertEqual(self.count(page=self.PAGE.replace("`C`", "`B`")), 2)
 
 
+class Events(unittest.TestCase):
+    def test_every_way_to_record_an_event_needs_its_name_on_the_page(self):
+        for source in (
+            'events.Warning(\n k8s::kClusters, cluster->meta, "New", "Action", note);',
+            'events.Normal(k8s::kTopics, {.name = name, .uid = uid}, "New", "Action", note);',
+            'decision.Warn("New", "Text.");',
+            'events->push_back({false, partial ? "New" : "Old", note});',
+        ):
+            for page, count in (("`Old`", 1), ("`Old`, `New`", 0)):
+                texts = {"docs/reference/conditions.md": page, "operator/reconcile/a.cc": source}
+                self.assertEqual(len(list(documentation.check_events(texts))), count, source)
+
+
 class WordBudgets(unittest.TestCase):
     def count(self, line):
         texts = {"README.md": "a b", "lib/README.md": "a b", "docs/a.md": "a\nb", "docs/x/b.md": "| a"}
