@@ -7,8 +7,8 @@ dohle_library(product_world PROFILE operator_unoptimised
     absl::symbolize OpenSSL::Crypto)
 
 dohle_library(product_promises PROFILE operator_unoptimised
-  SRCS promises/administrator.cc promises/application.cc promises/checker.cc promises/commands.cc promises/copies.cc
-    promises/generator.cc promises/reader.cc
+  SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
+    promises/commands.cc promises/copies.cc promises/generator.cc promises/reader.cc
   DEPS product_world kafka_loss_admin sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised

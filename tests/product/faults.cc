@@ -21,17 +21,31 @@ struct FaultRow {
 
 // The rows are in the order of FaultKind.
 constexpr FaultRow kFaultRows[] = {
-    {"crash", Victim::kProcess},          {"delete-pod", Victim::kPod},
-    {"delete-claim", Victim::kVolume},    {"empty-disk", Victim::kVolume},
-    {"remove-files", Victim::kVolume},    {"corrupt-files", Victim::kVolume},
-    {"lose-node", Victim::kNode},         {"restart-operator", Victim::kNone},
-    {"power-cut", Victim::kNode},         {"stop-kubelet", Victim::kNode},
-    {"freeze", Victim::kProcess},         {"full-disk", Victim::kVolume, 100},
-    {"slow-disk", Victim::kProcess},      {"fail-disk", Victim::kVolume},
-    {"isolate", Victim::kHost},           {"cut", Victim::kHost},
-    {"lossy", Victim::kHost, 30},         {"api-outage", Victim::kNone},
-    {"api-errors", Victim::kNone, 10},    {"bucket-outage", Victim::kNone},
-    {"bucket-errors", Victim::kNone, 10}, {"stop-operator", Victim::kNone},
+    {"crash", Victim::kProcess},
+    {"delete-pod", Victim::kPod},
+    {"delete-claim", Victim::kVolume},
+    {"empty-disk", Victim::kVolume},
+    {"remove-files", Victim::kVolume},
+    {"corrupt-files", Victim::kVolume},
+    {"lose-node", Victim::kNode},
+    {"restart-operator", Victim::kNone},
+    {"remove-objects", Victim::kNone},
+    {"truncate-objects", Victim::kNone},
+    {"corrupt-objects", Victim::kNone},
+    {"power-cut", Victim::kNode},
+    {"stop-kubelet", Victim::kNode},
+    {"freeze", Victim::kProcess},
+    {"full-disk", Victim::kVolume, 100},
+    {"slow-disk", Victim::kProcess},
+    {"fail-disk", Victim::kVolume},
+    {"isolate", Victim::kHost},
+    {"cut", Victim::kHost},
+    {"lossy", Victim::kHost, 30},
+    {"api-outage", Victim::kNone},
+    {"api-errors", Victim::kNone, 10},
+    {"bucket-outage", Victim::kNone},
+    {"bucket-errors", Victim::kNone, 10},
+    {"stop-operator", Victim::kNone},
 };
 static_assert(std::size(kFaultRows) == static_cast<size_t>(FaultKind::kStopOperator) + 1);
 
@@ -173,6 +187,10 @@ Status Faults::Strike(const Effect& effect) {
     case FaultKind::kRestartOperator:
       operator_.Kill();
       return OkStatus();
+    case FaultKind::kRemoveObjects:
+    case FaultKind::kTruncateObjects:
+    case FaultKind::kCorruptObjects:
+      return DamageObjects(fault);
     default:
       return DamageFiles(effect);
   }
@@ -192,6 +210,30 @@ Status Faults::DamageFiles(const Effect& effect) {
     }
   }
   return matched ? OkStatus() : MakeStatus(StatusCode::kNotFound, "no file matches \"{}\"", pattern);
+}
+
+Status Faults::DamageObjects(const Fault& fault) {
+  const std::string& which = fault.argument;
+  if (!which.empty() && which != "one" && which != "first" && which != "last")
+    return InvalidArgumentError("{} is not one, first or last", which);
+  std::map<std::string, std::string>& objects = surroundings_.bucket.objects();
+  std::vector<std::string> keys;
+  for (const auto& [key, content] : objects) {
+    if (content.empty() || !env::MatchesPattern(fault.target, key)) continue;
+    const bool same_directory = !keys.empty() && keys.back().starts_with(key.substr(0, key.rfind('/') + 1));
+    if (same_directory && which == "last") keys.pop_back();
+    if (!same_directory || which != "first") keys.push_back(key);
+  }
+  if (keys.empty()) return MakeStatus(StatusCode::kNotFound, "no object matches \"{}\"", fault.target);
+  if (which == "one") keys = std::vector(1, keys[surroundings_.sim.random().Below(keys.size())]);
+  for (const std::string& key : keys) {
+    std::string& content = objects.at(key);
+    const size_t at = surroundings_.sim.random().Below(content.size());
+    if (fault.kind == FaultKind::kCorruptObjects) content[at] = static_cast<char>(~content[at]);
+    if (fault.kind == FaultKind::kTruncateObjects) content.resize(at);
+    if (fault.kind == FaultKind::kRemoveObjects) objects.erase(key);
+  }
+  return OkStatus();
 }
 
 std::vector<const Faults::Effect*> Faults::InEffect(FaultKind kind) const {

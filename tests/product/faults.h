@@ -37,6 +37,7 @@ class Faults {
   // Carries out a fault that is over at once.
   Status Strike(const Effect& effect);
   Status DamageFiles(const Effect& effect);
+  Status DamageObjects(const Fault& fault);
   // Updates the parts that `effect` concerns, after it has begun or ended.
   void Refresh(const Effect& effect);
   void RefreshVolume(const std::shared_ptr<Volume>& volume, FaultKind kind);

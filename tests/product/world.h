@@ -58,6 +58,11 @@ enum class FaultKind {
   kCorruptFiles,  // corrupt-files VOLUME PATTERN: Flips a random byte of each matching file.
   kLoseNode,      // lose-node NODE: The Node never returns, and neither do its volumes of the class "local".
   kRestartOperator,  // restart-operator: Kills the operator. The next one must wait for the Lease.
+  // These three hit the objects whose keys match PATTERN. WHICH restricts them to a random "one", or to the "first" or
+  // the "last" key of each directory.
+  kRemoveObjects,    // remove-objects PATTERN [WHICH]
+  kTruncateObjects,  // truncate-objects PATTERN [WHICH]: Cuts each object off at a random byte.
+  kCorruptObjects,   // corrupt-objects PATTERN [WHICH]: Flips a random byte of each object.
 
   // These faults last until they are ended.
   kPowerCut,     // power-cut NODE: The volumes may lose unsynced data. The Node boots when the fault ends.

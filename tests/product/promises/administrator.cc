@@ -100,6 +100,7 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   std::string advice = reason.empty() ? "" : degraded->message;
   for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
   RunQuotedCommands(advice);
+  for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
   if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
     GiveUpDestroyedVolumes();
   if (status.quorum_recovery && !status.quorum_recovery->plan.empty())

@@ -7,6 +7,7 @@
 
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/cluster.h"
+#include "tests/product/promises/bucket_damage.h"
 #include "tests/product/promises/history.h"
 #include "tests/product/script.h"
 
@@ -35,6 +36,7 @@ class Administrator {
   // Remembers the details of the backup, which the status no longer shows when they are needed.
   void OnBackup(const api::BackupStatus& backup) { backup_ = backup; }
   const api::BackupStatus& backup() const { return backup_; }
+  BucketDamage& bucket_damage() { return bucket_damage_; }
 
  private:
   Status FollowAdvice(const api::ClusterStatus& status);
@@ -55,6 +57,7 @@ class Administrator {
   env::Env& env_;
   kafka::client::ClusterClient cluster_;
   api::BackupStatus backup_;
+  BucketDamage bucket_damage_{world_, history_};
 };
 
 }  // namespace dohle::product::promises

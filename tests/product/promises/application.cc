@@ -131,6 +131,7 @@ env::Task<void> Application::WatchTopic() {
       for (; partitions_ < shape->partitions; ++partitions_) {
         if (!options_.transactional) env::Spawn(metadata_.executor(), Produce(partitions_));
       }
+      history_.topic_names[ToString(shape->id)] = options_.topic;
       TopicSettings& topic = history_.topics[options_.topic];
       topic.partitions = std::max(topic.partitions, partitions_);
       topic.seen_ms = std::min(topic.seen_ms, metadata_.wall_ms());

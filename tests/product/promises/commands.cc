@@ -29,6 +29,8 @@ constexpr absl::Duration kRestoreLimit = absl::Minutes(4);
 constexpr absl::Duration kScanInterval = absl::Seconds(20);
 // The time that the brokers get to publish a lag that no longer changes.
 constexpr absl::Duration kLagSettles = absl::Seconds(10);
+// The time that the cluster gets to report a damaged object after a verification has met it.
+constexpr absl::Duration kDamageNoticed = absl::Seconds(30);
 
 int Number(const std::string& word) { return std::atoi(word.c_str()); }
 
@@ -124,6 +126,7 @@ class Observer {
   std::deque<Application> applications_;  // It includes the killed ones, whose coroutines may still run.
   std::map<std::string, Application*> running_;
   bool killed_ = false;
+  bool reading_ = false;  // Whether ReadSettled() is in progress.
   Object cluster_;
   std::map<std::string, Object> topics_;
   bool stopped_on_purpose_ = false;
@@ -177,7 +180,9 @@ env::Task<Status> Observer::ScanTopic(std::string topic, std::shared_ptr<std::ve
 StatusOr<std::vector<Scan>> Observer::ReadSettled(const std::string& topic) {
   const int64_t began_ms = NowMs();
   const auto scans = std::make_shared<std::vector<Scan>>();
+  reading_ = true;
   const Status read = Await([this, topic, scans] { return ScanTopic(topic, scans); });
+  reading_ = false;
   if (!read.ok()) return UnavailableError("The topic {} cannot be read: {}", topic, Message(read));
   // A partition that has disappeared counts as empty.
   for (auto index = static_cast<int32_t>(scans->size()); index < history_.topics[topic].partitions; ++index)
@@ -266,6 +271,9 @@ void Observer::OnFault(const Fault& fault, bool done) {
   if (!done) faults_before_ = world_.faults().size();
   if (done && world_.faults().size() == faults_before_) return;  // The fault has found no target.
   if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
+  BucketDamage& bucket = administrator_.bucket_damage();
+  if (DamagesObjects(fault.kind))
+    return done ? bucket.AfterFault(FindCopies(), NowMs()) : bucket.BeforeFault();
   const bool in_place = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kRemoveFiles ||
                         fault.kind == FaultKind::kCorruptFiles;
   if (!in_place && fault.kind != FaultKind::kEmptyDisk && fault.kind != FaultKind::kLoseNode) return;
@@ -279,7 +287,7 @@ void Observer::OnFault(const Fault& fault, bool done) {
   // A Node that is lost also loses its power.
   destruction.power_cut = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kLoseNode;
   destruction.in_place = in_place || destruction.power_cut;
-  destruction.point_ms = administrator_.backup().last_point_ms;
+  destruction.point_ms = bucket.has_occurred() ? 0 : administrator_.backup().last_point_ms;
   std::string text = "The fault has destroyed the last copies of batches:";
   for (const auto& [partition, offset] : destruction.first_offsets)
     text += fmt::format(" {} from offset {}", ToString(partition), offset);
@@ -313,6 +321,10 @@ void Observer::ObserveCluster() {
   if (status.backup && status.backup->last_point_ms > administrator_.backup().last_point_ms) {
     administrator_.OnBackup(*status.backup);
     if (!killed_) restore_points_ms_.push_back(status.backup->last_point_ms);
+  }
+  // The cluster may learn of a damaged object only from a read, so the administrator keeps watching.
+  for (const api::Condition& condition : status.conditions) {
+    if (reading_) administrator_.bucket_damage().FollowAdvice(condition.message);
   }
   // A user who stops the Cluster expects an outage. So does one who breaks a broker on which a topic depends.
   const bool broken = cluster && k8s::FindString(*cluster, "spec.image").ends_with(":broken");
@@ -354,7 +366,14 @@ Status Observer::Audit() {
 Status Observer::Restore(const Step& step) {
   const std::string& source = step.words[0];
   // The first point that the status names may be older than the topic.
-  const int64_t earliest_ms = history_.topics[source].seen_ms;
+  int64_t earliest_ms = history_.topics[source].seen_ms;
+  if (administrator_.bucket_damage().has_occurred()) {
+    // The checks in the background may take hours, so only the points after a verification must be right.
+    DOHLE_RETURN_IF_ERROR(script_.Run("try run dohle backup verify\n"));
+    world_.RunFor(kDamageNoticed);
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+    earliest_ms = NowMs();
+  }
   const auto has_point = [&] {
     std::erase_if(restore_points_ms_, [&](int64_t ms) { return ms < earliest_ms; });
     return !restore_points_ms_.empty();

@@ -79,13 +79,14 @@ struct StatusSample {
   bool all_volumes_lost = false;
 };
 
-// The batches of which a fault has destroyed the last intact copy on any volume. This is the only part of the history
+// The batches of which a fault has destroyed the last intact copy on any volume or in a chunk. This is the only part of the history
 // that no user could see.
 struct Destruction {
   int64_t at_ms = 0;
   bool power_cut = false;
   bool in_place = false;  // Whether the fault has left other files on the volume.
-  int64_t point_ms = 0;   // The last restore point that the status had named by then, or 0.
+  int64_t point_ms =
+      0;  // The last restore point that the status had named by then. It is 0 if there is none, or if the bucket is damaged.
   // The records that have lost their last copy, or the last copy of their transaction's marker.
   std::set<sim::RecordId> records;
   std::map<TopicPartition, int64_t>
@@ -108,6 +109,7 @@ struct History {
   // A batch of an idempotent producer counts as a transaction without an id, which its acknowledgement commits.
   sim::TransactionHistory writes;
   std::map<std::string, TopicSettings> topics;
+  std::map<std::string, std::string> topic_names;  // The keys are the ids that the clients have seen.
   std::map<std::string, Group> groups;
   std::vector<Scan> scans;
   std::deque<Wait> waits;  // A deque keeps the clients' references valid.

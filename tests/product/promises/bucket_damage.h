@@ -1,0 +1,45 @@
+// Follows the faults that damage objects in the bucket, and determines which records they have destroyed.
+//
+// The bucket keeps older versions, from which the administrator restores objects when the status advises that. A chunk
+// whose records are still on a volume has no older version, because the cluster must replace such a chunk by itself.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "tests/product/promises/copies.h"
+#include "tests/product/promises/history.h"
+#include "tests/product/world.h"
+
+namespace dohle::product::promises {
+
+bool DamagesObjects(FaultKind kind);
+// Returns whether a fault of this kind can cost a volume records, at once or through the reaction of the cluster.
+bool EndangersVolumes(FaultKind kind);
+
+class BucketDamage {
+ public:
+  // The arguments must outlive this object.
+  BucketDamage(World& world, History& history) : world_(world), history_(history) {}
+
+  // These methods enclose each fault that damages objects. `volumes` has the copies on all volumes.
+  void BeforeFault() { before_fault_ = world_.bucket().objects(); }
+  void AfterFault(const Copies& volumes, int64_t now_ms);
+
+  // Returns whether any object has ever been damaged.
+  bool has_occurred() const { return has_occurred_; }
+  // Restores the objects that have an older version, if `advice` names a damaged object.
+  void FollowAdvice(std::string_view advice);
+
+ private:
+  World& world_;
+  History& history_;
+  std::map<std::string, std::string> before_fault_;
+  std::map<std::string, std::string> originals_;  // The intact content of the damaged objects, by key.
+  std::set<std::string> replaceable_;             // The keys of the chunks whose records were on a volume.
+  bool has_occurred_ = false;
+};
+
+}  // namespace dohle::product::promises
