@@ -125,6 +125,8 @@ std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const 
     if (destruction.at_ms > at_ms || destruction.at_ms < write.sent_ms()) continue;
     if (write.committed_ms() <= destruction.point_ms - kRestorePointSlackMs)
       continue;  // The bucket has a copy.
+    if (write.committed_ms() < destruction.durable_ms && write.transaction->transactional_id.empty())
+      continue;  // The cluster has given up a durable copy for one that was not.
     if (destruction.records.contains(write.id)) {
       accept(kLastCopyDestroyed, destruction);
       return excuse;

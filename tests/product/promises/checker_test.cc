@@ -76,6 +76,15 @@ TEST_F(PromiseCheckerTest, OnlyRetentionMayRemoveARecord) {
   EXPECT_EQ(Verdict(), "");
 }
 
+TEST_F(PromiseCheckerTest, APowerCutExcusesNoRecordThatWasDurable) {
+  Destruction& power_cut = Destroy();
+  ReportLoss(60'000);
+  power_cut.durable_ms = 15'000;
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+  power_cut.durable_ms = 25'000;
+  EXPECT_EQ(Verdict(), kLost);
+}
+
 TEST_F(PromiseCheckerTest, OnlyAnUnsettledScanMayEndEarly) {
   scan().records.pop_back();
   scan().end = 1;

@@ -90,6 +90,7 @@ class Observer {
   Status CheckRecords(const Step& step);
   Status StartApplication(const Step& step);
   Status SetLoad(const Step& step);
+  Status WriteBack();
   Status Recover();
   Status Audit();
   Status Restore(const Step& step);
@@ -133,6 +134,7 @@ class Observer {
   std::vector<int64_t>
       restore_points_ms_;  // The complete points that the status has named while clients ran.
   int restores_ = 0;
+  int64_t written_back_ms_ = 0;  // It is 0 if a fault may have destroyed durable copies since then.
   size_t faults_before_ = 0;
   Copies copies_before_fault_;
 };
@@ -257,6 +259,12 @@ Status Observer::SetLoad(const Step& step) {
   return OkStatus();
 }
 
+Status Observer::WriteBack() {
+  for (const std::shared_ptr<Volume>& volume : world_.volumes()) volume->disk->SyncAll();
+  written_back_ms_ = NowMs();
+  return OkStatus();
+}
+
 Copies Observer::FindCopies() const {
   Copies copies;
   for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
@@ -271,6 +279,7 @@ void Observer::OnFault(const Fault& fault, bool done) {
   if (!done) faults_before_ = world_.faults().size();
   if (done && world_.faults().size() == faults_before_) return;  // The fault has found no target.
   if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
+  if (done && EndangersVolumes(fault.kind) && fault.kind != FaultKind::kPowerCut) written_back_ms_ = 0;
   BucketDamage& bucket = administrator_.bucket_damage();
   if (DamagesObjects(fault.kind))
     return done ? bucket.AfterFault(FindCopies(), NowMs()) : bucket.BeforeFault();
@@ -287,6 +296,7 @@ void Observer::OnFault(const Fault& fault, bool done) {
   // A Node that is lost also loses its power.
   destruction.power_cut = fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kLoseNode;
   destruction.in_place = in_place || destruction.power_cut;
+  destruction.durable_ms = written_back_ms_;
   destruction.point_ms = bucket.has_occurred() ? 0 : administrator_.backup().last_point_ms;
   std::string text = "The fault has destroyed the last copies of batches:";
   for (const auto& [partition, offset] : destruction.first_offsets)
@@ -476,6 +486,7 @@ void AddPromises(Script& script) {
   script.AddCheck("records", 2, [observer](const Step& step) { return observer->CheckRecords(step); });
   script.AddCommand("clients", 1, [observer](const Step& step) { return observer->StartApplication(step); });
   script.AddCommand("load", 2, [observer](const Step& step) { return observer->SetLoad(step); });
+  script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
   script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });
   script.AddCommand("restore", 1, [observer](const Step& step) { return observer->Restore(step); });
