@@ -107,12 +107,14 @@ void Application::Collect() {
   for (const auto& [partition, consumed] : queue_.history.partitions) {
     size_t fresh =
         consumed.offsets.size() - std::exchange(collected_offsets_[partition], consumed.offsets.size());
+    // After a loss, a known offset can deliver another record.
+    if (!history_.destructions.empty()) fresh = SIZE_MAX;
     for (auto offset = consumed.offsets.rbegin(); fresh > 0 && offset != consumed.offsets.rend(); ++offset) {
-      const sim::shares::Delivery& first = offset->second.deliveries.front();
-      if (first.received_at < collected_at_) continue;
-      if (first.received_at > collected_at_) --fresh;
-      OnReceived(sim::ParseValue(first.value), partition,
-                 metadata_.wall_ms() - absl::ToInt64Milliseconds(metadata_.now() - first.received_at));
+      if (offset->second.deliveries.front().received_at > collected_at_) --fresh;
+      const sim::shares::Delivery& last = offset->second.deliveries.back();
+      if (last.received_at < collected_at_) continue;
+      OnReceived(sim::ParseValue(last.value), partition,
+                 metadata_.wall_ms() - absl::ToInt64Milliseconds(metadata_.now() - last.received_at));
     }
   }
   collected_at_ = metadata_.now();

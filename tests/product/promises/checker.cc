@@ -49,7 +49,7 @@ class Checker {
   // Returns the limit under which the record may be missing at `at_ms`, and sets `cause`. The status is not considered.
   std::optional<Limit> ExcuseOf(const Write& write, int64_t at_ms, const Destruction** cause) const;
   // Returns the fault that may have made a group skip the record, or null.
-  const Destruction* CauseOfSkip(const Write& write) const;
+  const Destruction* CauseOfSkip(const Write& write, const Group& group) const;
   // Returns whether the status has shown the loss that `cause` has brought to `partition` by `deadline_ms`.
   bool IsReported(const Destruction& cause, const TopicPartition& partition, int64_t deadline_ms) const;
   // Returns whether the status has shown that one fault could lose records, or a failure of several brokers.
@@ -247,15 +247,16 @@ void Checker::CheckMissing(const Scan& scan) {
   }
 }
 
-const Destruction* Checker::CauseOfSkip(const Write& write) const {
+const Destruction* Checker::CauseOfSkip(const Write& write, const Group& group) const {
   for (const Destruction& destruction : h_.destructions) {
     // A group is back on track when the Cluster is healthy and the group has caught up.
     const bool recent = std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
       return disturbance.from_ms <= destruction.at_ms && destruction.at_ms <= disturbance.until_ms &&
              write.sent_ms() <= disturbance.until_ms;
     });
+    // The brokers keep the progress of a share group, so they must notice that its offsets are used again.
     if (recent &&
-        (destruction.first_offsets.contains(write.record->partition) ||
+        ((destruction.first_offsets.contains(write.record->partition) && !group.is_share_group) ||
          Hits(destruction, kafka::kConsumerOffsetsTopic) || Hits(destruction, kafka::kShareGroupStateTopic)))
       return &destruction;
   }
@@ -279,7 +280,7 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
     } else if (ExcuseOf(write, h_.ended_ms, &cause) ||
                MayBeCleanedUp(write, write.committed_ms() + kMaxPauseMs)) {
       continue;  // The scans judge the losses.
-    } else if (cause = CauseOfSkip(write); cause != nullptr) {
+    } else if (cause = CauseOfSkip(write, group); cause != nullptr) {
       if (IsReported(*cause, partition, kNever) || ShowedRisk(*cause)) {
         result_.limits.insert(kSkippedAfterLoss.name);
       } else {

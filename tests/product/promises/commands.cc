@@ -242,7 +242,8 @@ Status Observer::StartApplication(const Step& step) {
   DOHLE_ASSIGN_OR_RETURN(const ApplicationOptions options, ParseApplication(step));
   if (running_.contains(options.topic)) return InvalidArgumentError("The topic already has clients.");
   ObserveTopic(options.topic);
-  if (options.group != GroupKind::kNone) history_.groups[options.topic].topic = options.topic;
+  if (options.group != GroupKind::kNone)
+    history_.groups[options.topic] = {options.topic, options.group == GroupKind::kShare};
   Launch(options);
   env::Spawn(client_.executor(), ScanRepeatedly(options.topic));
   const Application& application = *running_.at(options.topic);
@@ -413,14 +414,20 @@ Status Observer::Restore(const Step& step) {
 
 env::Task<Status> Observer::MeasureLag(Scan scan) {
   const std::string group = scan.partition.topic;
-  DOHLE_CO_ASSIGN_OR_RETURN(const int64_t committed,
-                            co_await sim::FetchCommitted(&client_, group, scan.partition));
+  const Group& readers = history_.groups.at(group);
+  env::Task<StatusOr<int64_t>> position = readers.is_share_group
+                                              ? FetchShareStart(&client_, group, scan.partition)
+                                              : sim::FetchCommitted(&client_, group, scan.partition);
+  DOHLE_CO_ASSIGN_OR_RETURN(const int64_t committed, co_await std::move(position));
+  // A share group may have finished any record that it has received.
+  const auto is_unread = [&](const ServedRecord& record) {
+    return record.offset >= committed && !(readers.is_share_group && readers.received_ms.contains(record.id));
+  };
   // The group has not found a partition that was added at the last moment.
   if (committed < 0) co_return OkStatus();
   history_.lags.push_back({.group = group,
                            .partition = scan.partition,
-                           .unread_records = std::ranges::count_if(
-                               scan.records, [&](const ServedRecord& r) { return r.offset >= committed; }),
+                           .unread_records = std::ranges::count_if(scan.records, is_unread),
                            .unread_offsets = scan.end - std::max(committed, scan.start)});
   co_return OkStatus();
 }
@@ -447,7 +454,7 @@ Status Observer::CheckFinalState() {
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(topic));
     history_.scans.insert(history_.scans.end(), scans.begin(), scans.end());
     const GroupKind kind = application->options().group;
-    for (size_t i = 0; i < scans.size() && kind != GroupKind::kNone && kind != GroupKind::kShare; ++i)
+    for (size_t i = 0; i < scans.size() && kind != GroupKind::kNone; ++i)
       DOHLE_RETURN_IF_ERROR(Await([this, scan = scans[i]] { return MeasureLag(scan); }));
   }
   for (const api::BrokerStatus& broker : api::DecodeClusterStatus(*world_.Get("Cluster", "main")).brokers) {

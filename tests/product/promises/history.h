@@ -44,6 +44,7 @@ struct Scan {
 // A group of consumers.
 struct Group {
   std::string topic;
+  bool is_share_group = false;
   // The group must receive the committed records that were sent and acknowledged within this period.
   int64_t from_ms = kNever;
   int64_t until_ms = kNever;

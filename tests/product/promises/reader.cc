@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "lib/kafka/messages/describe_share_group_offsets_request.h"
+#include "lib/kafka/messages/describe_share_group_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "tests/sim/archive.h"
@@ -46,6 +48,26 @@ env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition pa
   }
   *offset = fetched->next_offset;
   co_return fetched->last_stable_offset;
+}
+
+env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string group,
+                                             TopicPartition partition) {
+  const sim::RequestTarget coordinator = sim::RequestTarget::CoordinatorOf(group);
+  kafka::DescribeShareGroupOffsetsRequest request;
+  request.groups.emplace_back().group_id = kafka::Text::Copy(group);
+  auto& topic = request.groups.back().topics->emplace_back();
+  topic.topic_name = kafka::Text::Copy(partition.topic);
+  topic.partitions.push_back(partition.partition.value());
+  const auto response =
+      co_await client->Call<kafka::DescribeShareGroupOffsetsResponse>(coordinator, std::move(request), 1);
+  if (!response.ok()) co_return response.status();
+  const auto& found = response->message.groups.at(0);
+  const int16_t error =
+      found.error_code != 0 ? found.error_code : found.topics.at(0).partitions.at(0).error_code;
+  if (error == 0) co_return int64_t{found.topics.at(0).partitions.at(0).start_offset};
+  client->Forget(coordinator);
+  co_return UnavailableError("DescribeShareGroupOffsets failed with {}",
+                             kafka::Name(kafka::ErrorFromCode(error)));
 }
 
 env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition partition) {

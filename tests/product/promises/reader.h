@@ -32,6 +32,10 @@ env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string top
 env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
                                           std::vector<ServedRecord>* records);
 
+// Returns the offset of the oldest record that a share group has not finished, or -1 if the group has no state.
+env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string group,
+                                             TopicPartition partition);
+
 // Reads a partition from its start to its last stable offset.
 env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition partition);
 
