@@ -105,6 +105,12 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
     GiveUpDestroyedVolumes();
   if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
     Try("annotate Cluster/main dohle.dev/approve=" + status.quorum_recovery->plan);
+  if (const api::Condition* throttle = api::FindCondition(status.conditions, "ThrottleOverridden")) {
+    if (Mentions(throttle->message, "`dohle cluster throttle off`")) Try("run dohle cluster throttle off");
+    if (Mentions(throttle->message, "`dohle cluster config unset`"))
+      Try("run dohle cluster config unset leader.replication.throttled.rate "
+          "follower.replication.throttled.rate");
+  }
   const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
   if (restored != nullptr && restored->reason == "TakeoverNeedsConsent")
     Try(fmt::format(R"(patch Cluster/main {{spec: {{restore: {{takeOverFrom: "{}"}}}}}})", backup_.owner));
