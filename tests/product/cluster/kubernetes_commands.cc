@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/base/parse_number.h"
+#include "lib/env/sim/sim_inode.h"
 #include "operator/k8s/object.h"
 #include "operator/local/api_store.h"
 #include "operator/resources/options.h"
@@ -95,8 +96,21 @@ Status CheckPhase(const World& world, const Step& step) {
   return step.words.size() < 2 ? OkStatus() : CheckRunning(world, /*only_controllers=*/false, step.words[1]);
 }
 
+// A broker renames the directory of a replica that it gives up, and removes it a little later.
+Status CheckReplicaDeleted(const World& world) {
+  for (const std::shared_ptr<Volume>& volume : world.volumes()) {
+    const auto directory = volume->disk->Find("/log");
+    if (volume->destroyed || !directory.ok()) continue;
+    for (const auto& entry : (*directory)->entries()) {
+      if (entry.first.ends_with("-delete")) return OkStatus();
+    }
+  }
+  return FailedPreconditionError("no broker is deleting a replica");
+}
+
 void AddNodeChecks(Script& script) {
   World& world = script.world();
+  script.AddCheck("replica-deleted", 0, [&world](const Step&) { return CheckReplicaDeleted(world); });
   script.AddCheck("phase", 1, [&world](const Step& step) { return CheckPhase(world, step); });
   script.AddCheck("running", 1,
                   [&world](const Step& step) { return CheckRunning(world, false, step.words[0]); });

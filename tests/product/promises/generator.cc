@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <utility>
 #include <vector>
@@ -20,6 +21,12 @@ struct DrawnTopic {
   int replicas = 1;
   bool compacted = false;
   bool tiered = false;
+};
+
+// A kind of action. `category` selects a function of the Generator, and `variant` selects one of its cases.
+struct ActionKind {
+  int category = 0;
+  int variant = 0;
 };
 
 // The arguments of one call are evaluated in an unspecified order, so each call may draw at most one number.
@@ -41,6 +48,11 @@ class Generator {
     drawn_.features.insert(std::move(feature));
     return true;
   }
+  // Counts an edit that moves replicas.
+  bool CountMove(const char* feature) {
+    moves_ = true;
+    return Count("move") && Count(feature);
+  }
   void Line(std::string_view line) { drawn_.text += fmt::format("{}\n", line); }
   void Patch(std::string_view object, std::string_view spec) {
     Line(fmt::format("patch {} {{spec: {{{}}}}}", object, spec));
@@ -50,6 +62,7 @@ class Generator {
   DrawnTopic& AnyTopic() { return topics_[random_.Below(topics_.size())]; }
   std::string AnyBroker() { return fmt::format("main-broker-{}", Between(0, brokers_ - 1)); }
   std::string AnyPod();
+  std::vector<std::string> AllBrokers() const;
   std::string Volumes(std::string_view storage_class) const {
     return fmt::format("volumes: [{{name: data, size: {}Gi, storageClassName: {}}}]", volume_gib_,
                        storage_class);
@@ -59,12 +72,21 @@ class Generator {
   void DrawCluster();
   // Returns the command that starts the topic's clients.
   std::string DrawTopic(int number);
+  void DrawForeignThrottle();
+  int AnyVariant() { return Between(0, 1 << 20); }
+  ActionKind AnyKind() { return {Between(0, faulty_ ? 23 : 9), AnyVariant()}; }  // Braces fix the order.
   // These functions return false if they have drawn something that does not apply to the Cluster.
-  bool DrawClusterEdit();
-  bool DrawTopicEdit();
-  bool DrawMistake();
-  bool DrawFault();
-  bool DrawDamage();
+  bool DrawAction(ActionKind kind);
+  bool DrawClusterEdit(int variant);
+  bool DrawTopicEdit(int variant);
+  bool DrawMistake(int variant);
+  bool DrawFault(int variant);
+  bool DrawDamage(int variant);
+  bool DrawFileDamage(bool removes);
+  bool DrawObjectDamage(int variant);
+  bool CutPowerEverywhere();
+  // Waits for an effect of the last edit, and injects a fault at once.
+  void DrawTimedFault();
 
   Xoshiro random_;
   DrawnScenario drawn_;
@@ -75,6 +97,11 @@ class Generator {
   bool autoscaled_ = false;
   bool bucket_ = false;
   bool backup_ = false;
+  bool throttled_ = false;
+  bool foreign_throttle_ = false;
+  bool faulty_ = false;
+  bool moves_ = false;             // Whether the last action moves replicas.
+  const char* object_fault_ = "";  // All damage to the bucket in one scenario is of this kind.
   int rolls_ = 0;
   int lost_nodes_ = 0;
   std::vector<DrawnTopic> topics_;
@@ -98,7 +125,8 @@ void Generator::DrawCluster() {
   backup_ = bucket_ && Draw(0.6, "backup");
   if (bucket_)
     Line(fmt::format("  objectStorage: {{url: \"s3://bucket/main\"{}}}", backup_ ? ", backup: {}" : ""));
-  if (Draw(0.3, "throttle")) Line(fmt::format("  balance: {{throttle: {}}}", OneOf({"1Mi", "100Ki"})));
+  throttled_ = Draw(0.3, "throttle");
+  if (throttled_) Line(fmt::format("  balance: {{throttle: {}}}", OneOf({"1Mi", "100Ki"})));
   autoscaled_ = Draw(0.15, "broker-autoscaler");
   if (autoscaled_) {
     Line(fmt::format("  autoscaling: {{minBrokers: {}, maxBrokers: {}, targetBytesPerSecondPerBroker: 1Ki,",
@@ -108,6 +136,10 @@ void Generator::DrawCluster() {
   Line(fmt::format("  healing: {{replaceAfterSeconds: {}}}", OneOf({10, 30, 60})));
   Line("  config: {offsets.topic.num.partitions: 2, transaction.state.log.num.partitions: 2,");
   Line("    share.coordinator.state.topic.num.partitions: 2, log.retention.check.interval.ms: 5000,");
+  // An administrator has set a rate and forgotten it. The rates of single brokers take effect only beside the operator's.
+  foreign_throttle_ = throttled_ ? Draw(0.35, "broker-throttle") : Draw(0.1, "cluster-throttle");
+  // The logs are tiny, and a throttle cannot delay a copy that fits into one response.
+  if (foreign_throttle_) Line("    replica.fetch.max.bytes: 1024,");
   Line("    log.cleaner.backoff.ms: 5000, log.segment.delete.delay.ms: 5000}");
 }
 
@@ -117,7 +149,9 @@ std::string Generator::DrawTopic(int number) {
   Count(fmt::format("replicas-{}", topic.replicas));
   topic.tiered = bucket_ && Draw(0.5, "tiering");
   topic.compacted = !topic.tiered && Draw(0.35, "compaction");
-  std::string config = fmt::format("segment.ms: {}", OneOf({5000, 15'000}));
+  // A segment is synced when it is closed, so only a long one keeps old records in the page cache.
+  const bool long_segments = !topic.tiered && !topic.compacted && Draw(0.3, "long-segments");
+  std::string config = fmt::format("segment.ms: {}", long_segments ? 3'600'000 : OneOf({5000, 15'000}));
   if (topic.tiered) config += ", remote.storage.enable: true, local.retention.ms: 10000";
   if (topic.compacted) {
     config += ", cleanup.policy: compact, delete.retention.ms: 20000, min.cleanable.dirty.ratio: 0.01";
@@ -142,17 +176,32 @@ std::string Generator::AnyPod() {
   return fmt::format("main-controller-{}", 1000 + Between(0, controllers_ - 1));
 }
 
-bool Generator::DrawClusterEdit() {
-  switch (Between(0, 9)) {
+std::vector<std::string> Generator::AllBrokers() const {
+  std::vector<std::string> pods;
+  pods.reserve(static_cast<size_t>(brokers_));
+  for (int i = 0; i < brokers_; ++i) pods.push_back(fmt::format("main-broker-{}", i));
+  return pods;
+}
+
+void Generator::DrawForeignThrottle() {
+  // The lower rate is less than the load of one partition.
+  const int rate = Draw(0.6, "slow-throttle") ? 50 : 2000;
+  if (throttled_) return Line(fmt::format("run dohle cluster throttle {}", rate));
+  for (const char* side : {"leader", "follower"})
+    Line(fmt::format("configure brokers {}.replication.throttled.rate {}", side, rate));
+}
+
+bool Generator::DrawClusterEdit(int variant) {
+  switch (variant % 10) {
     case 0:
       if (autoscaled_ || brokers_ == kMaxBrokers) return false;
       PatchCluster(fmt::format("brokers: {}", ++brokers_));
-      return Count("scale-out");
+      return CountMove("scale-out");
     case 1:
       // The internal topics have up to three replicas.
       if (autoscaled_ || brokers_ <= 3) return false;
       PatchCluster(fmt::format("brokers: {}", --brokers_));
-      return Count("scale-in");
+      return CountMove("scale-in");
     case 2:
     case 3:
       PatchCluster(fmt::format("resources: {{requests: {{cpu: {}m}}}}", 100 + ++rolls_));
@@ -165,11 +214,11 @@ bool Generator::DrawClusterEdit() {
       if (brokers_ == 1) return false;
       --volume_gib_;
       PatchCluster(fmt::format("storage: {{{}}}", Volumes(storage_class_)));
-      return Count("shrink-volumes");
+      return CountMove("shrink-volumes");
     case 6:
       if (brokers_ == 1) return false;
       Line(fmt::format("try run dohle replace-volumes main {}", Between(0, brokers_ - 1)));
-      return Count("replace-volumes");
+      return CountMove("replace-volumes");
     case 7:
       controllers_ = controllers_ == 0 ? OneOf({1, 3}) : OneOf({0, 4 - controllers_});
       PatchCluster(controllers_ == 0
@@ -191,10 +240,10 @@ bool Generator::DrawClusterEdit() {
   }
 }
 
-bool Generator::DrawTopicEdit() {
+bool Generator::DrawTopicEdit(int variant) {
   DrawnTopic& topic = AnyTopic();
   const std::string object = "Topic/" + topic.name;
-  switch (Between(0, 3)) {
+  switch (variant % 4) {
     case 0:
       // More partitions would move the keys of a compacted topic.
       if (topic.compacted) return false;
@@ -204,7 +253,7 @@ bool Generator::DrawTopicEdit() {
       const int replicas = Between(1, std::min(brokers_, 3));
       if (std::exchange(topic.replicas, replicas) == replicas) return false;
       Patch(object, fmt::format("replicas: {}", replicas));
-      return Count("change-replicas");
+      return CountMove("change-replicas");
     }
     case 2:
       if (!bucket_ || topic.compacted || std::exchange(topic.tiered, true)) return false;
@@ -217,14 +266,14 @@ bool Generator::DrawTopicEdit() {
 }
 
 // The user corrects each mistake after a while.
-bool Generator::DrawMistake() {
+bool Generator::DrawMistake(int variant) {
   const auto try_out = [this](const char* name, const std::string& wrong, const std::string& right) {
     Line(fmt::format("try patch Cluster/main {{spec: {{{}}}}}", wrong));
     Sleep(10, 60);
     PatchCluster(right);
     return Count(name);
   };
-  switch (Between(0, 4)) {
+  switch (variant % 5) {
     case 4: {
       const DrawnTopic& topic = AnyTopic();
       Line("delete Topic/" + topic.name);
@@ -250,7 +299,7 @@ bool Generator::DrawMistake() {
   }
 }
 
-bool Generator::DrawFault() {
+bool Generator::DrawFault(int variant) {
   const std::string pod = AnyPod();
   const std::string other = AnyPod();
   const std::string lasting = fmt::format(" for {}s", OneOf({3, 10, 20, 45, 120}));
@@ -272,45 +321,108 @@ bool Generator::DrawFault() {
                                         "stop-operator" + lasting,
                                         "bucket-outage" + lasting,
                                         "bucket-errors" + lasting};
-  const std::string& fault = faults[random_.Below(faults.size())];
+  const std::string& fault = faults[static_cast<size_t>(variant) % faults.size()];
   if ((fault.starts_with("bucket") && !bucket_) || (fault.starts_with("cut") && pod == other)) return false;
   Line("try " + fault);
   return true;
 }
 
-bool Generator::DrawDamage() {
-  const std::string pod = AnyPod();
-  const DrawnTopic& topic = AnyTopic();
-  const std::string directory = fmt::format("*/{}-{}", topic.name, Between(0, topic.partitions - 1));
-  switch (Between(0, 6)) {
-    case 6: {
+bool Generator::DrawDamage(int variant) {
+  switch (variant % 9) {
+    case 0: {
       const int spared = Between(0, 1);
       for (int i = spared; i < brokers_; ++i) Line(fmt::format("try empty-disk main-broker-{}", i));
       for (int i = spared; i < controllers_; ++i)
         Line(fmt::format("try empty-disk main-controller-{}", 1000 + i));
       return Count(spared == 0 ? "empty-all-disks" : "empty-most-disks");
     }
-    case 0:
     case 1:
-      Line("try empty-disk " + pod);
-      return true;
     case 2:
-      // Each zone has three Nodes, and a Pod needs one that no other Pod of its kind has.
-      if (lost_nodes_++ > 0) return false;
-      Line("try lose-node " + pod);
+      Line("try empty-disk " + AnyPod());
       return true;
     case 3:
-      Line(fmt::format("try corrupt-files {} {}/*{}.log", pod, directory, Between(0, 9)));
+      // Each zone has three Nodes, and a Pod needs one that no other Pod of its kind has.
+      if (lost_nodes_++ > 0) return false;
+      Line("try lose-node " + AnyPod());
       return true;
     case 4:
-      Line(fmt::format("try remove-files {} {}{}", pod, directory, OneOf({"", "/*0.log", "/*index"})));
-      Line("try crash " + pod);
-      return true;
+    case 5:
+      return DrawFileDamage(/*removes=*/false);
+    case 6:
+      return DrawFileDamage(/*removes=*/true);
+    case 7: {
+      if (random_.Chance(0.4)) return CutPowerEverywhere();
+      std::vector<std::string> pods = AllBrokers();
+      for (int i = 0; i < controllers_; ++i) pods.push_back(fmt::format("main-controller-{}", 1000 + i));
+      const char* force = OneOf({"", " force"});
+      for (const std::string& pod : pods)
+        Line(fmt::format("try delete-claim {0}\ntry delete-pod {0}{1}", pod, force));
+      return Count("delete-all-claims");
+    }
     default:
-      for (int i = 0; i < brokers_; ++i)
-        Line(fmt::format("try power-cut main-broker-{} for {}s", i, Between(3, 30)));
-      return Count("power-cut-everywhere");
+      return CutPowerEverywhere();
   }
+}
+
+bool Generator::DrawFileDamage(bool removes) {
+  const DrawnTopic& topic = AnyTopic();
+  const std::string partitions = random_.Chance(0.5) ? "*" : std::to_string(Between(0, topic.partitions - 1));
+  const std::string segments = fmt::format("/*{}.log", OneOf({0, Between(0, 9)}));
+  const std::string files = removes ? OneOf<std::string>({"", segments, segments, "/*index"}) : segments;
+  const bool everywhere = random_.Chance(0.3);
+  for (const std::string& pod : everywhere ? AllBrokers() : std::vector{AnyBroker()}) {
+    Line(fmt::format("try {}-files {} */{}-{}{}", removes ? "remove" : "corrupt", pod, topic.name, partitions,
+                     files));
+    if (removes) Line("try crash " + pod);
+  }
+  if (topic.replicas == 1) return Count(removes ? "remove-from-only-replica" : "corrupt-only-replica");
+  return !everywhere || Count(removes ? "remove-from-all-replicas" : "corrupt-all-replicas");
+}
+
+bool Generator::DrawObjectDamage(int variant) {
+  const bool chunks = variant % 3 != 0;
+  if (!(chunks ? std::ranges::any_of(topics_, &DrawnTopic::tiered) : backup_)) return false;
+  const char* directory = chunks ? "chunks" : "packs";
+  Line(fmt::format("try {} */{}/*{}", object_fault_, directory, OneOf({"", " one", " first", " last"})));
+  return Count(fmt::format("damage-{}", directory));
+}
+
+bool Generator::CutPowerEverywhere() {
+  for (const std::string& pod : AllBrokers())
+    Line(fmt::format("try power-cut {} for {}s", pod, Between(3, 30)));
+  return Count("power-cut-everywhere");
+}
+
+void Generator::DrawTimedFault() {
+  const char* effect =
+      moves_ ? OneOf({"replica-deleted", "replica-deleted", "deleted PersistentVolumeClaim > 0"})
+             : OneOf({"deleted Pod > 0", "created Pod > 0"});
+  Line(fmt::format("mark\ntry wait 30s {}", effect));
+  for (bool drawn = false; !drawn;) {
+    const int choice = Between(0, 3);
+    drawn = choice == 0   ? CutPowerEverywhere()
+            : choice == 1 ? DrawDamage(AnyVariant())
+                          : DrawFault(AnyVariant());
+  }
+}
+
+bool Generator::DrawAction(ActionKind kind) {
+  const auto [category, variant] = kind;
+  moves_ = false;
+  if (category == 0) {
+    Line("restart-operator");
+    return true;
+  }
+  if (category >= 9) {
+    return category == 9    ? DrawMistake(variant)
+           : category <= 16 ? DrawFault(variant)
+           : category <= 20 ? DrawDamage(variant)
+                            : DrawObjectDamage(variant);
+  }
+  const bool edits_cluster = category <= 5;
+  if (!(edits_cluster ? DrawClusterEdit(variant) : DrawTopicEdit(variant))) return false;
+  if (faulty_ && (edits_cluster || moves_) && Draw(0.25, "timed-fault")) DrawTimedFault();
+  return true;
 }
 
 DrawnScenario Generator::Run() {
@@ -319,19 +431,20 @@ DrawnScenario Generator::Run() {
   for (int i = 0, count = Between(2, 3); i < count; ++i) clients.push_back(DrawTopic(i));
   Line("wait healthy");
   for (const std::string& command : clients) Line(command);
-  const bool faulty = !Draw(0.25, "no-fault");
+  if (foreign_throttle_) DrawForeignThrottle();
+  faulty_ = !Draw(0.25, "no-fault");
+  object_fault_ = OneOf({"remove-objects", "truncate-objects", "corrupt-objects"});
+  // The other seeds leave everything in the page cache that Dohle does not sync itself.
+  const bool writes_back = faulty_ && Draw(0.5, "write-back");
+  const bool swarm = Draw(0.3, "swarm");
+  std::array kinds{AnyKind(), AnyKind(), AnyKind()};
   for (int episodes = Between(1, 2); episodes > 0; --episodes) {
     Sleep(5, 30);
-    for (int actions = Between(2, 4); actions > 0;) {
-      const int choice = Between(0, faulty ? 19 : 9);
-      if (choice == 0) Line("restart-operator");
-      const bool drawn = choice == 0 || (choice <= 5    ? DrawClusterEdit()
-                                         : choice <= 8  ? DrawTopicEdit()
-                                         : choice <= 9  ? DrawMistake()
-                                         : choice <= 16 ? DrawFault()
-                                                        : DrawDamage());
-      if (!drawn) continue;
-      --actions;
+    if (writes_back) Line("write-back");
+    for (int actions = Between(2, 4); actions > 0; --actions) {
+      ActionKind& kind = kinds[random_.Below(kinds.size())];
+      if (!swarm) kind = AnyKind();
+      while (!DrawAction(kind)) kind = AnyKind();
       Line(fmt::format("sleep {}ms", OneOf({100, 1000, 3000, 8000, 20'000})));
     }
     Line(fmt::format("sleep {}s", OneOf({5, 15, 30, 100})));

@@ -2,7 +2,9 @@
 //
 // A scenario begins with a Cluster and its Topics, which combine the features at random, and with clients for each
 // topic. It continues with a few episodes of edits, mistakes, changes of the load, restarts of the operator and faults.
-// After each episode, the administrator recovers the Cluster. A part of the seeds has no fault.
+// After each episode, the administrator recovers the Cluster. A part of the seeds has no fault. Some faults follow an
+// effect of the previous edit instead of the clock. A "swarm" seed repeats a few kinds of action, which makes their
+// combinations more frequent.
 #pragma once
 
 #include <cstdint>
