@@ -17,7 +17,8 @@ dohle_library(product_cluster PROFILE operator_unoptimised
   DEPS product_world)
 
 dohle_test(product_test
-  SRCS extensions.cc promises/checker_test.cc promises/random_test.cc scenario_test.cc script_test.cc
+  SRCS extensions.cc promises/checker_test.cc promises/random_test.cc promises/reverted_fixes_test.cc
+    promises/rule_switches.cc scenario_test.cc script_test.cc
   DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 3600)

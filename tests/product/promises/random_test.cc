@@ -5,7 +5,7 @@
 //  - DOHLE_SIM_JOBS=n runs n seeds at a time.
 //  - DOHLE_SIM_OUTPUT=directory receives each failure at once as the scenario SEED.txt, and the current `report`.
 //  - DOHLE_SIM_PAIRS=1 adds every pair of features and faults to the report.
-//  - DOHLE_SIM_WITHOUT=rule disables a safety rule of DisableRule(), so that seeds must fail.
+//  - DOHLE_SIM_WITHOUT=rule disables a safety rule of rule_switches.cc, so that seeds must fail.
 //
 // After SIGINT, the running seeds finish, and the report covers them too.
 
@@ -24,32 +24,15 @@
 #include <string>
 #include <utility>
 
-#include "broker/startup/safety_rules.h"
-#include "lib/base/check.h"
 #include "lib/base/text_list.h"
 #include "tests/product/promises/checker.h"
 #include "tests/product/promises/commands.h"
 #include "tests/product/promises/generator.h"
+#include "tests/product/promises/rule_switches.h"
 #include "tests/support/test_scale.h"
 
 namespace dohle::product::promises {
 namespace {
-
-void DisableRule(Script& script) {
-  const char* name = std::getenv("DOHLE_SIM_WITHOUT");
-  if (name == nullptr) return;
-  SafetyRules& rules = script.world().safety_rules();
-  const std::map<std::string, bool*> switches{
-      {"drop_only_committed", &rules.archive.drop_only_committed},
-      {"elect_in_sync", &rules.controller.elect_in_sync},
-      {"high_watermark_waits", &rules.replication.high_watermark_waits},
-      {"list_aborted_transactions", &rules.replication.list_aborted_transactions},
-      {"rebuild_stale_followers", &rules.replication.rebuild_stale_followers},
-      {"restore_ends_transactions", &rules.archive.restore_ends_transactions},
-      {"verify_before_move", &rules.archive.verify_before_move}};
-  DOHLE_CHECK(switches.contains(name));
-  *switches.at(name) = false;
-}
 
 // Returns the words that follow `prefix` in the history of a run.
 std::set<std::string> WordsAfter(const Outcome& outcome, std::string_view prefix) {

@@ -1,0 +1,90 @@
+// Proves that the random seeds find faults that Dohle once had. For each line of reverted_fixes.txt, a seed must fail
+// without the rule and pass with it. The test runs only at full scale, or for the rule in DOHLE_SIM_WITHOUT.
+// DOHLE_SIM_FIRST replaces the first seed, and DOHLE_SIM_SEEDS the number of seeds that may run.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+#include <span>
+#include <sstream>
+#include <string>
+
+#include "lib/base/parse_number.h"
+#include "lib/base/text_list.h"
+#include "tests/product/promises/generator.h"
+#include "tests/product/promises/rule_switches.h"
+#include "tests/support/test_scale.h"
+
+namespace dohle::product::promises {
+namespace {
+
+// The search ends after this many seeds, even if the filter has let none of them run.
+constexpr uint64_t kMaxDrawnSeeds = 100'000;
+
+// Returns the rest of the line of `text` that has one of the `alternatives`, which '|' separates, or else "".
+std::string_view FindAlternative(std::string_view text, std::string_view alternatives) {
+  for (const std::string_view phrase : NonEmptyParts(alternatives, '|')) {
+    if (const size_t at = text.find(phrase); at != std::string_view::npos)
+      return text.substr(at, text.find('\n', at) - at);
+  }
+  return {};
+}
+
+bool HasIngredients(const DrawnScenario& drawn, std::span<const std::string> ingredients) {
+  const std::string text = fmt::format("{}{}", drawn.text, fmt::join(drawn.features, "\n"));
+  return std::ranges::none_of(ingredients,
+                              [&](const std::string& one) { return FindAlternative(text, one).empty(); });
+}
+
+void SearchRevertedFault(const Step& fix) {
+  ASSERT_GE(fix.words.size(), 2u) << fix.name;
+  const uint64_t first =
+      NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(ParseNumber<uint64_t>(fix.words[0]).value_or(1));
+  const uint64_t max_runs = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(100);
+  std::vector<Extension> without_rule = AllExtensions();
+  without_rule.push_back(&DisableRule);
+  setenv(kWithoutRuleVariable, fix.name.c_str(), /*overwrite=*/1);
+  uint64_t runs = 0, seed = first;
+  for (; runs < max_runs && seed < first + kMaxDrawnSeeds; ++seed) {
+    const DrawnScenario drawn = DrawScenario(seed);
+    if (!HasIngredients(drawn, std::span(fix.words).subspan(2))) continue;
+    ++runs;
+    const Outcome reverted = RunScenario(drawn.text, seed, without_rule);
+    if (reverted.passed) continue;
+    // A rule also changes the schedule, so a seed can fail for another reason only without it.
+    const std::string_view symptom = FindAlternative(reverted.report, fix.words[1]);
+    if (symptom.empty()) {
+      fmt::print("{}: Seed {} fails differently: {:.400}\n", fix.name, seed,
+                 NonEmptyParts(reverted.report, '\n').back());
+    } else if (!RunScenario(drawn.text, seed, AllExtensions()).passed) {
+      fmt::print("{}: Seed {} also fails with the rule.\n", fix.name, seed);
+    } else {
+      fmt::print("{}: Seed {} has found the fault, after {} runs from seed {}. {:.400}\n", fix.name, seed,
+                 runs, first, symptom);
+      return;
+    }
+  }
+  ADD_FAILURE() << fmt::format(
+      "No seed from {} to {} finds the lack of the rule {}, and {} of them have run.", first, seed - 1,
+      fix.name, runs);
+}
+
+TEST(RevertedFixTest, ASeedFindsEachFault) {
+  const char* variable = std::getenv(kWithoutRuleVariable);
+  const std::string chosen = variable == nullptr ? "" : variable;
+  if (chosen.empty() && !FullScale()) GTEST_SKIP() << "The test runs only with DOHLE_TEST_SCALE=full.";
+  std::ostringstream text;
+  text << std::ifstream("tests/product/promises/reverted_fixes.txt").rdbuf();
+  std::vector<Step> fixes = ParseScript(text.str()).value();
+  std::erase_if(fixes, [&](const Step& fix) { return !chosen.empty() && fix.name != chosen; });
+  ASSERT_FALSE(fixes.empty()) << "reverted_fixes.txt lacks the rule " << chosen;
+  for (const Step& fix : fixes) SearchRevertedFault(fix);
+  if (chosen.empty()) unsetenv(kWithoutRuleVariable);
+}
+
+}  // namespace
+}  // namespace dohle::product::promises
