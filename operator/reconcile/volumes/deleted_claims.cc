@@ -65,6 +65,15 @@ bool HasBrokenVolume(const StorageInput& input, int32_t id) {
          std::ranges::any_of(input.nodes[id].claims, &Claim::failed);
 }
 
+// The kubelet mounts no claim that is being deleted, so such a Pod never starts again after its Node has rebooted.
+// The replacement of its volumes can wait forever too, because the partitions may be waiting for this very node.
+bool NeedsReattachment(const StorageInput& input, const Node& node) {
+  const auto endangered = [](const Claim& claim) { return claim.deleted_under_pod && !claim.retained; };
+  return !node.pod.container_running && !node.pod.deleting && !node.serving &&
+         std::ranges::none_of(node.claims, endangered) && !HasBrokenVolume(input, node.id.value()) &&
+         !IsDispensable(input, node.id.value());
+}
+
 PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& claim) {
   const std::string& cluster = input.cluster.meta.name.name;
   const std::string advice =
@@ -222,6 +231,10 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
     for (const Claim& claim : node.claims) {
       if (!claim.deleted_under_pod) continue;
       if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) steps.push_back(*std::move(retain));
+    }
+    if (NeedsReattachment(input, node)) {
+      steps.push_back(DeleteStep(Intent::kStop, node.pod, "ReplacePod",
+                                 fmt::format("the Pod cannot start on the deleted claim {}", first->name)));
     }
   }
   for (const Claim* claim : input.nodes.AllClaims()) {
