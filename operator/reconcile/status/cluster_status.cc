@@ -35,10 +35,11 @@ struct ConditionValue {
   bool is_true() const { return status == true; }
 };
 
-// Returns true if no broker is running and none should be.
+// Returns true if no broker is running because the user wants that. Deleted claims can keep all Pods away too.
 bool Stopped(const ClusterObservation& s) {
   const bool controllers = s.cluster->spec.hibernated && !s.controllers().empty();
-  return s.brokers().empty() && !controllers && s.cluster->errors.empty();
+  const bool requested = s.cluster->spec.hibernated || !s.membership.fenced.empty();
+  return requested && s.brokers().empty() && !controllers && s.cluster->errors.empty();
 }
 
 ConditionValue StoppedCondition(const ClusterObservation& s) {

@@ -70,6 +70,15 @@ TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
   EXPECT_EQ(status.plan[7].object, "Pod/quickstart-broker-0");
 }
 
+TEST_F(ClusterStatusTest, ReportsAFenceOnlyIfTheUserHasSetOne) {
+  observation_.pods.clear();
+  observation_.observe_status = FailedPreconditionError("no broker is ready");
+  EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Ready=False WaitingForBrokers\n"));
+  EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Degraded=Unknown NotObserved\n"));
+  observation_.membership.fenced = {0};
+  EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Degraded=False Fenced\n"));
+}
+
 TEST_F(ClusterStatusTest, UnresponsiveBrokerInReadyPodDegradesCluster) {
   observation_.observe_status = MakeStatus(StatusCode::kDeadlineExceeded, "no answer in 2 s");
   EXPECT_EQ(Conditions(observation_),

@@ -373,7 +373,8 @@ Diagnosis Diagnose(const ClusterObservation& s, int64_t now_ms) {
 }
 
 std::string ReadyCountText(const ClusterObservation& s) {
-  std::string text = fmt::format("{} of {} brokers", s.ready_brokers(), s.brokers().size());
+  const int64_t brokers = s.brokers().empty() ? s.cluster->spec.brokers : std::ssize(s.brokers());
+  std::string text = fmt::format("{} of {} brokers", s.ready_brokers(), brokers);
   if (s.controllers().empty()) return text;
   return text + fmt::format(" and {} of {} controllers",
                             std::ranges::count_if(s.controllers(), &PodState::ready), s.controllers().size());
