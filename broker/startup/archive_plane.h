@@ -17,6 +17,7 @@
 #include "broker/archive/tiering/tiering.h"
 #include "broker/replica/log_directories.h"
 #include "broker/replica/loss/loss_watcher.h"
+#include "broker/replica/repair/replica_repairer.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/startup/private_link.h"
 #include "lib/object_store/open.h"
@@ -41,6 +42,7 @@ class ArchivePlane {
     server::PrivateServices& services;
     replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
     replica::LossWatcher& losses;
+    replica::ReplicaRepairer& repairer;
   };
 
   // `env` connects to the controllers, and must outlive this object.

@@ -46,6 +46,7 @@ class DataPlane {
   replica::ReplicaSet& replicas() { return *replicas_; }
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
   replica::MaintenanceScheduler& maintenance() { return *maintenance_; }
+  replica::ReplicaRepairer& repairer() { return *repairer_; }
   replica::LossWatcher& losses() { return *losses_; }
 
   // Returns the state of the logs, the fetchers and the repairs, for the metrics.

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
 #include "broker/archive/refill/partition_refill.h"
 #include "broker/metadata/leader_recovery.h"
@@ -296,6 +297,46 @@ struct Refiller::Driver {
     co_return co_await catalog.Refresh();
   }
 
+  env::Task<StatusOr<replica::BackedUpBatches>> ReadBackup(replica::Partition& partition, Offset from,
+                                                           Offset until, env::RunningTasks::Hold) {
+    const metadata::ImagePtr image = latest_metadata.Current();
+    if (stop.stopped() || image->topics.Find(partition.topic_id()) == nullptr)
+      co_return UnavailableError("this broker is starting or stopping");
+    replica::BackedUpBatches result{{}, until};
+    if (AnchoredArchiveId(*image).empty() || partition.name().topic == kafka::kTransactionStateTopic)
+      co_return result;
+    DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<const Catalog> current, co_await catalog.Refresh());
+    DOHLE_CO_ASSIGN_OR_RETURN(const replica::ObservedLog log, co_await replica::ObserveLog(partition));
+    const PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
+    const storage::ArchivedRange range{backup.log->start_offset, backup.log->end_offset, backup.log->epochs};
+    const Offset agreed = storage::AgreedEnd(range, log.epochs, log.log_start, log.log_end);
+    if (from < range.start_offset) result.end = std::min(until, range.start_offset);
+    if (from < range.start_offset || from >= agreed) co_return result;
+
+    DownloadContext context = downloads;
+    context.budget = std::make_shared<DownloadBudget>(DownloadBudget{1});  // The reader must not read ahead.
+    context.check_access = std::bind_front(&Driver::CheckAccess, this, current->sequence);
+    BackupReader reader(context, backup, from, agreed);
+    const StatusOr<std::string_view> batches = co_await reader.Next();
+    if (const std::optional<UnreadableOffsets> unreadable = UnreadableOffsetsOf(batches.status())) {
+      const Offset begin = std::max(from, unreadable->begin);
+      DOHLE_CO_ASSIGN_OR_RETURN(const Offset end, co_await FindEndOfDamage(context, backup, begin, agreed));
+      result.end = std::min(until, end);
+    } else if (!batches.ok()) {
+      co_return batches.status();
+    } else if (!batches->empty()) {
+      result.batches = *batches;
+      result.end = agreed;
+    }
+    co_return result;
+  }
+
+  // A broker with the wrong bucket or without the encryption keys would find every object unusable.
+  env::Task<Status> CheckAccess(int64_t sequence) {
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store, kCommitPrefix, sequence);
+    co_return commit.status();
+  }
+
   // One write covers all partitions, so the jobs that ask while it runs share the next one.
   env::Task<bool> WriteCheckpoints() {
     const int64_t request = ++checkpoint_requests;
@@ -354,6 +395,18 @@ env::Task<Status> Refiller::RecordUploads(std::vector<UploadBound> uploads) {
   const env::RunningTasks::Hold hold = driver_->running.Take();
   for (const UploadBound& upload : uploads) driver_->bounds.Raise(upload);
   co_return co_await driver_->StoreBounds();
+}
+
+env::Task<StatusOr<replica::BackedUpBatches>> Refiller::ReadBackup(replica::Partition& partition, Offset from,
+                                                                   Offset until) {
+  DOHLE_CHECK(from < until);
+  StatusOr<replica::BackedUpBatches> result =
+      co_await driver_->ReadBackup(partition, from, until, driver_->running.Take());
+  if (result.ok()) co_return result;
+  co_return UnavailableError(
+      "the backup may have the only copy, but cannot be read ({}). If the bucket is permanently lost, "
+      "and only then, give up its records with `dohle cluster config unset {}`",
+      Message(result.status()), kArchiveIdProperty);
 }
 
 env::Task<void> Refiller::Stop() {

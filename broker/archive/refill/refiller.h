@@ -19,6 +19,7 @@
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/loss_recorder.h"
 #include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/backup_source.h"
 #include "lib/env/env.h"
 #include "lib/object_store/object_store.h"
 
@@ -52,6 +53,9 @@ class Refiller : public metadata::MetadataPublisher {
 
   // Must succeed before this broker offers the records of `uploads` to the catalog.
   env::Task<Status> RecordUploads(std::vector<UploadBound> uploads);
+  // Implements replica::BackupSource. It may be called before Start() and after Stop().
+  env::Task<StatusOr<replica::BackedUpBatches>> ReadBackup(replica::Partition& partition, Offset from,
+                                                           Offset until);
 
   std::string_view name() const override { return "refiller"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;

@@ -81,11 +81,11 @@ void DamageTracker::Trim(Offset local_start_offset, Offset log_end_offset) {
   if (std::erase_if(entries_, is_empty) > 0) checkpoint_outdated_ = true;
 }
 
-ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers, bool from_follower) const {
+ReadDecision DamageTracker::DecideRead(Offset offset, bool can_wait, bool from_follower) const {
   ReadDecision decision;
   for (const Entry& entry : entries_) {
     const bool keeps_waiting = entry.lost && entry.state == State::kOverdue && !from_follower;
-    const bool repair_pending = has_peers && (entry.state == State::kRepairPending || keeps_waiting);
+    const bool repair_pending = can_wait && (entry.state == State::kRepairPending || keeps_waiting);
     // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
     if (offset >= entry.damage.end_offset ||
         (!repair_pending && entry.damage.kind != Damage::Kind::kUnreadable))

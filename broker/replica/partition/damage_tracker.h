@@ -92,12 +92,12 @@ class DamageTracker {
   // Forgets the damage outside [local_start_offset, log_end_offset).
   void Trim(Offset local_start_offset, Offset log_end_offset);
 
-  // Decides how to respond to a fetch at `offset`. `has_peers` is true if the partition has other replicas.
+  // Decides how to respond to a fetch at `offset`. `can_wait` is false for the repair of another replica.
   //
   // A consumer never skips the records that Load() has reported as lost while their repair can still succeed.
   // A follower skips them only after all replicas have responded for kMaxRetriableMs without providing them,
   // because the high watermark may be unable to advance without that follower.
-  ReadDecision DecideRead(Offset offset, bool has_peers, bool from_follower = false) const;
+  ReadDecision DecideRead(Offset offset, bool can_wait, bool from_follower = false) const;
 
   // Decides how to respond to a fetch whose read of the log has just failed. Returns true if the client
   // should receive a retriable error because a repair is likely, and false if it should receive the read
@@ -162,7 +162,7 @@ class DamageTracker {
 
   // The progress of the repair of one damaged range, which determines the response to fetches of that range.
   enum class State : uint8_t {
-    // A repair is expected soon. Fetches receive a retriable error if the partition has other replicas.
+    // A repair is expected soon. Fetches receive a retriable error.
     kRepairPending,
     // The first attempt to repair the range was at least kMaxRetriableMs ago, and all attempts have failed.
     // The repairer keeps trying, but clients are no longer asked to retry. A fetch of unreadable batches

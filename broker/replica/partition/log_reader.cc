@@ -29,12 +29,10 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
         (log.archive_is_known() ? read.offset < storage::DroppableEnd(log, local.LastStableOffset())
                                 : !fetch.follower))
       return retry_later();
+    // The only replica waits too, because its repair either uses the backup or gives up the records.
     const ReadDecision decision =
-        damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
-    // Without other replicas, the repair gives up a corrupt batch, which lets the reader continue too.
-    const bool is_given_up_soon = decision.action == ReadDecision::Action::kCorrupt && !waits_for_repair &&
-                                  !from_debugging_replica && damage.ExpectsRepair();
-    if (decision.action == ReadDecision::Action::kRetry || is_given_up_soon) return retry_later();
+        damage.DecideRead(read.offset, /*can_wait=*/!from_debugging_replica, fetch.follower.has_value());
+    if (decision.action == ReadDecision::Action::kRetry) return retry_later();
     if (decision.action == ReadDecision::Action::kCorrupt)
       return DataLossError("offset {} in {} is corrupt", read.offset.value(), log.directory());
     read.upper_bound = std::min(read.upper_bound, decision.upper_bound);

@@ -96,6 +96,18 @@ std::optional<Offset> FirstUnrepairedOffset(const Damage& damage, const storage:
   return first;
 }
 
+// Returns the batches at the start of `batches` that have a record at every offset from `from` on.
+std::string_view UncompactedPrefix(std::string_view batches, Offset from) {
+  size_t size = 0;
+  kafka::BatchCursor cursor(batches);
+  while (const auto batch = cursor.Next()) {
+    if (batch->base_offset() > from || batch->record_count() <= batch->last_offset_delta()) break;
+    from = batch->next_offset();
+    size += batch->size();
+  }
+  return batches.substr(0, size);
+}
+
 }  // namespace
 
 struct ReplicaRepairer::Attempt {
@@ -113,11 +125,36 @@ struct ReplicaRepairer::Attempt {
   storage::CompactionState compaction = {};  // The state of this replica when the attempt began.
   Offset peers_removed_end{0};
   bool peer_is_compacted = false;
+  bool gaps_expected = false;
+  Offset local_start{0};
+  bool used_peer = false;
+  bool used_backup = false;
+  Offset first_hole_end{0};  // The end of the hole at the start of the log, if the backup was asked for it.
+  Offset backup_removed_end{0};
 
   // Returns the state that replaces `own` when the complete repair is installed.
-  storage::CompactionState StateAfter(const storage::CompactionState& own) const {
-    return repair->mixes_versions() ? storage::StateForRepair(own, peers_removed_end, repair->base_offset())
-                                    : own;
+  storage::CompactionState StateAfter(storage::CompactionState own) const {
+    if (!repair->mixes_versions()) return own;
+    if (used_backup && gaps_expected) {
+      own.compacted = own.needs_recompaction = true;
+      own.removed_end = std::max(own.removed_end, backup_removed_end);
+      ++own.generation;
+    }
+    return used_peer ? storage::StateForRepair(own, peers_removed_end, repair->base_offset()) : own;
+  }
+  // Returns the batches of `part` that may fill the current hole, whatever its content was.
+  std::string_view ConsistentBatches(const BackedUpBatches& part) {
+    if (!gaps_expected) return part.batches;
+    const Offset from = *repair->needed_offset();
+    const Offset end = repair->needed_end();
+    // The backup may have a record whose tombstone or marker this log has removed behind the hole.
+    if (compaction.removed_end > std::min(end, part.end)) return {};
+    // It may also lack the tombstone or marker of a record that this log has before the hole.
+    const std::string_view uncompacted = UncompactedPrefix(part.batches, from);
+    if (from <= local_start) first_hole_end = end;
+    if (end != first_hole_end || uncompacted.size() == part.batches.size()) return uncompacted;
+    backup_removed_end = end;
+    return part.batches;
   }
   Status Install(storage::Log& log) const {
     if (const storage::CompactionState state = StateAfter(log.compaction()); state != log.compaction())
@@ -228,6 +265,7 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
         !MayBeUploaded(replica.log, attempt.damage->first_offset))
       own_epochs = replica.log.epochs();
     attempt.compaction = replica.log.compaction();
+    attempt.local_start = replica.log.local_start_offset();
     return OkStatus();
   };
   (void)co_await partition.Inspect(take);
@@ -308,8 +346,9 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
     replica.damage.RecordRepair(damage, repair.base_offset(), repair.end_offset(), repair.changed());
     if (repair.changed()) {
       ++repairs_;
-      log::Info("replica", "Repaired the segment at offset {} of {} with {} bytes from other replicas.",
-                repair.base_offset().value(), name, repair.fetched_bytes());
+      log::Info("replica", "Repaired the segment at offset {} of {} with {} bytes from {}.",
+                repair.base_offset().value(), name, repair.fetched_bytes(),
+                attempt.used_backup ? "the backup" : "other replicas");
     } else {
       log::Info("replica",
                 "The segment at offset {} of {} needs no repair, because the other replicas agree with it.",
@@ -360,14 +399,18 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     const StatusOr<Offset> lost =
         co_await FindEndOfLoss(attempt, damage.first_offset, damage.first_offset + 1, probed);
     if (!lost.ok()) co_return lost.status();
+    if (backup_ != nullptr) {
+      const StatusOr<BackedUpBatches> known = co_await backup_(attempt.partition, damage.first_offset, *lost);
+      if (!known.ok()) co_return known.status();
+    }
   }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
     if (attempt.peer_is_compacted) DOHLE_RETURN_IF_ERROR(replica.log.MarkCompacted());
-    const bool gaps_allowed = replica.gaps_expected || attempt.peer_is_compacted;
-    DOHLE_ASSIGN_OR_RETURN(attempt.repair,
-                           storage::SegmentRepair::Start(replica.log, damage.first_offset, gaps_allowed,
-                                                         env_.clock.WallTimeMs()));
+    attempt.gaps_expected = replica.gaps_expected || attempt.peer_is_compacted;
+    DOHLE_ASSIGN_OR_RETURN(
+        attempt.repair, storage::SegmentRepair::Start(replica.log, damage.first_offset, attempt.gaps_expected,
+                                                      env_.clock.WallTimeMs()));
     return OkStatus();
   };
   Status status = co_await attempt.partition.Inspect(start);
@@ -400,8 +443,9 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
   const Offset needed = *attempt.repair->needed_offset();
   const Status fetched = co_await FetchFromPeers(attempt, needed);
   if (fetched.ok()) co_return fetched;
-  const StatusOr<Offset> end = co_await FindEndOfLoss(attempt, needed, attempt.repair->needed_end(), fetched);
-  if (!end.ok()) co_return end.status();
+  StatusOr<Offset> end = co_await FindEndOfLoss(attempt, needed, attempt.repair->needed_end(), fetched);
+  if (end.ok() && backup_ != nullptr) end = co_await FetchFromBackup(attempt, needed, *end);
+  if (!end.ok() || *end == needed) co_return end.status();
   auto give_up = [&](const ReplicaAccess& replica) -> Status {
     if (replica.leadership.leader_epoch != attempt.leadership.leader_epoch ||
         attempt.partition.role().deposed())
@@ -410,6 +454,27 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
     return attempt.repair->GiveUp(replica.log, *end, /*committed=*/*end <= replica.high_watermark);
   };
   co_return co_await attempt.partition.Inspect(give_up);
+}
+
+env::Task<StatusOr<Offset>> ReplicaRepairer::FetchFromBackup(Attempt& attempt, Offset from, Offset end) {
+  // The backup can have many batches in the gap before the original of a corrupt batch.
+  for (Offset next = from; next < end;) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const BackedUpBatches part, co_await backup_(attempt.partition, next, end));
+    if (part.batches.empty()) co_return next == from ? std::min(part.end, end) : end;
+    const std::string_view consistent = next == from ? attempt.ConsistentBatches(part) : std::string_view();
+    auto offer = [&] {
+      return consistent.empty() ? attempt.repair->CopyOriginalBatch(part.batches)
+                                : attempt.repair->Offer(consistent);
+    };
+    DOHLE_CO_ASSIGN_OR_RETURN(const bool accepted, co_await OnIoThread(env_.blocking_pool, offer));
+    attempt.used_backup = attempt.used_backup || accepted;
+    if (accepted) co_return from;
+    const Offset requested = next;
+    kafka::BatchCursor cursor(part.batches);
+    while (const auto batch = cursor.Next()) next = batch->next_offset();
+    DOHLE_CHECK(next > requested);
+  }
+  co_return end;
 }
 
 // Asks one peer after the other until the repair accepts a response. Returns kUnavailable if a later attempt
@@ -472,7 +537,10 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
 
 env::Task<StatusOr<bool>> ReplicaRepairer::Offer(Attempt& attempt, const std::string& batches) {
   if (attempt.repair == nullptr) co_return true;
-  co_return co_await OnIoThread(env_.blocking_pool, [&] { return attempt.repair->Offer(batches); });
+  const StatusOr<bool> accepted =
+      co_await OnIoThread(env_.blocking_pool, [&] { return attempt.repair->Offer(batches); });
+  attempt.used_peer = attempt.used_peer || accepted.value_or(false);
+  co_return accepted;
 }
 
 // A failed handover is harmless, because the repair also works while this broker leads.

@@ -6,9 +6,9 @@
 // 2. It asks the other replicas for the damaged batch. If none has it, this broker leads, and the batch is
 //    unreadable and not committed, it hands over the leadership.
 // 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
-// 4. It replaces the segment with a repaired copy (storage::SegmentRepair). A leader gives up the corrupt
-//    or lost batches of which no replica can have an intact copy (PeerSurvey). In any other case, a batch that cannot
-//    be fetched ends the attempt.
+// 4. It replaces the segment with a repaired copy (storage::SegmentRepair). If no replica can have an intact copy of
+//    corrupt or lost batches (PeerSurvey), a leader takes them from the backup, or else gives them up. In any other
+//    case, a batch that cannot be fetched ends the attempt.
 //
 // A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
 // below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
@@ -16,7 +16,8 @@
 // any role, and for replicas that are damaged in different places.
 //
 // The replicas may have compacted differently. If one of them has removed tombstones or transaction markers, the
-// repair leaves the result to ReplicaRebuilder.
+// repair leaves the result to ReplicaRebuilder. The backup is no source for a rebuild, so a repair takes only those
+// of its batches that cannot bring back a deleted or aborted record.
 #pragma once
 
 #include <atomic>
@@ -29,6 +30,7 @@
 #include "broker/replica/partition/io_throttle.h"
 #include "broker/replica/partition/loss_recorder.h"
 #include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/backup_source.h"
 #include "broker/replica/repair/peer_reader.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
@@ -56,6 +58,9 @@ class ReplicaRepairer {
     recorder_ = recorder;
   }
 
+  // It must be called before RepairAll(), which must then run on the executor that `backup` requires.
+  void SetBackup(BackupSource backup) { backup_ = std::move(backup); }
+
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
   env::Task<void> RepairAll();
@@ -82,8 +87,11 @@ class ReplicaRepairer {
   // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
   // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.
   env::Task<StatusOr<Offset>> FindEndOfLoss(Attempt& attempt, Offset from, Offset end, Status failure);
-  // Fills the repair's current hole from the peers, or leaves out the offsets that none of them has.
+  // Fills the repair's current hole from the peers or the backup, or leaves out the offsets that none of them has.
   env::Task<Status> FillHole(Attempt& attempt);
+  // Offers the backup's batches in [from, end) to the repair. Returns `from` if the repair has accepted any, and
+  // otherwise the end of the offsets that must be given up.
+  env::Task<StatusOr<Offset>> FetchFromBackup(Attempt& attempt, Offset from, Offset end);
   // Durably reports the ranges that the repair has left out, as far as they have no bytes to set aside.
   env::Task<Status> RecordLostRanges(const Attempt& attempt);
   // Sets aside and reports the batches that the repair has left out. It runs in the lane, just before the
@@ -102,6 +110,7 @@ class ReplicaRepairer {
   const uint64_t slice_bytes_;
   kafka::LossSink report_loss_;  // It may be null.
   LossRecorder* recorder_ = nullptr;
+  BackupSource backup_;  // It may be null.
   // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
   std::map<const Partition*, Offset> resume_offsets_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.

@@ -81,6 +81,22 @@ class ReplicaRepairerTest : public LeadTest {
       world_.RunFor(absl::Seconds(10));
     }
   }
+  // Lets the backup consist of `batches`, and return one of them for each request.
+  void BackUp(std::string batches) {
+    backup_ = std::move(batches);
+    repairer_.SetBackup(std::bind_front(&ReplicaRepairerTest::ReadBackup, this));
+  }
+  env::Task<StatusOr<BackedUpBatches>> ReadBackup(Partition&, Offset from, Offset until) {
+    if (!backup_error_.ok()) co_return backup_error_;
+    BackedUpBatches part{{}, until};
+    kafka::BatchCursor cursor(backup_);
+    while (const auto batch = cursor.Next()) {
+      if (batch->next_offset() <= from) continue;
+      if (part.batches.empty()) part.batches = batch->bytes();
+      part.end = batch->next_offset();
+    }
+    co_return part;
+  }
   void Scrub() { Run(Complete(scrubber_.ScrubAll())); }
   void Repair() { Run(Complete(repairer_.RepairAll())); }
 
@@ -88,6 +104,8 @@ class ReplicaRepairerTest : public LeadTest {
   std::shared_ptr<Partition> partition_;
   std::string original_;
   std::string peer_batches_;
+  std::string backup_;
+  Status backup_error_;
   std::map<int32_t, StatusCode> peer_errors_;
   LogScrubber scrubber_{node_.env(), partitions_, [] { return 1e6; }};
   ReplicaRepairer repairer_{NodeId(1), node_.env(), partitions_,
@@ -194,6 +212,33 @@ TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
 }
 
+TEST_F(ReplicaRepairerTest, ALeaderWaitsForTheBackupAndTakesTheBatchFromIt) {
+  Prepare({1});
+  const std::string damaged = SegmentBytes();
+  peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, StatusCode::kDataLoss}};
+  BackUp(original_);
+  backup_error_ = absl::UnavailableError("down");
+  Scrub();
+  RepairRepeatedly();
+  EXPECT_EQ(SegmentBytes(), damaged);
+  backup_error_ = OkStatus();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), original_);
+}
+
+TEST_F(ReplicaRepairerTest, ALeaderGivesUpOnlyWhatTheBackupLacks) {
+  Prepare({1});
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, 70));
+  peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, StatusCode::kDataLoss}};
+  BackUp(original_.substr(0, original_.size() / 3));
+  Scrub();
+  Repair();
+  const std::vector<int> counts = RecordCounts();
+  EXPECT_EQ(counts.front(), 2);
+  EXPECT_EQ(std::ranges::count(counts, 2), 2);
+  EXPECT_FALSE(partition_->local_log().damaged());
+}
+
 struct FakeLossRecorder : LossRecorder {
   env::Task<Status> Record(kafka::Loss loss) override {
     if (error.ok()) losses.push_back(std::move(loss));
@@ -222,6 +267,7 @@ class LostSegmentTest : public ReplicaRepairerTest {
     append(storage::testing::ProducerBatchOf(7, 0, 1, 1, /*transactional=*/true), false);
     append(storage::testing::MarkerBatch(7, 0, /*abort=*/false), true);
     ASSERT_EQ(log->Close(), OkStatus());
+    lost_batches_ = node_.env().file_system.ReadFileToString(kLost).value();
     ASSERT_EQ(node_.env().file_system.Remove(kLost), OkStatus());
     if (restart) {
       storage::LogOpenOptions options = OptionsOf(1);
@@ -254,8 +300,43 @@ class LostSegmentTest : public ReplicaRepairerTest {
     }
   }
 
+  void RemoveTombstonesBelow(int64_t end) {
+    const storage::CompactionState state{.compacted = true, .removed_end = Offset(end)};
+    ASSERT_EQ(partition_->local_log().log().StoreCompaction(state), OkStatus());
+  }
+
   FakeLossRecorder recorder_;
+  std::string lost_batches_;
 };
+
+TEST_F(LostSegmentTest, IsNotSkippedButRestoredFromTheBackup) {
+  config_.cleanup_compact = true;
+  Lose(/*restart=*/true);
+  RemoveTombstonesBelow(3);
+  BackUp(lost_batches_);
+  EXPECT_EQ(ErrorCodeOf(Consume(1).status), kafka::ErrorCode::kNotLeaderOrFollower);
+  RepairRepeatedly();
+  EXPECT_TRUE(recorder_.losses.empty());
+  EXPECT_EQ(node_.env().file_system.ReadFileToString(kLost).value(), lost_batches_);
+  EXPECT_FALSE(partition_->local_log().needs_rebuild());
+}
+
+TEST_F(LostSegmentTest, IsNotRestoredIfALaterTombstoneWasRemoved) {
+  config_.cleanup_compact = true;
+  Lose(/*restart=*/true);
+  RemoveTombstonesBelow(4);
+  BackUp(lost_batches_);
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
+
+TEST_F(LostSegmentTest, IsNotRestoredFromABackupThatMayLackATombstone) {
+  config_.cleanup_compact = true;
+  Lose(/*restart=*/true);
+  BackUp(lost_batches_.substr(storage::testing::SimpleBatch(1).size()));
+  RepairRepeatedly();
+  ExpectOnlyItsRecordsLost();
+}
 
 TEST_F(LostSegmentTest, CostsOnlyItsRecordsOnceTheLossIsDurable) {
   Lose(/*restart=*/true);

@@ -232,8 +232,7 @@ StatusOr<bool> SegmentRepair::CopyOfferedBatch() {
   }
 }
 
-// Looks for the batch of which the hole's bytes are a damaged copy, and returns true if it has copied that batch. The
-// gaps around it are then the segment's own, and the other replica's batches in those gaps must not return.
+// The gaps around the original are the segment's own, and the other replica's batches in those gaps must not return.
 StatusOr<bool> SegmentRepair::CopyOriginalBatch(std::string_view batches) {
   constexpr size_t kCrcPosition = 17;
   constexpr size_t kCrcBytes = 4;

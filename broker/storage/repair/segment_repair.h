@@ -59,6 +59,9 @@ class SegmentRepair {
   // If the first batch starts after needed_offset(), the repair concludes that compaction has removed the
   // offsets in between. The caller must therefore offer such a response only if no replica has these offsets.
   StatusOr<bool> Offer(std::string_view batches);
+  // Works like Offer() for a log with gaps, but accepts only the batch of which the hole's bytes are a damaged copy.
+  // That batch may be anywhere in `batches`. needed_offset() must be set.
+  StatusOr<bool> CopyOriginalBatch(std::string_view batches);
 
   // Returns the offset of the next intact local batch, or the end of the segment. needed_offset() must be
   // set.
@@ -129,7 +132,6 @@ class SegmentRepair {
   bool AcceptGap(Offset peer_offset);
   bool FitsIntoHole(const BatchHeader& header) const;
   StatusOr<bool> CopyOfferedBatch();
-  StatusOr<bool> CopyOriginalBatch(std::string_view batches);
   Status CopyFetchedBatch(std::string_view batch);
   StatusOr<bool> ContainsEndOfHole(std::string_view batch) const;
   StatusOr<bool> MatchesLocalBytes(std::string_view batch) const;
