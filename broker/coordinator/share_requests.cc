@@ -244,8 +244,8 @@ env::Task<kafka::DescribeShareGroupOffsetsResponse> ShareRequests::DescribeOffse
     co_return response;
   }
   size_t response_bytes = 0;
-  bool available =
-      true;  // A request waits only once for a share coordinator. The client asks again for the rest.
+  // A request waits only once for a share coordinator. The client asks again for the rest.
+  bool available = true;
   auto slice = env::TimeSlice::WithMaxWork(kShareElementsPerTurn);
   for (const auto& requested : request.groups) {
     DescribedShareGroup& group = response.groups.emplace_back();

@@ -65,8 +65,8 @@ class RestorePlane {
   metadata::MetadataLog& metadata_log_;
   const server::LoadedConfig& config_;
   const object_store::Platform platform_;
-  std::vector<std::weak_ptr<object_store::ObjectStore>>
-      buckets_;  // The stores that OpenBucket() has returned.
+  // The stores that OpenBucket() has returned.
+  std::vector<std::weak_ptr<object_store::ObjectStore>> buckets_;
   const archive::RestoreContext context_;
   archive::BackupService service_;
   std::optional<PrivateLink> link_;

@@ -58,8 +58,8 @@ class RemoteLog;
 // Describes a read below the local start offset. Like a FlushPlan, it is made in the lane and executed without it,
 // so that producers never wait for the remote log. It stays valid if the log changes or is destroyed.
 struct RemoteReadPlan {
-  std::shared_ptr<RemoteLog>
-      source;  // It executes the plan (see remote_log.h), and is null if none is attached.
+  // It executes the plan (see remote_log.h), and is null if none is attached.
+  std::shared_ptr<RemoteLog> source;
   ReadOptions options;
   Offset local_start;
   std::vector<EpochStart> epochs;  // The leader epochs of the replica, with which the records must agree.

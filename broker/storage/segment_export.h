@@ -20,8 +20,8 @@ struct SegmentExport {
   std::vector<EpochStart> epochs;
   // Every aborted transaction that overlaps the range, even if its marker is in a later segment.
   std::vector<AbortedTransactionEntry> aborted;
-  std::string
-      producer_snapshot;  // The producer state at `end_offset` in Kafka's format, or empty if it is unknown.
+  // The producer state at `end_offset` in Kafka's format, or empty if it is unknown.
+  std::string producer_snapshot;
 };
 
 }  // namespace dohle::storage

@@ -83,8 +83,8 @@ StatusOr<int64_t> ParseThrottleRate(std::string_view text) {
 Status ApplyThrottle(Session& session, int64_t bytes_per_second, const ReassignmentStates& moves,
                      const PartitionStates& partitions) {
   DOHLE_RETURN_IF_ERROR(SetThrottleRates(session, std::to_string(bytes_per_second)));
-  std::map<std::string, std::map<std::string, std::string>>
-      additions;  // The keys are the topic and the setting.
+  // The keys are the topic and the setting.
+  std::map<std::string, std::map<std::string, std::string>> additions;
   for (const auto& [name, move] : moves) {
     if (move.adding.empty() || !partitions.contains(name)) continue;
     auto& lists = additions[move.topic];

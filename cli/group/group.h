@@ -28,8 +28,8 @@ struct Group {
   int64_t member_count = -1;         // It is -1 if the members, and therefore their topics, are unknown.
   std::vector<GroupMember> members;  // A listing only counts the members.
   std::set<std::string> topics;      // The topics that the group subscribes to or has offsets for.
-  std::optional<GroupOffsets>
-      offsets;  // The committed offsets or a share group's start offsets, if they are known.
+  // The committed offsets or a share group's start offsets, if they are known.
+  std::optional<GroupOffsets> offsets;
   std::vector<kafka::client::ShareOffset> share_offsets;  // The progress of a share group.
 };
 

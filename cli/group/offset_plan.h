@@ -21,8 +21,8 @@ struct OffsetChange {
   int64_t old_offset = -1;  // It is -1 if the group has committed none.
   int64_t new_offset = 0;
   int64_t new_lag = 0;
-  bool clamped =
-      false;  // True if the goal lies outside the log, so that the nearest end of the log replaces it.
+  // True if the goal lies outside the log, so that the nearest end of the log replaces it.
+  bool clamped = false;
 };
 
 // Returns one change for each goal. It fails as a whole if a partition does not exist, if its range is unknown, or

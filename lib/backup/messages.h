@@ -69,8 +69,8 @@ struct TopicRestore {
   int32_t first_leader_epoch = -1;         // The leader epoch with which the partitions were created.
   bool allow_partial = false;              // True if the restore may leave out unreadable objects.
   std::vector<Omission> omissions;         // They are sorted, and do not overlap.
-  bool omissions_overflow =
-      false;  // True if that list is full. Only the brokers' logs name further omissions.
+  // True if that list is full. Only the brokers' logs name further omissions.
+  bool omissions_overflow = false;
   // If the point's metadata was unreadable, this is the time of the point whose settings the topic has got.
   int64_t older_metadata_ms = -1;
   // The settings that the source had inherited, and that the restore has set on the topic to preserve them.

@@ -22,8 +22,8 @@ bool CanVote(const Report& node, const Report& best) {
 std::string ListPartitions(const std::vector<const Placement*>& partitions, std::string_view problem) {
   constexpr size_t kMaxTopics = 50, kMaxIndexes = 50, kMaxTopicBytes = 249;
   if (partitions.empty()) return "";
-  std::map<std::pair<bool, std::string_view>, std::vector<int32_t>>
-      by_topic;  // The internal topics are last.
+  // The internal topics are last.
+  std::map<std::pair<bool, std::string_view>, std::vector<int32_t>> by_topic;
   for (const Placement* each : partitions)
     by_topic[{each->topic.starts_with("__"), each->topic}].push_back(each->partition);
   std::string text = fmt::format("{} {} {}:\n", partitions.size(),

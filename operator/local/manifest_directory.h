@@ -63,8 +63,8 @@ class ManifestDirectory {
     Key key;
     std::string object;  // The JSON to apply. It is kept as text to save memory.
     int name_line = 1;
-    YamlDocument
-        source;  // It has no value, and it has the lines of the fields only until the item is applied.
+    // It has no value, and it has the lines of the fields only until the item is applied.
+    YamlDocument source;
     bool settled = false;    // True if the item was applied or permanently rejected.
     bool duplicate = false;  // True if an earlier item describes the same resource.
     std::vector<ManifestError> errors;

@@ -42,8 +42,8 @@ struct ClusterOptions {
   std::string name = "broker";
   std::string cluster_id = "c2ltdWxhdGVkY2x1c3RlcgA";
   SafetyRules rules;
-  std::set<size_t>
-      without_pings;  // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
+  // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
+  std::set<size_t> without_pings;
   server::ConfigMap properties;  // Further broker properties, which override those of the simulation.
 };
 

@@ -63,8 +63,8 @@ struct QueueCounts {
 
   int64_t records = 0;            // The records that the group had to consume.
   int64_t exhausted_records = 0;  // The records that a consumer has seen reach the delivery limit.
-  int64_t unproven_records =
-      0;  // The records that can have reached the limit only through unanswered fetches.
+  // The records that can have reached the limit only through unanswered fetches.
+  int64_t unproven_records = 0;
   int64_t deliveries = 0;
   int64_t holds = 0;               // The deliveries after which the consumer has certainly held the record.
   int64_t deposed_deliveries = 0;  // The deliveries of finished records by leaders that had been replaced.

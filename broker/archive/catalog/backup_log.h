@@ -53,8 +53,8 @@ struct Extent {
   PackRange range;
   int64_t upload_time_ms = 0;
   bool shared = false;  // True if the pack also holds other partitions.
-  bool dense =
-      true;  // True if every offset has its record, which proves that compaction has removed nothing.
+  // True if every offset has its record, which proves that compaction has removed nothing.
+  bool dense = true;
 
   friend bool operator==(const Extent&, const Extent&) = default;
 };

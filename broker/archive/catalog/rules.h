@@ -13,12 +13,12 @@ struct ArchiveRules {
   // A move gives up local records only after the chunks that replace them have been verified.
   bool verify_before_move = true;
   bool verify_before_drop = true;  // A replica verifies a chunk right before it drops the local segment.
-  bool replace_unusable_chunks =
-      true;  // A replica that has the records of an unusable chunk uploads them again.
-  bool record_unusable_objects =
-      true;  // The catalog lists unusable objects, and no point that needs one is complete.
-  bool refill_from_archive =
-      true;  // An uncleanly elected leader of a tiered topic continues at the end of its archive.
+  // A replica that has the records of an unusable chunk uploads them again.
+  bool replace_unusable_chunks = true;
+  // The catalog lists unusable objects, and no point that needs one is complete.
+  bool record_unusable_objects = true;
+  // An uncleanly elected leader of a tiered topic continues at the end of its archive.
+  bool refill_from_archive = true;
   bool refill_from_backup = true;  // An uncleanly elected leader continues at the end of its backup.
   // A commit that met an error or a conflict counts only once it is read back.
   bool read_back_doubtful_commit = true;

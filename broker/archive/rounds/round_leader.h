@@ -71,8 +71,8 @@ class RoundLeader : public metadata::QuorumListener {
   RoundStatus status_;
   int64_t ended_rounds_ = 0;
   std::optional<StoredMetadata> stored_;
-  std::map<NodeId, RetentionDefaults>
-      retention_;  // The last report of each broker counts while it is absent.
+  // The last report of each broker counts while it is absent.
+  std::map<NodeId, RetentionDefaults> retention_;
   env::MonotonicTime idle_point_due_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();
   env::RunningTasks running_;

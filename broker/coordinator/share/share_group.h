@@ -53,8 +53,8 @@ class ShareGroup final : public MemberGroup<ShareMember> {
     std::optional<Uuid> job;      // The ID of the ShareStateJob that is in progress.
     env::MonotonicTime job_due;   // After this time, that job counts as lost.
     env::MonotonicTime retry_at;  // A heartbeat starts no job before this time.
-    env::MonotonicTime
-        check_at;  // The first heartbeat from this time on checks that the listed states exist.
+    // The first heartbeat from this time on checks that the listed states exist.
+    env::MonotonicTime check_at;
     // If this is set, subscribed partitions have lacked their states since this time.
     std::optional<env::MonotonicTime> waiting_since;
     // If this equals the hash of the cached topics, all their partitions are initialised.

@@ -19,8 +19,8 @@ struct Call {
   int16_t version = 0;
   std::string_view client_id;
   std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
-  bool from_restore =
-      false;  // True for a commit that imports archived offsets, whatever members the group has.
+  // True for a commit that imports archived offsets, whatever members the group has.
+  bool from_restore = false;
 };
 
 struct NewestRecord {

@@ -143,8 +143,8 @@ class FollowedPartitions {
   const int index_;
   const bool copies_;
   FetchPlan plan_;
-  absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>>
-      partitions_;  // It has the keys of `plan_`.
+  // It has the keys of `plan_`.
+  absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>> partitions_;
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   std::vector<PendingTruncation> pending_starts_;
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.

@@ -44,8 +44,8 @@ struct KeptHistory {
 };
 
 struct LossEvidence {
-  std::optional<KeptHistory>
-      kept;  // It is unset if this broker has no replica, or if the verdict needs none.
+  // It is unset if this broker has no replica, or if the verdict needs none.
+  std::optional<KeptHistory> kept;
   storage::SetAsideContent content;  // It is empty if the suspicion has no directory.
   bool unreadable = false;           // True if the directory exists, but its content is unknown.
   // An election or a recovery of the quorum may have given up committed records of this leader epoch or earlier ones.

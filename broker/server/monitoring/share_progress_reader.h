@@ -33,8 +33,8 @@ class ShareProgressReader {
 
   share::SharePersister& persister_;
   bool reading_ = false;
-  std::map<share::SharePartitionKey, share::ShareState>
-      states_;  // The successful results of the latest read.
+  // The successful results of the latest read.
+  std::map<share::SharePartitionKey, share::ShareState> states_;
 };
 
 }  // namespace dohle::server

@@ -124,8 +124,8 @@ class ShareSessions : public std::enable_shared_from_this<ShareSessions> {
   Slots slots_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::weak_ptr<ShareClient>> clients_
       ABSL_GUARDED_BY(mutex_);  // The key is the address.
-  size_t sweep_clients_at_ ABSL_GUARDED_BY(mutex_) =
-      0;  // When `clients_` has this size, its expired entries are removed.
+  // When `clients_` has this size, its expired entries are removed.
+  size_t sweep_clients_at_ ABSL_GUARDED_BY(mutex_) = 0;
   share::MemberHandle last_member_ ABSL_GUARDED_BY(mutex_) = share::kNoMember;
 };
 

@@ -30,8 +30,8 @@ namespace dohle::share {
 struct LogBatch {
   Offset first;
   Offset last;
-  bool skipped =
-      false;  // True if the batch has no records for the group, for example because they were aborted.
+  // True if the batch has no records for the group, for example because they were aborted.
+  bool skipped = false;
 };
 
 // The part of the log that an acquisition needs.

@@ -109,8 +109,8 @@ class BatchCleaner {
     int32_t records = 0;
     int32_t total_records = 0;
     bool tombstones = false;
-    bool expired_tombstones =
-        false;  // True if a tombstone is dropped although it is the last record of its key.
+    // True if a tombstone is dropped although it is the last record of its key.
+    bool expired_tombstones = false;
   };
   bool Keeps(const BatchHeader& header, const kafka::Record& record) const;
   bool MustRetainEmptyBatch(const BatchHeader& header) const;

@@ -159,8 +159,8 @@ class SegmentRepair {
   bool replaces_ = false;  // True after StartReplacement().
   bool needs_offer_ = false;
   bool changed_ = false;
-  bool follows_peer_ =
-      false;  // True if a batch or a gap was accepted without evidence from the damaged bytes.
+  // True if a batch or a gap was accepted without evidence from the damaged bytes.
+  bool follows_peer_ = false;
   // True if the producer state must be rebuilt, for example because a marker was replaced.
   bool affects_producers_ = false;
   bool epochs_wrong_ = false;

@@ -246,8 +246,8 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
 env::Task<Status> ClusterAdmin::AlterConfigs(std::vector<ConfigChange> changes) {
   // Only a broker itself can validate its own settings. Other brokers reject a request that names it.
   std::map<NodeId, std::vector<ConfigAlteration>> parts;
-  std::map<std::tuple<int32_t, int8_t, std::string_view>, size_t>
-      places;  // The index of each resource in its part.
+  // The index of each resource in its part.
+  std::map<std::tuple<int32_t, int8_t, std::string_view>, size_t> places;
   for (const ConfigChange& change : changes) {
     int32_t id = kNoNode.value();
     if (change.kind == ConfigChange::Kind::kBroker && !change.forward_to_controller)

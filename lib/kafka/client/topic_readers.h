@@ -31,8 +31,8 @@ struct TopicReaders {
     // True for a classic group during a rebalance, which reports neither its assignor nor its subscriptions.
     bool rebalancing = false;
     std::set<std::string, std::less<>> topics = {};  // The topics of its members, topology and offsets.
-    bool lists_all_inputs =
-        false;  // True if `topics` comes from members or a topology, and not only from offsets.
+    // True if `topics` comes from members or a topology, and not only from offsets.
+    bool lists_all_inputs = false;
   };
   std::vector<Group> groups;
   std::map<std::string, size_t, std::less<>> partitions = {};  // The number of partitions of each topic.

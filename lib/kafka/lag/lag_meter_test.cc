@@ -123,8 +123,8 @@ class LagMeterTest : public testing::Test {
   static constexpr uint32_t kMember = 7;
   std::optional<int64_t> assigned_ms_ = 0;
   std::optional<int64_t> timestamp_ms_;  // The timestamp that the producer sets instead of the current time.
-  std::optional<std::map<int32_t, ShareProgress>>
-      share_progress_;  // If it is set, the group is a share group.
+  // If it is set, the group is a share group.
+  std::optional<std::map<int32_t, ShareProgress>> share_progress_;
   std::shared_ptr<const LagSnapshot> snapshot_;
 };
 

@@ -82,8 +82,8 @@ struct RecordSearch {
   std::optional<int64_t> timestamp_ms;  // Set when the record has been found.
   bool read_committed = false;          // If true, the records of aborted transactions are skipped.
   bool is_append_time = false;          // True if the broker has set `timestamp_ms`.
-  int64_t record_offset =
-      0;  // The offset of the record, if it was decoded. Compaction can leave a gap before it.
+  // The offset of the record, if it was decoded. Compaction can leave a gap before it.
+  int64_t record_offset = 0;
 
   bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }
 };
@@ -135,8 +135,8 @@ class LagTracker {
     const ConsumerGroup* group = nullptr;
     int64_t offset = 0;
     PositionSource source = PositionSource::kUnknown;
-    bool unreadable =
-        false;  // True if the state of a share group could not be read, so `source` stays unknown.
+    // True if the state of a share group could not be read, so `source` stays unknown.
+    bool unreadable = false;
   };
   struct Partition {
     NodeId leader = kNoNode;

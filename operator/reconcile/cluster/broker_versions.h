@@ -47,8 +47,8 @@ class BrokerVersions {
     std::string version;
   };
   const VersionFetcher fetch_;
-  std::map<k8s::ObjectName, std::map<std::string, CachedVersion>>
-      known_;  // Keyed by Cluster and then by Pod name.
+  // Keyed by Cluster and then by Pod name.
+  std::map<k8s::ObjectName, std::map<std::string, CachedVersion>> known_;
 };
 
 }  // namespace dohle::reconcile

@@ -24,10 +24,10 @@ inline constexpr char kCopiesNotVerified[] =
 
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.
-  std::optional<std::span<const PartitionInfo>>
-      partitions;  // If it is set, the other partitions are ignored.
-  std::span<const NodeId>
-      failed;  // The nodes with a failed disk, whose replicas will not catch up by themselves.
+  // If it is set, the other partitions are ignored.
+  std::optional<std::span<const PartitionInfo>> partitions;
+  // The nodes with a failed disk, whose replicas will not catch up by themselves.
+  std::span<const NodeId> failed;
 };
 
 // Returns why the rules forbid `intent` for `node`, or nothing if they allow it. `topology` is null if the cluster

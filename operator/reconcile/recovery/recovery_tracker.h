@@ -43,8 +43,8 @@ struct RecoveryState {
   api::QuorumRecoveryStatus status;
   std::optional<recovery::Request> request;  // The approved request, while it can still take effect.
   bool may_return = false;                   // See recovery::Proposal.
-  bool metadata_lost =
-      false;  // True if the quorum had formed, and every member reports that it has no metadata.
+  // True if the quorum had formed, and every member reports that it has no metadata.
+  bool metadata_lost = false;
 };
 
 class RecoveryTracker {

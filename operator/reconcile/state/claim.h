@@ -42,8 +42,8 @@ struct Claim {
   resources::Removal removal = resources::Removal::kNone;
   std::string recovery_request;  // See resources::kQuorumRecoveryAnnotation.
   std::string restore_point;     // See kRestorePointAnnotation.
-  bool static_quorum =
-      false;  // True if the claim belongs to a static quorum, which the operator does not run.
+  // True if the claim belongs to a static quorum, which the operator does not run.
+  bool static_quorum = false;
   // The Kubernetes Node for which the volume was provisioned, or else kHostAnnotation. It is "" if there is neither.
   std::string host;
   bool provisioned_for_host = false;
@@ -75,8 +75,8 @@ struct Claim {
   int32_t index =
       -1;  // The position of the volume in the spec, or -1. The first volume holds the metadata log.
   bool deleted_under_pod = false;  // True if the volume only still exists because the node's Pod uses it.
-  bool retained =
-      false;  // True if the operator is known to have retained the volume (see volumes/deleted_claims.h).
+  // True if the operator is known to have retained the volume (see volumes/deleted_claims.h).
+  bool retained = false;
   bool failed = false;      // True if the log directory is offline after an I/O error.
   bool unwritable = false;  // True if it is offline because it is full or write-protected.
   // The state of `host`. It is only known for a local volume that keeps its Pod from being scheduled.

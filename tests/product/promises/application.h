@@ -88,8 +88,8 @@ class Application {
   std::optional<sim::shares::ShareConsumer> worker_;
   int32_t partitions_ = 0;
   std::map<TopicPartition, int64_t> newest_received_ms_;  // The values are the times of sending.
-  std::map<TopicPartition, size_t>
-      collected_offsets_;  // Collect() has seen this many offsets of the share group.
+  // Collect() has seen this many offsets of the share group.
+  std::map<TopicPartition, size_t> collected_offsets_;
   env::MonotonicTime collected_at_;
   std::set<Wait*> open_waits_;
   bool consuming_ = true;

@@ -131,8 +131,8 @@ class Observer {
   Object cluster_;
   std::map<std::string, Object> topics_;
   bool stopped_on_purpose_ = false;
-  std::vector<int64_t>
-      restore_points_ms_;  // The complete points that the status has named while clients ran.
+  // The complete points that the status has named while clients ran.
+  std::vector<int64_t> restore_points_ms_;
   int restores_ = 0;
   int64_t written_back_ms_ = 0;  // It is 0 if a fault may have destroyed durable copies since then.
   size_t faults_before_ = 0;

@@ -18,11 +18,11 @@ struct Copies {
   // directory of a replica.
   void AddVolume(const std::map<std::string, std::string_view>& files);
 
-  std::set<std::pair<TopicPartition, int64_t>>
-      batches;  // The base offsets of the batches that are not empty.
+  // The base offsets of the batches that are not empty.
+  std::set<std::pair<TopicPartition, int64_t>> batches;
   std::set<sim::RecordId> records;
-  std::set<sim::RecordId>
-      ended_records;  // The transactional records whose marker follows them in the same log.
+  // The transactional records whose marker follows them in the same log.
+  std::set<sim::RecordId> ended_records;
 };
 
 // Returns what only `before` has. The caller sets the fields that describe the fault.

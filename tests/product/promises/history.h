@@ -86,15 +86,15 @@ struct Destruction {
   int64_t at_ms = 0;
   bool power_cut = false;
   bool in_place = false;  // Whether the fault has left other files on the volume.
-  int64_t point_ms =
-      0;  // The last restore point that the status had named by then. It is 0 if there is none, or if the bucket is damaged.
+  // The last restore point that the status had named by then. It is 0 if there is none, or if the bucket is damaged.
+  int64_t point_ms = 0;
   // The records outside of transactions that were acknowledged before this time were durable, so this fault excuses
   // none of them. It is 0 unless the fault is a power cut.
   int64_t durable_ms = 0;
   // The records that have lost their last copy, or the last copy of their transaction's marker.
   std::set<sim::RecordId> records;
-  std::map<TopicPartition, int64_t>
-      first_offsets;  // The lowest affected offsets, also of the internal topics.
+  // The lowest affected offsets, also of the internal topics.
+  std::map<TopicPartition, int64_t> first_offsets;
 };
 
 // The lag of a group in one partition, while nothing is produced or consumed.
