@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all test-release shipped-tests unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
+.PHONY: test test-all test-release shipped-tests unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots search
 
@@ -112,7 +112,7 @@ test-all:  ## Runs the SUITES that have not passed on this commit, and prints al
 	@tests/run_suites $(ARGS) $(SUITES)
 
 # Each of these suites compiles the tree again. .github/workflows/weekly.yml runs them in parallel.
-RELEASE_SUITES ?= shipped-tests install-tests arm64 self-contained sanitizers fuzz
+RELEASE_SUITES ?= shipped-tests install-tests arm64 self-contained sanitizers races fuzz
 test-release:  ## Runs the RELEASE_SUITES, which test other builds than the everyday one, as test-all does; needs root
 	@tests/run_suites $(ARGS) $(RELEASE_SUITES)
 
@@ -180,6 +180,11 @@ sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the add
 	@$(CTEST) --test-dir build-fuzz --tests-regex $(MANY_SEEDS)
 	@$(CTEST) --test-dir build-fuzz --label-regex sim
 	@tests/run --preset tsan lib/base lib/env/...
+
+races: deps-build deps-test deps-check  ## Runs three brokers with the thread sanitizer under load, and fails on any report
+	@cmake --preset tsan -Wno-dev --log-level=WARNING
+	@$(NINJA) -C build-tsan dohle-broker
+	@DOHLE_BROKER=$(CURDIR)/build-tsan/bin/dohle-broker DOHLE_PATIENCE=5 tests/run tiering/test_data_races -- $(ARGS)
 
 fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
 	@tests/fuzz/run $(SECONDS_EACH)
