@@ -31,7 +31,6 @@ ClusterOptions WithBackup(ClusterOptions options, env::SimWorld& world) {
   options.long_idle_intervals = true;
   options.roll_ms = 15'000;
   options.snapshot_bytes = 50'000;
-  options.without_pings = {0, 1, 2, 3};
   options.rules.archive.cleaner_waits_for_backup &= random.Chance(0.5);
   options.properties.insert({{"dohle.backup.enable", "true"},
                              {"dohle.backup.interval.ms", random.Chance(0.5) ? "500" : "1000"},
@@ -462,6 +461,7 @@ RunResult RunBackupSeed(uint64_t seed, ClusterOptions options, QuietPeriods) {
   backups::Audit audit;
   audit.timelines.try_emplace(0);
   std::deque<backups::Owner> owners;
+  options = WithPingsForMostSeeds(std::move(options), seed);
   owners.emplace_back(world, backups::WithBackup(std::move(options), world), audit);
   const Status status = backups::RunOwners(owners, audit, seed % kLeakSeedCycle == 1);
   RunResult result{.violations = audit.violations,

@@ -51,7 +51,6 @@ ClusterOptions CheapCluster(ClusterOptions options, Xoshiro& random) {
   options.long_idle_intervals = true;
   options.roll_ms = 600'000;
   options.snapshot_bytes = 20'000;
-  for (int i = 0; i < options.nodes; ++i) options.without_pings.insert(static_cast<size_t>(i));
   options.properties.insert({{"log.retention.check.interval.ms", "15000"},
                              {"log.flush.offset.checkpoint.interval.ms", "30000"},
                              {"metadata.max.idle.interval.ms", "30000"},
@@ -447,7 +446,8 @@ Status TieringRun::RunPhases(QuietPeriods quiet) {
     if (quiet == QuietPeriods::kNever) continue;
     faults_.Note("the clients are mostly idle");
     workload_.control.quiet = true;
-    RunFor(0, 2400);
+    // Pings cause most of the work of an idle cluster.
+    RunFor(0, cluster_.options().without_pings.empty() && cluster_.size() > 1 ? 120 : 2400);
     workload_.control.quiet = false;
   }
   return Verify();
@@ -484,7 +484,7 @@ RunResult RunTieringSeed(uint64_t seed, ClusterOptions options, QuietPeriods qui
     case kTieredReplicationSeed:
       return RunSeed(seed, std::move(options), QuietPeriods::kNever);
     default:
-      return tiering::TieringRun(seed, std::move(options)).Execute(quiet);
+      return tiering::TieringRun(seed, WithPingsForMostSeeds(std::move(options), seed)).Execute(quiet);
   }
 }
 
