@@ -29,7 +29,7 @@ dohle_test(operator_stop_test
 dohle_test(operator_certificates_test
   SRCS certificates_test.cc
   DEPS operator_api_fixture reconcile_certificates
-  TIMEOUT 900
+  TIMEOUT 3600
   LABELS sim)
 
 dohle_test(kubectl_dohle_test

@@ -1,7 +1,7 @@
 // Runs the whole broker in a simulated world, as a single node and in clusters of two to seven nodes. By
 // default, only a few seeds run. These environment variables change that:
 //  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
-//  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
+//  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds of processor time in each job.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
 //  - DOHLE_SIM_RESTORES=n runs seeds of the backup workload until they have checked n restores.
 //  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, shares, tiering, backup or
@@ -128,11 +128,11 @@ class SimTest : public testing::TestWithParam<Size> {
   }
 };
 
-// The range of seeds to run, and optional limits on the elapsed and the simulated time.
+// The range of seeds to run, and optional limits on the processor time of a job and on the simulated time.
 struct Extent {
   uint64_t first = 1;
   uint64_t seeds = 1;
-  std::optional<Clock::time_point> end;
+  std::optional<double> processor_s;
   std::optional<double> simulated_s;
   std::optional<double> restores;
 };
@@ -156,8 +156,7 @@ Extent ExtentOf(const Size& size) {
   }
   if (const auto seconds = NumberFromEnvironment("DOHLE_SIM_SECONDS")) {
     extent.seeds = UINT64_MAX - extent.first;
-    extent.end = Clock::now() +
-                 std::chrono::milliseconds(static_cast<int64_t>(static_cast<double>(*seconds) * 1e3 * part));
+    extent.processor_s = static_cast<double>(*seconds) * part;
   }
   return extent;
 }
@@ -187,7 +186,7 @@ Share RunShare(const Extent& extent, const Size& size, uint64_t first, uint64_t 
   Share share;
   const double before_s = ProcessorSeconds();
   for (uint64_t i = first; i < extent.seeds && share.failure.empty(); i += jobs) {
-    if (extent.end && Clock::now() >= *extent.end) break;
+    if (extent.processor_s && ProcessorSeconds() - before_s >= *extent.processor_s) break;
     if (extent.simulated_s && share.simulated_s * static_cast<double>(jobs) >= *extent.simulated_s) break;
     if (extent.restores &&
         static_cast<double>(share.restores.total()) * static_cast<double>(jobs) >= *extent.restores)
@@ -306,7 +305,7 @@ TEST_P(SimTest, GuaranteesHoldUnderFaults) {
   if (extent.seeds == 0) GTEST_SKIP();
   // Ordinary test runs share the machine with other tests, so only a search with a time limit uses all cores.
   const uint64_t jobs =
-      extent.end || extent.simulated_s ? std::max(1U, std::thread::hardware_concurrency()) : 1;
+      extent.processor_s || extent.simulated_s ? std::max(1U, std::thread::hardware_concurrency()) : 1;
   Search(extent, GetParam(), std::max<uint64_t>(1, NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(jobs)));
 }
 
