@@ -27,6 +27,7 @@ from local.world import LONG, MEASURED_WITHIN_S, SOON, executable, topic
 ROUNDS = int(os.environ.get("DOHLE_LAG_ROUNDS", "1"))
 GROUPS = ["billing", "search", "audit", "archive"]
 STREAM_PARTITIONS, STREAM_RATE, STREAM_BYTES = 5, 100, 1000
+BATCH_OVERHEAD_BYTES = 70  # The headers of a batch and of its only record count towards the byte rates.
 # The operator averages rates over 15 to 20 s. A status follows a measurement within 10 s.
 RATE_WINDOW_S, STATUS_WITHIN_S = 15, 10
 UNITS = {"B": 1, "KiB": 1024, "MiB": 1024**2}
@@ -328,7 +329,12 @@ class Run:
         def count_at(field, moment):
             return counts[max(bisect.bisect(times, moment) - 1, 0)][field]
 
+        shown, shown_since = None, 0
         for moment, *rates in list(self.rates):
+            # A measurement takes seconds while brokers start, and the old rates stay published meanwhile.
+            if rates != shown:
+                shown, shown_since = rates, moment
+            age = MEASURED_WITHIN_S + min(moment - shown_since, MEASURED_WITHIN_S)
             # The latest counts of a broker are lost when it stops, and a new operator starts with short
             # windows.
             disturbed, young = (
@@ -341,7 +347,7 @@ class Run:
             ):
                 windows = [
                     (count_at(field, moment - delay) - count_at(field, moment - delay - length), length)
-                    for delay in range(round(MEASURED_WITHIN_S) + 1)
+                    for delay in range(round(age) + 1)
                     for length in lengths
                 ]
                 slack = STREAM_RATE * 0.6  # The clients report their counts only twice a second.
@@ -350,7 +356,8 @@ class Run:
                     * size
                     * (0.6 if disturbed and size > 1 else 0.95)
                 )
-                high = max((count + slack) / length for count, length in windows) * size * 1.05
+                largest = size + BATCH_OVERHEAD_BYTES if size > 1 else size
+                high = max((count + slack) / length for count, length in windows) * largest * 1.05
                 check(
                     low <= rate <= high,
                     f"{moment - times[0]:.0f} s into the run, the operator published {rate:.0f} per second, "
