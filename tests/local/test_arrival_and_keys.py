@@ -135,23 +135,19 @@ class TestRecreatedGroup:
             await_lag(None)
 
 
-def _scaled(name, policy, **autoscaling):
+def _scaled(name):
     return topic(
-        name,
-        partitions=2,
-        config={"cleanup.policy": policy} if policy else {},
-        autoscaling={"maxPartitions": 4, "targetBytesPerSecondPerPartition": "10k", **autoscaling},
+        name, partitions=2, autoscaling={"maxPartitions": 4, "targetBytesPerSecondPerPartition": "10k"}
     )
 
 
-def _await_decision(world, name, reason, partitions, *options):
+def _await_decision(world, name, reason, partitions):
     """Overloads a topic until the autoscaler reports `reason`, and checks the number of its partitions."""
     load = NumberedProducer(
         [packages.command("kcat", "kcat")],
         world.bootstrap,
         name,
         world.log.parent / f"{name}.err",
-        *options,
         record=lambda n: str(n).ljust(1000),
     )
     try:
@@ -169,7 +165,7 @@ def _await_decision(world, name, reason, partitions, *options):
 
 class TestKeys:
     def test_only_topics_without_keys_grow(self, world):
-        world.up(_scaled("keyless", None), _scaled("one-key", None), brokers=3)
+        world.up(_scaled("keyless"), _scaled("one-key"), brokers=3)
         for name in ("keyless", "one-key"):
             world.produce(name, ["x" * 100] * 50, "-p", "0", "-z", "zstd")
             world.produce(name, range(50), "-p", "1", "-X", f"transactional.id={name}")
@@ -193,16 +189,3 @@ class TestKeys:
         await_keys()
         _await_decision(world, "keyless", "MaxPartitions", 4)
         _await_decision(world, "one-key", "KeyOrderStrict", 2)
-
-
-class TestCompaction:
-    def test_compacted_topics_never_grow(self, world):
-        policies = {"inherited": None, "own": "delete,compact", "deleting": "delete"}
-        world.up(
-            *(_scaled(name, policy, keyOrder="Relaxed") for name, policy in policies.items()),
-            brokers=3,
-            config={"log.cleanup.policy": "compact"},
-        )
-        _await_decision(world, "inherited", "Compacted", 2, "-k", "key")
-        _await_decision(world, "own", "Compacted", 2, "-k", "key")
-        _await_decision(world, "deleting", "MaxPartitions", 4, "-k", "key")

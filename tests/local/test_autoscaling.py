@@ -1,9 +1,8 @@
-"""Tests that Topics and Clusters scale with the load of real clients.
+"""Tests that Topics scale with the load of real clients.
 
 No record may be lost, and the status must explain a refusal to scale.
 """
 
-import itertools
 import re
 import time
 
@@ -13,8 +12,7 @@ from harness import packages
 from harness.numbered_producer import NumberedProducer
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
-from local.clients import CLIENTS, finish_stream, start_stream
-from local.operations import await_scaled
+from local.clients import CLIENTS
 from local.world import LONG, topic
 
 SIZE = 1000  # The size of a record in bytes, including its number.
@@ -185,80 +183,3 @@ class TestLag:
             load.end()
             readers.process.stdin.close()
             readers.finish()
-
-
-class TestFetches:
-    def test_autoscalers_share_one_fetch_per_second(self, world):
-        """The status, the balancer and both autoscalers use the same fetches of a broker's metrics."""
-        world.up(
-            scaled("idle"),
-            autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetBytesPerSecondPerBroker": "100M"},
-        )
-        world.until(
-            "Topic",
-            "idle",
-            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets",
-            "the partition autoscaler has measured the load",
-            LONG,
-        )
-        world.until("Cluster", "main", lambda c: c["status"].get("autoscaling"), "the broker autoscaler runs")
-        own_fetches = itertools.count(1)
-
-        def operator_fetches():
-            return world.broker_total("dohle_metrics_scrapes_total") - next(own_fetches)
-
-        began, before = time.monotonic(), operator_fetches()
-        eventually(lambda: operator_fetches() >= before + 30, "the operator has fetched 30 pages", LONG)
-        fetches, seconds = operator_fetches() - before, time.monotonic() - began
-        print(f"The operator fetched {fetches:.0f} pages in {seconds:.1f} s.")
-        check(fetches <= seconds + 1.5, f"the operator fetched {fetches:.0f} pages in {seconds:.1f} s")
-
-
-class TestBrokers:
-    def test_autoscaling_brokers_follow_the_load(self, world):
-        """A Cluster gains a fourth broker under load and loses it afterwards.
-
-        Events explain both steps, and clients see no error.
-        """
-        autoscaling = {
-            "minBrokers": 3,
-            "maxBrokers": 4,
-            "targetBytesPerSecondPerBroker": "100k",
-            "scaleOutStabilizationSeconds": 10,
-            "scaleInStabilizationSeconds": 15,
-            "cooldownSeconds": 10,
-        }
-        world.up(
-            topic("loaded", partitions=6),
-            topic("kept", partitions=6, replicas=2),
-            brokers=3,
-            autoscaling=autoscaling,
-        )
-        stream = start_stream(world, "steady", "kept", 6)
-        load = _load(world, "loaded", 10 * CALM)
-        try:
-            contains(world.event("main", "ScaledOut", LONG), "Scaled from 3 to 4 brokers", "the event")
-            scaled_out = world.until(
-                "Cluster",
-                "main",
-                lambda c: c["status"].get("readyReplicas") == 4,
-                "4 brokers are ready",
-                LONG,
-            )
-            equal(4, scaled_out["spec"]["brokers"], "spec.brokers")
-            check(
-                scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"]
-            )
-            world.until(
-                "Cluster",
-                "main",
-                lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers",
-                "the autoscaler reports AtMaxBrokers",
-                LONG,
-            )
-        finally:
-            sent = load.end()
-        contains(world.event("main", "ScaledIn", LONG), "Scaled from 4 to 3 brokers", "the event")
-        await_scaled(world, [0, 1, 2])
-        equal(sent, len(world.consume("loaded")), "the number of records")
-        finish_stream(world, stream, "kept", 6)

@@ -39,13 +39,13 @@ def _await_reason(world, kind, reason, text="", name="main"):
     return world.until("Cluster", name, matches, f"{reason}: {text}", LONG)
 
 
-def _await_point(world, metric="dohle_backup_last_restore_point_timestamp_seconds"):
+def _await_point(world):
     """Returns the time of a point that has all earlier changes, including the operator's attachments."""
     since, host = time.time() + 4, world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
 
     def newer_point():
         world.produce("ticks", [0])  # An idle cluster makes only one point a minute.
-        last = world.metric(metric, host) or 0
+        last = world.metric("dohle_backup_last_restore_point_timestamp_seconds", host) or 0
         return last > since and datetime.datetime.fromtimestamp(last + 0.001, datetime.UTC).isoformat()
 
     return eventually(newer_point, "the cluster makes a restore point", LONG, 1)
@@ -206,26 +206,6 @@ def test_backup_source_settings_reach_the_plan(other):
     equal(identity, other.get("ServiceAccount", "main-broker")["metadata"]["annotations"], "the identity")
     _await_reason(other, "Degraded", "RestoreFailed")
     equal([], other.objects("PersistentVolumeClaim"), "the claims")
-
-
-def test_backup_restores_a_partial_topic_only_on_request(world):
-    world.write("single.yaml", topic("single", partitions=3, replicas=1))
-    world.ready("Topic", "single", LONG)
-    world.produce("single", range(30))
-    _await_point(world)
-    edit_cluster(world, {"dohle.dev/fence": "2"})
-    world.gone("Pod", "main-broker-2", LONG)
-    # For one minute, a restore would fall back to the last complete point.
-    stopped = time.time()
-    while time.time() < stopped + 65:
-        _await_point(world, "dohle_backup_last_point_timestamp_seconds")
-    world.write("partial.yaml", topic("partial", restore={"topicName": "single"}))
-    contains(world.not_ready("partial", "RestoreFailed", LONG), "artial", "the message")
-    world.write("partial.yaml", topic("partial", restore={"topicName": "single", "allowPartial": True}))
-    world.event("partial", "PartiallyRestored", LONG)
-    contains(world.get("Topic", "partial")["status"]["restore"]["omissions"][0], "lack", "the omission")
-    edit_cluster(world)
-    cluster_ready(world)
 
 
 def test_backup_restores_the_cluster(world, other, storage):

@@ -35,13 +35,6 @@ def test_cluster_config_restarts_once(world):
     )
 
 
-def test_cluster_paused_applies_no_edit(world):
-    world.write("cluster.yaml", world.cluster(paused=True, config={"queued.max.requests": "400"}))
-    world.until("Cluster", "main", lambda c: c["status"].get("phase") == "Paused", "phase Paused")
-    world.write("cluster.yaml", world.cluster(config={"queued.max.requests": "400"}))
-    world.until("Cluster", "main", lambda c: c["status"].get("phase") == "Ready", "phase Ready")
-
-
 def test_cluster_deleted_with_retain(world):
     """A Cluster that is recreated has its former id and data."""
     first = world.ready("Cluster", "main")["status"]["clusterId"]

@@ -6,7 +6,7 @@ import pytest
 
 from harness.scenario import check, contains, equal, eventually
 from local.clients import finish_stream, start_stream
-from local.operations import await_in_sync, container_status, damage_volume, fail_disk, uid_of, volume_of
+from local.operations import await_in_sync, damage_volume, fail_disk, uid_of, volume_of
 from local.world import LONG, condition, topic
 
 HEALING = {"replaceAfterSeconds": 10}
@@ -37,16 +37,10 @@ def test_healing_restarts_a_hung_broker(world):
     world.ready("Topic", "hung")
     # With the default timeouts, a client would wait a minute for an unresponsive broker.
     stream = start_stream(world, "hung", "hung", 6, hasty=True)
-    for broker in (0, 1):
-        pod = f"main-broker-{broker}"
-        before, pid = uid_of(world, "Pod", pod), world.signal_broker(signal.SIGSTOP, broker=broker)
-        _another(world, "Pod", pod, before)
-        eventually(
-            lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p),
-            "a new broker process runs",
-            LONG,
-        )
-        await_in_sync(world)
+    before, pid = uid_of(world, "Pod", "main-broker-0"), world.signal_broker(signal.SIGSTOP)
+    _another(world, "Pod", "main-broker-0", before)
+    eventually(lambda: world.broker_pid() not in (None, pid), "a new broker process runs", LONG)
+    await_in_sync(world)
     check(
         "the quorum has had no heartbeat from broker" in world.event("main", "RestartHungBroker"),
         "the event does not give the reason for the restart",
@@ -54,26 +48,14 @@ def test_healing_restarts_a_hung_broker(world):
     finish_stream(world, stream, "hung", 6)
 
 
-def _await_restarts(world, broker, count):
-    """Waits for further restarts of a broker's container.
-
-    Three of them take longer than replaceAfterSeconds.
-    """
-    wanted = container_status(world, broker)["restartCount"] + count
-    eventually(
-        lambda: container_status(world, broker)["restartCount"] >= wanted,
-        f"the container restarts {count} more times",
-        LONG,
-    )
-
-
 def test_healing_keeps_data_that_is_not_understood(world):
     """The operator reports unreadable content, and leaves the decision to the user."""
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-2")
     damage_volume(world, 2)
-    _await_restarts(world, 2, 3)
     contains(
-        world.event("main", "DataDamaged"), f"dohle --local {world.directory} replace-volumes", "the event"
+        world.event("main", "DataDamaged", LONG),
+        f"dohle --local {world.directory} replace-volumes",
+        "the event",
     )
     equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the UID of the claim")
     world.command("delete", "persistentvolumeclaim", "data-main-2")

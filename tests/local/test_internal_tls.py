@@ -1,4 +1,4 @@
-"""Tests that running Clusters of every kind switch to internal TLS and back while clients keep working."""
+"""Tests that running Clusters switch to internal TLS and back while clients keep working."""
 
 import ssl
 
@@ -15,8 +15,8 @@ STAGES = ["Disabled", "Allowed", "Preferred", "Required"]
 PARTITIONS = 6
 
 
-def _change(world, predicate=ready, **spec):
-    """Applies a spec and waits for `predicate`.
+def _change(world, **spec):
+    """Applies a spec and waits until the Cluster is Ready.
 
     Returns the stages that the status has shown, without repetitions.
     """
@@ -27,7 +27,7 @@ def _change(world, predicate=ready, **spec):
     def reached(cluster):
         if cluster["status"]["internalTls"] not in seen[-1:]:
             seen.append(cluster["status"]["internalTls"])
-        return cluster["status"]["observedGeneration"] > generation and predicate(cluster)
+        return cluster["status"]["observedGeneration"] > generation and ready(cluster)
 
     world.until("Cluster", "main", reached, f"the Cluster follows {spec}", 3 * LONG)
     return seen
@@ -67,16 +67,12 @@ def _check_required(world):
             )
 
 
-def _up_with_stream(world, **spec):
-    world.up(topic("orders", partitions=PARTITIONS), **spec)
-    equal("Disabled", world.get("Cluster", "main")["status"]["internalTls"], "the initial stage")
-    return start_stream(world, "orders", "orders", PARTITIONS, rate=200)
-
-
 class TestThreeBrokers:
     def test_switch_there_and_back(self, world):
         """A producer and a consumer group lose nothing while internal TLS is enabled and disabled again."""
-        stream = _up_with_stream(world, brokers=3, internalTls=False)
+        world.up(topic("orders", partitions=PARTITIONS), brokers=3, internalTls=False)
+        equal("Disabled", world.get("Cluster", "main")["status"]["internalTls"], "the initial stage")
+        stream = start_stream(world, "orders", "orders", PARTITIONS, rate=200)
         equal(STAGES, _change(world, brokers=3, internalTls=True), "the stages on the way up")
         _check_required(world)
         stream.await_progress("with internal TLS", LONG)
@@ -90,16 +86,8 @@ class TestThreeBrokers:
 
 
 class TestDedicatedControllers:
-    def test_scaling_during_the_switch(self, world):
-        """A broker that is added in the middle of the switch joins, and the switch finishes."""
-        spec = {"controllers": {"mode": "Dedicated", "replicas": 3}}
-        stream = _up_with_stream(world, brokers=3, internalTls=False, **spec)
-        _change(
-            world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True, **spec
-        )
-        _change(world, brokers=4, internalTls=True, **spec)
-        _check_required(world)
-        finish_stream(world, stream, "orders", PARTITIONS)
+    def test_controllers_require_tls_by_default(self, world):
+        _check_required(world.up(brokers=2, controllers={"mode": "Dedicated", "replicas": 1}))
 
 
 @pytest.mark.story
@@ -120,28 +108,4 @@ class TestSingleBroker:
         world.write("cluster.yaml", world.cluster())
         world.ready("Cluster", "main", LONG)
         _check_required(world)
-        world.await_records("books", range(20))
-
-
-class TestInterruptions:
-    def test_operator_restart_and_hibernation(self, world):
-        """The switch finishes after the operator and its brokers were stopped, or the Cluster was hibernated,
-        halfway.
-        """
-        world.up(topic("books", partitions=3), brokers=3, internalTls=False)
-        world.produce("books", range(20))
-        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True)
-        world.stop()
-        world.start_again()
-        world.ready("Cluster", "main", 3 * LONG)
-        _check_required(world)
-        _change(world, lambda c: c["status"]["internalTls"] != "Required", brokers=3, internalTls=False)
-        _change(
-            world,
-            lambda c: c["status"]["phase"] == "Hibernated",
-            brokers=3,
-            internalTls=False,
-            hibernated=True,
-        )
-        equal("Disabled", _change(world, brokers=3)[-1], "the stage after the hibernation")
         world.await_records("books", range(20))

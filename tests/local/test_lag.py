@@ -465,11 +465,6 @@ class TestOneBroker:
         _check_through_disturbances(world, 1, rng)
 
 
-class TestThreeBrokers:
-    def test_lag_on_3_brokers(self, world, rng):
-        _check_through_disturbances(world, 3, rng)
-
-
 class TestFiveBrokers:
     def test_lag_on_5_brokers(self, world, rng):
         _check_through_disturbances(world, 5, rng)

@@ -24,6 +24,7 @@ class TestLostRecords:
         world.produce("orders", ["order"])
         world.write("cluster.yaml", world.cluster(brokers=1, hibernated=True))
         _await_phase(world, "Hibernated", "Hibernated")
+        equal(None, world.broker_pid(), "the process id of the hibernated broker")
         shutil.rmtree(volume_of(world, 0) / "log/orders-0")
         world.write("cluster.yaml", world.cluster(brokers=1))
         cluster = _await_phase(world, "Degraded", "RecordsLost")

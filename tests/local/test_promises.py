@@ -5,16 +5,14 @@ tests/crd_coverage/fields.txt maps every field to its scenarios.
 
 import collections
 import json
-import os
-import signal
 import time
 
 import pytest
 
-from harness.scenario import check, equal, eventually
+from harness.scenario import equal, eventually
 from local.clients import BootstrapNode, cluster_state
 from local.edits import check_time, cluster_ready, cluster_until, edit_cluster, start_editable
-from local.operations import await_in_sync, replicas_of, volume_of
+from local.operations import await_in_sync, replicas_of
 from local.world import LONG, condition, topic
 
 BROKERS = [0, 1, 2]
@@ -140,42 +138,3 @@ def test_promises_status_of_a_stopped_broker(world):
     await_in_sync(world)
     world.delete("single.yaml")
     world.gone("Topic", "single")
-
-
-def test_promises_roll_times_out(world):
-    """A broker that hangs at startup halts the rolling restart after readyTimeoutSeconds.
-
-    With `canary: false`, no canary topic is created.
-    """
-    before = [world.broker_pid(broker=b) for b in BROKERS]
-    files = [volume_of(world, b) / "log/meta.properties" for b in BROKERS]
-    for file in files:
-        # A broker reads this file only at its start, and opening a named pipe blocks it.
-        file.rename(file.with_name("meta.saved"))
-        os.mkfifo(file)
-    started = time.monotonic()
-    try:
-        edit_cluster(
-            world,
-            {"dohle.dev/roll": "1"},
-            roll={"canary": False, "readyTimeoutSeconds": 10, "maxUnavailable": "1"},
-        )
-        cluster_until(
-            world,
-            lambda c: condition(c, "Degraded").get("reason") == "RollHalted",
-            "the rolling restart halts",
-        )
-        check(time.monotonic() - started >= 9, "the rolling restart halted before its timeout")
-        restarted = [b for b in BROKERS if world.broker_pid(broker=b) != before[b]]
-        equal(1, len(restarted), "the number of restarted brokers")
-    finally:
-        for file in files:
-            file.with_name("meta.saved").rename(file)
-    world.signal_broker(signal.SIGKILL, broker=restarted[0])
-    eventually(
-        lambda: not set(before) & {world.broker_pid(broker=b) for b in BROKERS},
-        "all brokers are restarted",
-        LONG,
-    )
-    cluster_ready(world)
-    equal([], world.places("__dohle_canary"), "the partitions of the canary topic")

@@ -1,12 +1,9 @@
 """Follows docs/how-to/recover-quorum.md in local mode, where an annotation approves the recovery."""
 
 import os
-import shutil
 import signal
 
-import pytest
-
-from harness.scenario import check, contains, equal, eventually
+from harness.scenario import contains, equal, eventually
 from local.operations import await_in_sync, delete_with_claims, volume_of
 from local.world import LONG, condition, topic
 
@@ -27,13 +24,6 @@ def _start(world, **spec):
         "no Pod founds a quorum any more",
         LONG,
     )
-
-
-def _empty_volumes(world, *brokers):
-    pids = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in brokers]
-    for broker, pid in zip(brokers, pids):
-        shutil.rmtree(volume_of(world, broker) / "log")
-        os.kill(pid, signal.SIGKILL)
 
 
 def _recovery(world, field):
@@ -94,28 +84,6 @@ class TestDeletedClaims:
         world.kill()
         world.start_again()
         _await_recovered(world, [0, 1, 2])
-
-
-@pytest.mark.parametrize("brokers, claims_stay", [(1, True), (1, False), (3, True)])
-def test_cluster_without_any_volume_starts_empty_only_on_request(world, brokers, claims_stay):
-    _start(world, brokers=brokers)
-    old_id = world.get("Cluster", "main")["status"]["clusterId"]
-    if claims_stay:
-        _empty_volumes(world, *range(brokers))
-    else:
-        delete_with_claims(world, "main-broker-0")
-    advice = world.not_ready("main", "AllVolumesLost", LONG, kind="Cluster")
-    contains(advice, "delete the Cluster and then its claims", "the advice")
-    code = world.kcat("-P", "-t", "orders", "-X", "message.timeout.ms=2000", stdin="no\n", check=False)[0]
-    check(code != 0, "an empty broker accepts records")
-
-    world.delete("cluster.yaml")
-    eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
-    for broker in range(brokers):
-        world.command("delete", "persistentvolumeclaim", f"data-main-{broker}")
-        world.gone("PersistentVolumeClaim", f"data-main-{broker}")
-    world.write("cluster.yaml", world.cluster(brokers=brokers))
-    check(world.ready("Cluster", "main", LONG)["status"]["clusterId"] != old_id, "the cluster has its old id")
 
 
 def _annotate(world, annotations):

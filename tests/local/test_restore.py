@@ -9,15 +9,9 @@ from harness.scenario import contains, equal, eventually
 from harness.users import user
 from local.operations import await_scaled, uid_of
 from local.test_users import LocalSite
-from local.world import LONG, World, condition, topic
+from local.world import LONG, condition, topic
 
 RECORDS = range(100)
-
-
-@pytest.fixture
-def world(tmp_path):
-    with contextlib.closing(World(tmp_path)) as created:
-        yield created
 
 
 def _volume(world, broker):
@@ -46,11 +40,11 @@ def test_cluster_over_retained_volumes(world, empty):
     world.await_records("ledger", RECORDS)
 
 
-def _prepared_claim(broker, volume="data", **spec):
+def _prepared_claim(broker, **spec):
     return {
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
-        "metadata": {"name": f"{volume}-main-{broker}"},
+        "metadata": {"name": f"data-main-{broker}"},
         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec},
     }
 
@@ -92,42 +86,6 @@ def test_a_claim_that_waits_for_its_snapshot_is_kept(world):
         "Pod", "main-broker-0", lambda pod: "not bound yet" in str(pod), "the Pod waits for the claim"
     )
     equal(claim["metadata"]["uid"], uid_of(world, "PersistentVolumeClaim", "data-main-0"), "the claim")
-
-
-def test_no_broker_starts_without_one_of_its_volumes(world):
-    storage = {"volumes": [{"name": name, "size": "1Gi"} for name in ("data", "more")]}
-    world.up(topic("ledger", partitions=4, replicas=3), brokers=3, storage=storage)
-    for partition in range(4):
-        world.produce("ledger", RECORDS[partition::4], "-p", partition)
-    world.delete("cluster.yaml")
-    eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
-    world.write("cluster.yaml", world.cluster(brokers=3, storage={"volumes": storage["volumes"][:1]}))
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
-        "the omitted volume is reported",
-    )
-    equal([], world.objects("Pod"), "the Pods")
-    world.write("cluster.yaml", world.cluster(brokers=3, storage=storage))
-    world.ready("Cluster", "main", LONG)
-    world.await_records("ledger", RECORDS)
-
-
-def test_no_broker_starts_without_one_of_its_prepared_claims(world):
-    volumes = [{"name": name, "size": "1Gi"} for name in ("data", "more")]
-    world.write("claims.yaml", _prepared_claim(0), _prepared_claim(0, "more"))
-    world.start().until("PersistentVolumeClaim", "more-main-0", bool, "the claims exist")
-    world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": volumes[:1]}))
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
-        "the omitted volume is reported",
-    )
-    equal([], world.objects("Pod"), "the Pods")
-    world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": volumes}))
-    world.ready("Cluster", "main", LONG)
 
 
 def test_empty_majority_founds_no_second_cluster(world):

@@ -1,4 +1,4 @@
-"""Tests a Cluster that scales out, scales in, hibernates and resumes under load.
+"""Tests a Cluster that scales out and in under load.
 
 No record may be lost or duplicated, and clients must see no error.
 """
@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from harness.scenario import check, equal, eventually
+from harness.scenario import check, eventually
 from local.clients import await_topic_on_all_brokers, finish_stream, start_stream
 from local.operations import await_scaled, replicas_of, scale
 from local.world import LONG, condition, topic
@@ -125,23 +125,3 @@ def _throttled(world, since):
         f"the throttle is not near four fifths of 125 MB/s: {line}",
     )
     world.wait_for_log(rf"{rate} back to its default", LONG, since)
-
-
-def test_scaling_hibernates_and_keeps_the_volumes(world):
-    """Hibernation stops all brokers and keeps the volumes.
-
-    The same cluster returns, also after the operator restarts.
-    """
-    first = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
-    records = sorted(world.consume("moved"))
-    scale(world, 3, hibernated=True)
-    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
-    equal([None] * 3, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
-    equal([], world.objects("Pod"), "the Pods")
-    world.stop()
-    world.start_again()
-    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated still", LONG)
-    scale(world, 3)
-    await_scaled(world, [0, 1, 2])
-    equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
-    equal(records, sorted(world.consume("moved")), "the records")

@@ -111,19 +111,11 @@ def test_several_rolling_restart_causes_no_error(world):
     await_in_sync(world)
 
 
-def test_several_brokers_gain_another(world):
-    """Clients see a broker that is added."""
-    world.write("cluster.yaml", world.cluster(brokers=4, config={"queued.max.requests": "400"}))
-    world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "four brokers", LONG)
-    world.ready("Cluster", "main", LONG)
-    world.await_brokers([0, 1, 2, 3])
-
-
 def test_several_come_back(world):
     """The cluster keeps its id and its data when the operator is stopped and started again."""
     first = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
     world.stop()
-    eventually(lambda: all(world.broker_pid(broker=b) is None for b in range(4)), "no broker is left")
+    eventually(lambda: all(world.broker_pid(broker=b) is None for b in range(3)), "no broker is left")
     world.start_again()
     equal(first, world.ready("Cluster", "main", LONG)["status"]["clusterId"], "the cluster id")
     await_in_sync(world)

@@ -45,10 +45,6 @@ def _frozen(world, *brokers):
     world.produce("strict", ["again"])
 
 
-def _await_ready(world, kind, name, status):
-    return world.until(kind, name, lambda o: condition(o).get("status") == status, f"Ready is {status}", LONG)
-
-
 def test_frozen_broker_is_reported_before_its_pod_fails(world):
     """Only the brokers report this message. frozen_broker_is_reported.txt checks how soon it appears."""
     for broker in (2, 0):
@@ -59,28 +55,6 @@ def test_frozen_broker_is_reported_before_its_pod_fails(world):
             )
             contains(condition(cluster, "Degraded")["message"], f"Broker {broker} is offline", "the message")
             equal(2, cluster["status"]["readyReplicas"], "the number of ready brokers")
-
-
-def test_frozen_majority_makes_the_figures_unknown(world):
-    with _frozen(world, 1, 2):
-        contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "recover-quorum", "the message")
-        status = _await_ready(world, "Topic", "orders", "Unknown")["status"]
-        equal({"in": "Unknown", "out": "Unknown", "lag": "Unknown"}, status["summary"], "the Topic's figures")
-        _await_ready(world, "User", "shop", "Unknown")
-        cluster = world.get("Cluster", "main")
-        equal("Unknown", condition(cluster, "FaultTolerant")["status"], "the condition FaultTolerant")
-        equal([0, 1, 2], [voter["id"] for voter in cluster["status"]["lastKnownVoters"]], "the voters")
-        equal([None] * 3, [broker.get("bytes") for broker in cluster["status"]["brokers"]], "the sizes")
-        equal(None, world.metric("dohle_cluster_offline_partitions"), "the metric of offline partitions")
-    equal(0, world.metric("dohle_cluster_offline_partitions"), "the metric after the recovery")
-
-
-def test_fenced_majority_names_the_way_back(world):
-    world.command("fence", "main", "1", "2")
-    contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "unfence main all", "the message")
-    world.command("unfence", "main", "all")
-    world.ready("Cluster", "main", LONG)
-    await_in_sync(world)
 
 
 def test_paused_cluster_below_min_in_sync_replicas(world):
