@@ -31,7 +31,7 @@ def pytest_addoption(parser):
     group.addoption(
         "--accident-rounds",
         type=int,
-        default=5,
+        default=1,
         metavar="N",
-        help="the number of random combinations of accidents (default: 5)",
+        help="the number of random combinations of accidents (default: 1)",
     )

@@ -17,7 +17,7 @@ from harness.process import Child, run
 from harness.scenario import check, contains, equal, eventually
 from harness.users import acl, user
 
-pytestmark = [pytest.mark.usefixtures("operator"), pytest.mark.story]
+pytestmark = pytest.mark.usefixtures("operator")
 
 PLACE, NAME = "backup", "shop"
 
@@ -143,14 +143,20 @@ def _await_backup(world):
 
 
 def test_backup_survives_the_deletion_of_the_namespace(world, bank):
+    """The restore returns to a point before a bad write. That point was made during transactions."""
     owner = _await_backup(world)["status"]["backup"]["owner"]
     contains(world.dohle("status", NAME, namespace=PLACE), "restorable from", "the status")
     contains(world.dohle("backup", "verify", namespace=PLACE), "are intact", "the verification")
     with bank.transferring() as teller:
         saved = int(teller.lines[-1])
+        before = bank.await_point()
+    run(bank.command("tls", "forge"), timeout_s=120)
+    check(not bank.audit()["correct"], "the audit has missed the bad write")
+    with bank.transferring() as teller:
         bank.await_point()
         bank.destroy()
-    cluster = bank.create(restore={"takeOverFrom": owner})
+
+    cluster = bank.create(restore={"time": before, "takeOverFrom": owner})
     equal("RestoreComplete", condition(cluster, "Restored")["reason"], "the result")
     equal(None, cluster["status"]["restore"].get("omissions"), "the omissions")
     audit = bank.audit()
@@ -161,21 +167,3 @@ def test_backup_survives_the_deletion_of_the_namespace(world, bank):
     with bank.transferring() as teller:
         equal(audit["done"] + 1, int(teller.lines[0]), "the first transfer after the restore")
     check(bank.audit()["correct"], "the balances are wrong after further transfers")
-
-
-def test_backup_returns_to_the_time_before_a_bad_write(world, bank):
-    owner = _await_backup(world)["status"]["backup"]["owner"]
-    with bank.transferring() as teller:
-        saved = int(teller.lines[-1])
-        before = bank.await_point()
-    run(bank.command("tls", "forge"), timeout_s=120)
-    check(not bank.audit()["correct"], "the audit has missed the bad write")
-    bank.await_point()
-    bank.destroy()
-    bank.create(restore={"time": before, "takeOverFrom": owner})
-    audit = bank.audit()
-    check(
-        audit["correct"] and audit["done"] >= saved, f"{saved} transfers were saved, and the audit is {audit}"
-    )
-    with bank.transferring() as teller:
-        equal(audit["done"] + 1, int(teller.lines[0]), "the first transfer after the restore")

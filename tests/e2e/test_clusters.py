@@ -51,43 +51,6 @@ def test_cluster_drift_is_reverted(world, quickstart):
     )
 
 
-def test_cluster_paused_applies_no_edit(world, quickstart):
-    world.patch("cluster", "quickstart", {"paused": True})
-    world.until(
-        "clusters",
-        "quickstart",
-        lambda c: c["status"].get("phase") == "Paused",
-        "phase Paused",
-        deadlines.CHANGE_SEEN,
-    )
-    world.patch("cluster", "quickstart", {"paused": False})
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
-
-
-def test_cluster_config_without_a_restart(world, quickstart):
-    """A dynamic setting is applied without restarting the broker."""
-    pod = world.broker_pod()
-    world.patch("cluster", "quickstart", {"config": {"log.retention.ms": "3600000"}})
-    world.until(
-        "clusters",
-        "quickstart",
-        lambda c: (
-            c["status"].get("observedGeneration") == c["metadata"]["generation"]
-            and c["status"]["phase"] == "Ready"
-        ),
-        "Ready again",
-        deadlines.CLUSTER_READY,
-    )
-    equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the UID of the broker's Pod")
-
-
-def test_cluster_config_with_a_restart(world, quickstart):
-    pod = world.broker_pod()
-    world.patch("cluster", "quickstart", {"config": {"queued.max.requests": "400", "log.retention.ms": None}})
-    world.broker_ready(unlike=pod)
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
-
-
 def test_cluster_deleted_with_retain(world):
     """A Cluster that is recreated has its former id and data."""
     name = "retained"

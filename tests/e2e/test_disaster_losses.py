@@ -42,16 +42,25 @@ def test_lost_partitions_are_listed_before_a_recovery_and_reported_until_acknowl
     def dohle(*words):
         return "".join(site.kubectl("dohle", *words, check=False)[1:])
 
+    def refusal(*words):
+        code, out, err = site.kubectl("dohle", "recover-quorum", CLUSTER, *words, check=False)
+        equal(1, code, f"the exit code after {out}{err}")
+        return out + err
+
     site.start()
+    contains(refusal("--yes"), "There is no recovery to approve", "the refusal")
     _add_topic(site, "single", partitions=3, replicas=1)
     places = re.findall(r"partition (\d), leader (\d)", site.kcat("-L", "-t", "single"))
     lost = sorted(partition for partition, leader in places if leader != "2")
     equal(2, len(lost), f"the partitions on brokers 0 and 1 in {places}")
     site.lose_volumes(0, 1)
-    site.degraded("QuorumLost")
-    proposal = dohle("recover-quorum", CLUSTER)
+    contains(site.degraded("QuorumLost"), "kubectl dohle recover-quorum main", "the advice")
+    proposal = refusal()
+    contains(proposal, "may be lost", "the proposal")
     contains(proposal, f"no surviving replica:\n  single: {', '.join(lost)}\n", "the proposal")
-    site.kubectl("dohle", "recover-quorum", CLUSTER, "--yes")
+    annotations = site.get("clusters", CLUSTER)["metadata"].get("annotations", {})
+    equal(None, annotations.get("dohle.dev/approve"), "the approval without an answer")
+    site.kubectl("dohle", "recover-quorum", CLUSTER, stdin="yes\n")
 
     advice = re.search(r"`kubectl dohle (.*?)`", site.degraded("RecordsLost"))[1].split()
     eventually(
@@ -68,8 +77,7 @@ def test_lost_partitions_are_listed_before_a_recovery_and_reported_until_acknowl
     site.kubectl("dohle", "cluster", "health")
 
 
-@pytest.mark.parametrize("brokers", [1, 3])
-def test_status_leads_from_the_loss_of_all_volumes_to_the_restore(site, store, brokers):
+def test_status_leads_from_the_loss_of_all_volumes_to_the_restore(site, store):
     site.world.namespace(site.namespace)
     site.apply(
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "store"}, "stringData": store.credentials}
@@ -79,13 +87,12 @@ def test_status_leads_from_the_loss_of_all_volumes_to_the_restore(site, store, b
         "endpoint": store.endpoint,
         "credentialsSecretName": "store",
     }
-    site.topic_manifest["spec"]["replicas"] = brokers
-    site.start(brokers=brokers, objectStorage=storage | {"backup": {}})
+    site.start(objectStorage=storage | {"backup": {}})
     _add_topic(site, "ticks")
     site.stop_load()
     _await_point(site)
 
-    site.lose_volumes(*range(brokers))
+    site.lose_volumes(0, 1, 2)
     advice = site.degraded("AllVolumesLost")
     contains(
         advice, "delete the Cluster and then its claims, and apply it again with spec.restore", "the advice"

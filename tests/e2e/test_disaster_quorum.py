@@ -1,15 +1,8 @@
 """Loses the majority of the metadata quorum under load, and follows docs/how-to/recover-quorum.md."""
 
 from e2e import deadlines
-from harness.scenario import contains, equal
 
 TAINT = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
-
-
-def _refusal(site, *words):
-    code, out, err = site.kubectl("dohle", "recover-quorum", "main", *words, check=False)
-    equal(1, code, f"the exit code after {out}{err}")
-    return out + err
 
 
 def _delete_volumes(site, *brokers):
@@ -21,25 +14,6 @@ def _delete_volumes(site, *brokers):
     site.remove_finalizers(*claims)
     site.kubectl("delete", "pvc", *claims)
     site.edit(paused=False)
-
-
-def test_disaster_quorum_claims_deleted(site):
-    site.start()
-    contains(_refusal(site, "--yes"), "There is no recovery to approve", "the refusal")
-    _delete_volumes(site, 0, 1)
-    contains(site.degraded("QuorumLost"), "kubectl dohle recover-quorum main", "the advice")
-    contains(_refusal(site), "may be lost", "the proposal")
-    equal(
-        None,
-        site.get("clusters", "main")["metadata"].get("annotations", {}).get("dohle.dev/approve"),
-        "the approval without an answer",
-    )
-    site.world.note(site.kubectl("dohle", "recover-quorum", "main", stdin="yes\n")[1])
-    site.healthy()
-    # The quorum survives this only if the other brokers vote again.
-    _delete_volumes(site, 2)
-    site.edit(brokers=4)
-    site.recovered()
 
 
 def test_disaster_quorum_node_lost(site):

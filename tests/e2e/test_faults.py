@@ -1,4 +1,4 @@
-"""Tests failures of the broker, its Pod, its node, the operator and the API server.
+"""Tests failures of the broker's Pod, its node, the operator and the API server.
 
 No acknowledged record may be lost.
 """
@@ -66,16 +66,6 @@ def leader(world, two_operators):
         lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK
     )
     return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
-
-
-def test_fault_broker_killed_loses_no_record(world):
-    producing = Producing(world, "killed")
-    pod = world.broker_pod()
-    world.signal(pod, "broker")
-    back = world.broker_ready(unlike=pod)
-    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the UID of the Pod whose container was killed")
-    producing.check()
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
 def test_fault_pod_deleted_keeps_the_volume(world):

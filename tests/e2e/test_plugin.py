@@ -1,6 +1,4 @@
-"""Runs `kubectl dohle` against the quickstart. test_three_brokers.py covers fence, approve, hibernate and
-wake.
-"""
+"""Runs `kubectl dohle` against the quickstart. test_three_brokers.py covers approve, hibernate and wake."""
 
 import json
 

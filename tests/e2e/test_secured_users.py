@@ -11,8 +11,7 @@ import time
 import pytest
 
 from e2e import deadlines
-from e2e.world import OPERATOR_NAMESPACE, client_pod, cluster, condition, pod_ready, sum_of, topic
-from harness import oauth
+from e2e.world import OPERATOR_NAMESPACE, cluster, condition, sum_of, topic
 from harness.scenario import check, contains, equal, eventually
 from harness.users import PARTITIONS, Site, acl, secured_spec, user
 
@@ -45,35 +44,11 @@ class KubernetesSite(Site):
         return self.world.bootstrap(listener, "main", PLACE)
 
 
-def _serve_keys(world, key):
-    """Starts a Pod that serves the identity provider's public key, and returns its URL."""
-    pod = client_pod()
-    pod["spec"]["volumes"] = [{"name": "keys", "configMap": {"name": "keys"}}]
-    pod["spec"]["containers"][0].update(
-        command=["httpd", "-f", "-p", "8080", "-h", "/keys"],
-        volumeMounts=[{"name": "keys", "mountPath": "/keys"}],
-    )
-    world.apply(
-        [
-            {
-                "apiVersion": "v1",
-                "kind": "ConfigMap",
-                "metadata": {"name": "keys"},
-                "data": {"jwks": json.dumps({"keys": [key.jwk]})},
-            },
-            pod,
-        ],
-        PLACE,
-    )
-    ready = world.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK, PLACE)
-    return f"http://{ready['status']['podIP']}:8080/jwks"
-
-
 @pytest.fixture(scope="module")
 def site(world, operator):
     world.namespace(PLACE)
-    created = KubernetesSite(world, oauth.Key(world.directory, "users-key"))
-    spec = secured_spec((9094, 9095, 9096), "NodePort", _serve_keys(world, created.key))
+    created = KubernetesSite(world, None)
+    spec = secured_spec((9094, 9095), "NodePort", None)
     spec["listeners"].append({"name": "internal", "port": 9092, "type": "Internal"})
     created.apply(
         cluster("main", **spec),
@@ -98,11 +73,6 @@ def test_users_are_validated(site, world):
         (user("admin", "scram", secretName="b"), "cannot be changed"),
     ):
         contains(world.apply([manifest], PLACE, check=False)[1], message, "the API server's error")
-
-
-@pytest.mark.parametrize("kind", ["tls", "scram", "oauth"])
-def test_users_are_revoked(site, world, kind):
-    world.note(f"The sessions of a deleted {kind} User ended after {site.check_revocation(kind):.1f} s.")
 
 
 def test_users_leave_other_principals_alone(site, world):

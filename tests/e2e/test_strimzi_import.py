@@ -10,11 +10,13 @@ import pty
 import re
 import select
 import subprocess
+import time
 
 import pytest
 
 from e2e import deadlines
 from e2e.world import HERE, OPERATOR, OPERATOR_NAMESPACE
+from harness.maintenance import timestamp
 from harness.process import Child, die_with_parent
 from harness.scenario import check, contains, equal, eventually
 
@@ -24,7 +26,7 @@ PLACE, CLUSTER = "migration", "main"
 SOURCE = HERE / "strimzi.yaml"
 KINDS = ("Kafka", "KafkaNodePool", "KafkaTopic")
 RECORDS = 6000
-STALE = 240  # The plugin reports a stopped operator after two minutes.
+STALE_S = 120  # The plugin reports a stopped operator after this time.
 
 
 def strimzi_crd(kind):
@@ -283,7 +285,21 @@ def test_status_warns_when_the_operator_has_stopped(world, viewer, watch):
     scale = ["scale", "-n", OPERATOR_NAMESPACE, f"deployment/{OPERATOR}"]
     world.kubectl(*scale, "--replicas=0")
     try:
-        logged(watch, "Warning: The status is stale", STALE)
+        eventually(world.no_operator_left, "the operator has stopped", deadlines.GONE)
+        # The watch must notice by itself that the remaining ten seconds have passed.
+        heartbeat = json.dumps({"status": {"lastHeartbeatTime": timestamp(time.time() - STALE_S + 10)}})
+        world.kubectl(
+            "patch",
+            "clusters.dohle.dev",
+            CLUSTER,
+            "-n",
+            PLACE,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            heartbeat,
+        )
+        logged(watch, "Warning: The status is stale", deadlines.CHANGE_SEEN)
         world.patch("cluster", CLUSTER, {"balance": {"throttle": "Auto"}}, PLACE)
         text = world.kubectl(*viewer[1:])[1]
         contains(text, "Warning: The status is stale", "the status")

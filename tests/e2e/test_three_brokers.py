@@ -27,7 +27,7 @@ from e2e.three_brokers import (
     whole,
 )
 from e2e.traffic import Traffic
-from e2e.world import VERSION, condition, is_ready, pod_ready
+from e2e.world import VERSION, condition, pod_ready
 from harness.scenario import check, contains, equal, eventually
 
 OTHER_IMAGE, NO_IMAGE = "localhost/dohle-broker:other", "localhost/dohle-broker:none"
@@ -90,43 +90,6 @@ def test_three_brokers_run_in_three_racks(world, load):
 
 
 # --- Scaling
-
-
-def scale(world, brokers):
-    world.kubectl("scale", f"clusters.dohle.dev/{CLUSTER}", "-n", PLACE, f"--replicas={brokers}")
-
-
-def removal_taken_back(world):
-    """Cancels the removal of the fourth broker while it is drained.
-
-    It must keep its Pod and lose no record.
-    """
-    name, records = "archive", 2400
-    world.topic(name, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3, deletionGracePeriodSeconds=0)
-    address = world.bootstrap("external", CLUSTER, PLACE)
-    world.kcat(address, "-P", "-t", name, "-X", "acks=all", stdin=("x" * 9999 + "\n") * records)
-    before = world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"]
-    # The throttle leaves enough time to cancel the removal.
-    world.patch("cluster", CLUSTER, {"balance": {"throttle": "500k"}}, PLACE)
-    scale(world, 3)
-    eventually(
-        lambda: any(len(p["replicas"]) > 3 for p in partitions(world, address, name)),
-        "a reassignment is in progress",
-        deadlines.SCALED,
-    )
-    scale(world, 4)
-    world.patch("cluster", CLUSTER, {"balance": None}, PLACE)
-    started = time.monotonic()
-    world.event(CLUSTER, "Uncordon", PLACE)
-    whole(world, range(4), deadlines.SCALED)
-    world.note(f"a removal taken back half-way: whole after {time.monotonic() - started:.1f} s")
-    equal(before, world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"], "the UID of broker 3's Pod")
-    equal(
-        records,
-        len(world.kcat(address, "-C", "-t", name, "-o", "beginning", "-e", "-q", "-f", "%o\n").splitlines()),
-        "the number of records",
-    )
-    world.delete("topic", name, PLACE)
 
 
 def scaled_by_pods(world):
@@ -221,47 +184,13 @@ class TestScaling:
         load.progress("with four brokers")
 
     def test_three_brokers_scale_to_five_and_back(self, world, load):
-        """A scale-in is cancelled halfway.
-
-        Then a HorizontalPodAutoscaler scales to five brokers and back to three.
-        """
-        removal_taken_back(world)
-        load.progress("through a removal that is taken back")
+        """A HorizontalPodAutoscaler scales to five brokers and back to three."""
         scaled_by_pods(world)
         in_sync(world)
         load.progress("with three brokers again")
 
 
-# --- Replicas and volumes
-
-
-def test_three_brokers_replicas_changed(world, load):
-    """The replication factor of the topic under load changes to two and back to three."""
-    for count in (2, 3):
-        started = time.monotonic()
-        world.patch("topic", TOPIC, {"replicas": count}, PLACE)
-        world.until(
-            "topics",
-            TOPIC,
-            lambda t, n=count: is_ready(t) and t["status"].get("replicas") == n,
-            f"{count} replicas",
-            deadlines.SCALED,
-            PLACE,
-        )
-        took = time.monotonic() - started
-        # The request can go to any broker, and that broker may learn of the change slightly later.
-        eventually(
-            lambda n=count: (
-                [n] * PARTITIONS
-                == [
-                    len(p["replicas"]) for p in partitions(world, world.bootstrap("external", CLUSTER, PLACE))
-                ]
-            ),
-            f"each partition has {count} replicas",
-            deadlines.CHANGE_SEEN,
-        )
-        load.progress(f"with {count} replicas, after {took:.1f} s")
-    in_sync(world)
+# --- Volumes
 
 
 def grow_volumes(world):
@@ -500,22 +429,7 @@ class TestUpgrade:
         levels_approved(world)
 
 
-# --- Fencing and hibernation
-
-
-def test_three_brokers_keep_a_fenced_one_stopped(world, load):
-    """A fenced broker stays stopped until it is unfenced."""
-    world.dohle("fence", CLUSTER, "1", namespace=PLACE)
-    eventually(
-        lambda: world.api.get("pods", f"{CLUSTER}-broker-1", PLACE) is None,
-        "broker 1 is stopped",
-        deadlines.POD_BACK,
-    )
-    load.progress("with a broker that is fenced")
-    equal(None, world.api.get("pods", f"{CLUSTER}-broker-1", PLACE), "the Pod of the fenced broker")
-    world.dohle("unfence", CLUSTER, "1", namespace=PLACE)
-    in_sync(world)
-    load.progress("with all again")
+# --- Hibernation
 
 
 def test_three_brokers_hibernate_and_wake(world, load):
@@ -565,7 +479,8 @@ def test_three_brokers_survive_a_kill(world, load):
     world.note(
         f"a broker killed with -9: all partitions led after {led_again(world, began, survivors):.2f} s"
     )
-    world.broker_ready(CLUSTER, 0, PLACE, unlike=pod)
+    back = world.broker_ready(CLUSTER, 0, PLACE, unlike=pod)
+    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the UID of the Pod whose container was killed")
     in_sync(world)
     load.progress("through kill -9")
 

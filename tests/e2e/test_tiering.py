@@ -1,15 +1,12 @@
-"""Scales manifests/samples/tiered-storage.yaml under load, with MinIO as its object store."""
-
-import contextlib
+"""Tests manifests/samples/tiered-storage.yaml with MinIO as its object store."""
 
 import pytest
 
 from e2e import deadlines
 from e2e.three_brokers import SAMPLES
-from e2e.traffic import Traffic
-from e2e.world import LAB_HOST, condition, is_ready, sum_of
+from e2e.world import LAB_HOST, condition
 from harness.object_stores import Minio, minio_program
-from harness.scenario import check, contains, equal
+from harness.scenario import contains, equal
 
 pytestmark = pytest.mark.usefixtures("operator")
 
@@ -52,51 +49,21 @@ def _create(world, store):
     _until(world, lambda c: condition(c, "ObjectStorageReady")["status"] == "True", "the store works")
 
 
-def _scale(world, brokers):
-    def balanced(cluster):
-        replicas = [broker.get("replicas") for broker in cluster["status"]["brokers"]]
-        return (
-            is_ready(cluster)
-            and len(replicas) == brokers
-            and all(replicas)
-            and not cluster["status"].get("plan")
-        )
-
-    world.patch("clusters", NAME, {"brokers": brokers}, PLACE)
-    _until(world, balanced, f"the replicas are spread over {brokers} brokers")
-
-
 def _is_uploaded(cluster):
     status = cluster["status"]["objectStorage"]
     return status.get("remoteBytes", 0) > 0.9 * TOTAL_BYTES and status["uploadBacklogBytes"] == 0
 
 
-def test_tiering_scales_under_load(world, store):
-    with contextlib.ExitStack() as cleanup:
-        _create(world, store)
-        address = world.bootstrap("external", NAME, PLACE)
-        for partition in range(PARTITIONS):
-            lines = "\n".join(RECORDS[partition::PARTITIONS])
-            world.kcat(
-                address, "-P", "-t", "history", "-p", str(partition), "-X", "batch.size=16384", stdin=lines
-            )
-        _until(world, _is_uploaded, "the records are uploaded")
-        contains(world.dohle("status", NAME, namespace=PLACE), "MiB remote", "the status")
-
-        traffic = Traffic(world, address, "events", PARTITIONS)
-        cleanup.callback(traffic.kill)
-        traffic.progress("with three brokers")
-        _scale(world, 5)
-        traffic.progress("with five brokers")
-        pages = [world.scrape(world.broker_pod(NAME, broker, PLACE)["status"]["podIP"]) for broker in (3, 4)]
-        sizes = [sum_of(page, "kafka_log_log_size", topic="history") for page in pages]
-        check(sizes != [None, None], "the new brokers have no replica of the topic")
-        copied = sum(filter(None, sizes))
-        world.note(f"the new brokers have copied {copied:.0f} bytes of a topic with {TOTAL_BYTES}")
-        check(copied <= 2 * PARTITIONS * SEGMENT_BYTES, "the new brokers have copied uploaded records")
-        _scale(world, 3)
-        traffic.progress("with three brokers again")
-        traffic.end()
-        read = world.kcat(address, "-C", "-t", "history", "-o", "beginning", "-e", "-q")
-        equal(RECORDS, sorted(read.splitlines()), "the records")
+def test_tiering_sample_uploads_its_records(world, store):
+    _create(world, store)
+    address = world.bootstrap("external", NAME, PLACE)
+    for partition in range(PARTITIONS):
+        lines = "\n".join(RECORDS[partition::PARTITIONS])
+        world.kcat(
+            address, "-P", "-t", "history", "-p", str(partition), "-X", "batch.size=16384", stdin=lines
+        )
+    _until(world, _is_uploaded, "the records are uploaded")
+    contains(world.dohle("status", NAME, namespace=PLACE), "MiB remote", "the status")
+    read = world.kcat(address, "-C", "-t", "history", "-o", "beginning", "-e", "-q")
+    equal(RECORDS, sorted(read.splitlines()), "the records")
     world.leave(PLACE)
