@@ -1,10 +1,10 @@
 # `make help` lists the targets. CONTRIBUTING.md explains how to use them.
 SHELL := /bin/bash
 .DEFAULT_GOAL := build
-# The targets share one build directory, and the suites must not compete for the processor.
+# The targets share one build directory, and tests/run_suites decides which suites run at the same time.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all test-release shipped-tests unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
+.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots search
 
@@ -17,6 +17,7 @@ COMBINATIONS ?= 20000
 SOURCES = git ls-files --cached --others --exclude-standard -- '*.h' '*.cc'
 NINJA = python3 -B cmake/progress.py -j $(JOBS)
 CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
+SCENARIOS = tests/run $(if $(PREBUILT),--no-build)
 # Scenarios mostly wait for brokers and clients, so two of them run on each core.
 SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
@@ -107,12 +108,23 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-SUITES ?= unit-all sim conformance robustness local cli-tests object-stores tiering backup interop chaos containers e2e
+# The scenarios mostly wait, so two suites run at a time. The long ones start early, but e2e and interop, which
+# compute the most, should not overlap. The simulations do not depend on the time, and use the processor when it is idle.
+SUITES ?= unit-all e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
+test-all: export COMBINATIONS = 2000
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
-	@tests/run_suites $(ARGS) $(SUITES)
+	@tests/run_suites --build test-programs --alone unit-all --lanes 2 --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
 
-# Each of these suites compiles the tree again. .github/workflows/weekly.yml runs them in parallel.
-RELEASE_SUITES ?= shipped-tests install-tests arm64 self-contained sanitizers races fuzz
+# Installs and builds everything that the SUITES need. They then run with PREBUILT=1, and build nothing themselves.
+IF_SUITE = $(if $(filter $(1),$(SUITES)),$(2))
+test-programs: deps-test-all $(call IF_SUITE,chaos,deps-chaos) $(call IF_SUITE,containers,deps-image deps-podman) $(call IF_SUITE,e2e,deps-e2e) test-tools
+	@$(call IF_SUITE,e2e,$(MAKE) -s image PRESET=release)
+
+test-tools: deps-test-all build
+	@$(NINJA) -C build tools
+
+# Each of these suites but `sim` compiles the tree again. .github/workflows/weekly.yml runs them in parallel.
+RELEASE_SUITES ?= sim shipped-tests install-tests arm64 self-contained sanitizers races fuzz
 test-release:  ## Runs the RELEASE_SUITES, which test other builds than the everyday one, as test-all does; needs root
 	@tests/run_suites $(ARGS) $(RELEASE_SUITES)
 
@@ -124,45 +136,48 @@ shipped-tests: deps-test shipped-programs  ## Runs the scenarios of `make test` 
 unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 	@$(CTEST) --test-dir build --label-exclude long
 
-unit-all: deps-test-all build  ## Runs everything that ctest knows, with many seeds and large inputs
-	@$(NINJA) -C build tools
-	@DOHLE_TEST_SCALE=full DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-$$(date +%s)} $(CTEST) --test-dir build
+FULL_SCALE = DOHLE_TEST_SCALE=full DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-$$(date +%s)}
+unit-all: $(if $(PREBUILT),,test-tools)  ## Runs everything that ctest knows but the simulations, with many seeds and large inputs
+	@$(FULL_SCALE) $(CTEST) --test-dir build --label-exclude '^sim$$'
+
+sim-all: $(if $(PREBUILT),,build)  ## Runs the simulations with all their fixed seeds and scenarios
+	@$(FULL_SCALE) $(CTEST) --test-dir build --label-regex '^sim$$'
 
 conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries
-	@tests/run conformance/wire conformance/dashboards -- $(ARGS)
+	@$(SCENARIOS) conformance/wire conformance/dashboards -- --times -n $(JOBS) $(ARGS)
 
 robustness:  ## Sends hostile requests, damages files and makes configuration mistakes
-	@tests/run tests/robustness -- $(ARGS)
+	@$(SCENARIOS) tests/robustness -- --times -n $(SCENARIO_JOBS) $(ARGS)
 
 local:  ## Runs all scenarios of the operator without Kubernetes
-	@tests/run tests/local -- -n $(SCENARIO_JOBS) $(ARGS)
+	@$(SCENARIOS) tests/local -- --times -n $$((2 * $(SCENARIO_JOBS))) $(ARGS)
 
-cli-tests:  ## Runs the commands of `dohle` against Dohle and Apache Kafka
-	@tests/run tests/cli -- $(ARGS)
+cli-tests:  ## Runs the commands of `dohle` against Dohle and Apache Kafka, and those of the guides
+	@$(SCENARIOS) tests/cli tests/docs -- --times -n $(JOBS) $(ARGS)
 
 tiering:  ## Runs tiered topics on three brokers with real clients and object stores; needs root
-	@tests/run tests/tiering -- $(ARGS)
+	@$(SCENARIOS) tests/tiering -- --times -n $(SCENARIO_JOBS) $(ARGS)
 
 backup:  ## Backs up and restores clusters and topics with real clients; needs micromamba
-	@tests/run tests/backup -- $(ARGS)
+	@$(SCENARIOS) tests/backup -- --times -n $(SCENARIO_JOBS) $(ARGS)
 
 object-stores:  ## Runs the client for object stores against MinIO, SeaweedFS and Azurite; needs micromamba
-	@tests/run tests/object_stores -- $(ARGS)
+	@$(SCENARIOS) tests/object_stores -- --times $(ARGS)
 
 interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
-	@tests/run tests/interop -- -n $(JOBS) $(ARGS)
+	@$(SCENARIOS) tests/interop -- --times -n $$(($(JOBS) + 1)) $(ARGS)
 
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
-	@tests/run tests/chaos -- $(ARGS)
+	@$(SCENARIOS) tests/chaos -- --times -n 2 $(ARGS)
 
 soak:  ## Runs mixed load with faults for an hour and checks that memory use is flat (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)
 
 containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; needs root
-	@tests/run tests/containers -- $(ARGS)
+	@$(SCENARIOS) tests/containers -- --times $(ARGS)
 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
-	@tests/run tests/e2e -- $(ARGS)
+	@$(SCENARIOS) tests/e2e -- --times $(ARGS)
 
 install-tests:  ## Tests the packages, the images and the README's commands in minimal Debian systems; needs root
 	@tests/run tests/install -- --ignore=install/test_arm64.py $(ARGS)
@@ -171,7 +186,7 @@ arm64: deps-cross  ## Cross-compiles and packages the programs, and produces and
 	@tests/run install/test_arm64 -- $(ARGS)
 
 # The sanitizers slow a test down about tenfold. These programs and the simulations would then need hours for all
-# their seeds, which `make unit-all` runs.
+# their seeds, which `make unit-all sim-all` runs.
 MANY_SEEDS = '^broker_(storage|coordinator|share_delivery)_test$$'
 sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
 	@cmake --preset fuzz -Wno-dev --log-level=WARNING
@@ -189,10 +204,13 @@ races: deps-build deps-test deps-check  ## Runs three brokers with the thread sa
 fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
 	@tests/fuzz/run $(SECONDS_EACH)
 
-sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, COMBINATIONS of damage, the others with SEEDS seeds
+# These tests ignore the new seeds, and `make sim-all` runs them.
+FIXED_PROGRAMS = '^(sim_rules_test|operator_.*)$$'
+FIXED_TESTS = Product/ScenarioTest.*:*.ASeedIsARun/*:RegressionSeedsTest.*:TieringTest.*:*/RaftRulesAreNeeded.*
+sim: $(if $(PREBUILT),,build)  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS, COMBINATIONS of damage, the others with SEEDS seeds
 	@DOHLE_SIM_FIRST=$${DOHLE_SIM_FIRST:-$$(date +%s)} DOHLE_SIM_SECONDS=$(SIM_SECONDS) DOHLE_SIM_SEEDS=$(SEEDS) \
-	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) \
-	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
+	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) DOHLE_TEST_SCALE=full GTEST_FILTER='-$(FIXED_TESTS)' \
+	  ctest --test-dir build --output-on-failure --no-tests=error --label-regex '^sim$$' --exclude-regex $(FIXED_PROGRAMS)
 
 search: configure  ## Runs SEEDS new random scenarios of the simulated product on all cores
 	@$(NINJA) -C build product_test

@@ -1,4 +1,4 @@
-# Runs the suites of `make test-release`. Each needs a build of its own, so each gets its own machine.
+# Runs the suites of `make test-release`. Each is long or needs a build of its own, so each gets its own machine.
 name: Weekly
 
 on:
@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [shipped-tests, install-tests, arm64, self-contained, sanitizers, races, fuzz]
+        suite: [sim, shipped-tests, install-tests, arm64, self-contained, sanitizers, races, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
