@@ -64,8 +64,10 @@ std::optional<Loss> Judge(const Suspicion& suspicion, const LossEvidence& eviden
     return set_aside(LossCause::kStrayLog, content.first_offset);
   }
   if (suspicion.kind == Suspicion::Kind::kEmptied) {
-    if (!suspicion.in_doubt || !evidence.kept) return std::nullopt;
-    return WithRange(loss, LossCause::kDisksLost, EndOfEpochs(*evidence.kept, epoch), kNoOffset, epoch);
+    if (!suspicion.in_doubt) return std::nullopt;
+    // A reassignment can move the replica away before its verdict, but the new replica only copies the loss.
+    const Offset first = evidence.kept ? EndOfEpochs(*evidence.kept, epoch) : kNoOffset;
+    return WithRange(loss, LossCause::kDisksLost, first, kNoOffset, epoch);
   }
   const bool given_up =
       evidence.doubtful_epoch != kNoLeaderEpoch && content.last_epoch <= evidence.doubtful_epoch;
@@ -81,6 +83,8 @@ std::optional<Loss> Judge(const Suspicion& suspicion, const LossEvidence& eviden
       return WithRange(loss, LossCause::kLogShortened, kept_end, std::max(committed_end, content.end_offset),
                        epoch);
     }
+  } else if (committed_end > Offset(0) && suspicion.in_doubt && !has_records) {
+    return WithRange(loss, LossCause::kLogShortened, kNoOffset, committed_end, epoch);
   }
   if (!has_records || !(given_up || suspicion.in_doubt)) return std::nullopt;
   const Offset first = FirstLackingOffset(content, evidence.kept);

@@ -33,6 +33,16 @@ TEST_F(SuspicionTest, AfterACleanElectionOnlyRecordsBelowTheHighWatermarkCount) 
   EXPECT_EQ(Verdict(), "log-shortened 20 to 39");
 }
 
+TEST_F(SuspicionTest, TheLossOfTheOnlyReplicaOutlivesItsReassignment) {
+  evidence_ = {};
+  suspicion_.loss.end_offset = 21;
+  EXPECT_EQ(Verdict(), "");
+  suspicion_.in_doubt = true;
+  EXPECT_EQ(Verdict(), "log-shortened up to 20");
+  suspicion_.kind = Suspicion::Kind::kEmptied;
+  EXPECT_EQ(Verdict(), "disks-lost unknown");
+}
+
 TEST_F(SuspicionTest, RecordsBehindDamageAreLostUnlessAnotherReplicaHadThem) {
   suspicion_.in_doubt = true;
   EXPECT_EQ(Verdict(), "log-shortened 20 to 39");
