@@ -5,15 +5,16 @@ import contextlib
 from demo.clients import Client
 from harness.process import run
 from harness.scenario import equal
+from harness.world import topic
 from local.estimates import check_prediction, predicted_time, start_prometheus, time_of
-from local.world import World, topic
+from local.world import LocalWorld
 
 CAPACITY_BYTES = 48 << 20
 
 
 def test_a_disk_is_full_at_the_predicted_time(tmp_path):
     with contextlib.ExitStack() as cleanup:
-        world = World(tmp_path)
+        world = LocalWorld(tmp_path)
         volumes = world.state / "volumes"
         volumes.mkdir(parents=True)
         run(["mount", "-t", "tmpfs", "-o", f"size={CAPACITY_BYTES}", "tmpfs", volumes])

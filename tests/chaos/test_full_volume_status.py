@@ -7,7 +7,8 @@ import pytest
 
 from harness.process import run
 from harness.scenario import check, contains
-from local.world import LONG, World, topic
+from harness.world import topic
+from local.world import LONG, LocalWorld
 
 CAPACITY_BYTES = 64 << 20
 RESERVE_BYTES = CAPACITY_BYTES // 4
@@ -16,7 +17,7 @@ RESERVE_BYTES = CAPACITY_BYTES // 4
 @pytest.fixture
 def world(tmp_path):
     with contextlib.ExitStack() as cleanup:
-        world = World(tmp_path)
+        world = LocalWorld(tmp_path)
         volumes = world.state / "volumes"
         volumes.mkdir(parents=True)
         run(["mount", "-t", "tmpfs", "-o", f"size={CAPACITY_BYTES}", "tmpfs", volumes])

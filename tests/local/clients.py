@@ -1,79 +1,33 @@
-"""Starts and checks the real Kafka clients that several scenarios use."""
+"""Provides the Kafka clients that several scenarios use."""
 
 import collections
 import contextlib
-import json
 import types
 
-from harness import history, packages
+from harness import packages
 from harness.cluster_state import ClusterState
 from harness.numbered_producer import NumberedProducer
-from harness.process import run
 from harness.scenario import equal, eventually
-from local.world import LONG, ROOT, SOON
-
-CLIENTS = ROOT / "tests/interop/clients/python"
+from local.world import LONG, SOON
 
 _Broker = collections.namedtuple("_Broker", "node_id host port")
 
 
-def start_stream(world, name, topic_name, partitions, **how):
-    """Starts an idempotent producer and a consumer group on librdkafka.
-
-    `how` holds options of history.Stream.
-    """
-    argv = [packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "stream.py"]
-    stream = history.Stream(
-        argv,
+def start_load(world, name, rate, *options, size=0):
+    """Starts a NumberedProducer whose records are padded with spaces to `size` bytes."""
+    load = NumberedProducer(
+        [packages.command("kcat", "kcat")],
         world.bootstrap,
-        topic_name,
-        partitions,
         name,
-        world.log.parent / f"{name}.log",
-        group=f"readers.{name}",
-        **how,
+        world.scratch / f"{name}.producer.err",
+        "-X",
+        "sticky.partitioning.linger.ms=0",
+        *options,
+        rate=rate,
+        record=lambda number: str(number).ljust(size),
     )
-    world.cleanup.callback(stream.kill)
-    stream.await_progress("at first", LONG)
-    return stream
-
-
-def _logs(world, topic_name, partitions):
-    logs = {p: [] for p in range(partitions)}
-    for line in world.kcat("-C", "-t", topic_name, "-o", "beginning", "-e", "-q", "-f", "%p %o %s\n")[
-        1
-    ].splitlines():
-        partition, offset, value = line.split(" ")
-        logs[int(partition)].append((int(offset), value))
-    return logs
-
-
-def finish_stream(world, stream, topic_name, partitions):
-    """Stops the stream, and checks that no record was refused, lost, duplicated or reordered."""
-    stream.await_progress("at the end", LONG)
-    stream.drain(LONG)
-
-    def complete_logs():
-        # A new leader exposes the last records only after its followers have fetched from it.
-        found = _logs(world, topic_name, partitions)
-        hidden = [
-            ack
-            for ack in stream.acks()
-            if not found[ack.partition] or ack.offset > found[ack.partition][-1][0]
-        ]
-        equal([], hidden, "acknowledged records beyond the end of their partition")
-        return found
-
-    logs = eventually(complete_logs, "the logs contain the last acknowledged records", SOON, 0.5)
-    places = {(p, o) for p, found in logs.items() for o, _ in found}
-    eventually(lambda: places <= stream.positions_read(), "the group reads to the end", LONG, 0.5)
-    stream.end()
-    history.check_history([stream], logs)
-    equal([], stream.refused(), "records that were refused")
-    print(
-        f"{len(stream.acks())} acknowledged, longest gap {history.longest_gap_ms(stream.acks()):.0f} ms",
-        flush=True,
-    )
+    world.cleanup.callback(load.kill)
+    return load
 
 
 class Producer(NumberedProducer):
@@ -85,7 +39,7 @@ class Producer(NumberedProducer):
             [packages.command("kcat", "kcat")],
             world.bootstrap,
             name,
-            world.log.parent / "producer.err",
+            world.scratch / "producer.err",
             "-E",
             "-X",
             "message.timeout.ms=180000",
@@ -98,21 +52,6 @@ class Producer(NumberedProducer):
             "the first records arrive",
             LONG,
         )
-
-
-def run_admin(world, *arguments):
-    """Runs a command of tests/e2e/clients/admin.py and returns its result."""
-    return json.loads(
-        run(
-            [
-                packages.python_venv(CLIENTS / "requirements.txt"),
-                ROOT / "tests/e2e/clients/admin.py",
-                world.bootstrap,
-                *arguments,
-            ],
-            timeout_s=LONG,
-        )[1]
-    )
 
 
 class BootstrapNode:
@@ -131,6 +70,19 @@ def cluster_state(world):
     """Returns a ClusterState that sends its requests to the bootstrap address."""
     node = BootstrapNode(world)
     return ClusterState(types.SimpleNamespace(brokers=lambda: [node]))
+
+
+def described_config(world, topic_name=None):
+    """Returns the settings of a topic, or else the cluster-wide ones, as a broker reports them."""
+    resource = {
+        "resourceType": 2 if topic_name else 4,
+        "resourceName": topic_name or "",
+        "configurationKeys": None,
+    }
+    body = {"resources": [resource], "includeSynonyms": False, "includeDocumentation": False}
+    with contextlib.closing(cluster_state(world)) as state:
+        result = state.ask(BootstrapNode(world), "DescribeConfigs", 4, body)["results"][0]
+    return {entry["name"]: entry["value"] for entry in result["configs"]}
 
 
 def await_topic_on_all_brokers(world, name, partitions):

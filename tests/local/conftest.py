@@ -10,20 +10,20 @@ import random
 
 import pytest
 
-from local.world import World
+from local.world import LocalWorld
 
 
 @pytest.fixture
 def world(tmp_path):
     """Yields an empty World for one test. Its operator is not started yet."""
-    with contextlib.closing(World(tmp_path)) as created:
+    with contextlib.closing(LocalWorld(tmp_path)) as created:
         yield created
 
 
 @pytest.fixture(scope="module")
 def module_world(request, tmp_path_factory):
     """Yields an empty World for all tests of a module. Its operator is not started yet."""
-    with contextlib.closing(World(tmp_path_factory.mktemp(request.path.stem))) as created:
+    with contextlib.closing(LocalWorld(tmp_path_factory.mktemp(request.path.stem))) as created:
         yield created
 
 

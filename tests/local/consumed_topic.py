@@ -8,8 +8,8 @@ import os
 from harness import packages
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
-from local.clients import CLIENTS
-from local.world import LONG, topic
+from harness.world import CLIENTS, topic
+from local.world import LONG
 
 JAVA_OPTIONS = ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
@@ -31,7 +31,7 @@ class ConsumedTopic:
 
     def start(self, group, mode="subscribe", protocol="classic"):
         argv = [
-            packages.python_venv(CLIENTS / "requirements.txt"),
+            self.world.python,
             CLIENTS / "default_consumer.py",
             self.bootstrap,
             self.name,
@@ -41,7 +41,7 @@ class ConsumedTopic:
         self._members[group].append(
             Child(
                 argv,
-                self.world.log.parent / f"{self.name}.{group}.err",
+                self.world.scratch / f"{self.name}.{group}.err",
                 env={**os.environ, "GROUP_PROTOCOL": protocol},
             )
         )
@@ -60,7 +60,7 @@ class ConsumedTopic:
             "--group",
             group,
         ]
-        self._members[group].append(Child(argv, self.world.log.parent / f"{self.name}.{group}.err"))
+        self._members[group].append(Child(argv, self.world.scratch / f"{self.name}.{group}.err"))
 
     def stop(self, group):
         """Stops the newest member of the group."""

@@ -1,36 +1,10 @@
-"""Edits a Cluster field by field, for the scenarios that check the promises of docs/crd-reference.md."""
+"""Reads the status of the Cluster `main`, for the scenarios that edit it field by field."""
 
 import datetime
 import time
 
 from harness.scenario import check
 from local.world import LONG
-
-
-def start_editable(world, *topics, **base_spec):
-    """Starts a Cluster with `base_spec`, to which every later edit adds its fields."""
-    world.base_spec, world.edits, world.started = base_spec, 0, time.time()
-    return world.up(*topics, **base_spec)
-
-
-def edit_cluster(world, annotations=None, **spec):
-    """Writes the Cluster with the base spec and these fields, and waits until the operator has read it."""
-    cluster = world.cluster(**{**world.base_spec, **spec})
-    world.edits += 1
-    cluster["metadata"]["annotations"] = {"example.com/edit": str(world.edits), **(annotations or {})}
-    world.write("cluster.yaml", cluster)
-    return cluster_until(
-        world,
-        lambda c: (
-            c["metadata"].get("annotations", {}).get("example.com/edit") == str(world.edits)
-            and c.get("status", {}).get("observedGeneration") == c["metadata"]["generation"]
-        ),
-        "the operator has read the edit",
-    )
-
-
-def cluster_until(world, predicate, what):
-    return world.until("Cluster", "main", predicate, what, LONG)
 
 
 def cluster_ready(world):
@@ -52,7 +26,7 @@ def planned_step(world, action, blocked_by):
             None,
         )
 
-    return find(cluster_until(world, find, f"the step {action} is blocked by {blocked_by!r}"))
+    return find(world.cluster_until(find, f"the step {action} is blocked by {blocked_by!r}"))
 
 
 def check_time(text, earliest, what):

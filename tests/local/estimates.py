@@ -18,7 +18,7 @@ def start_prometheus(world):
     """
     targets = [Target(found["targets"][0], found["labels"]) for found in broker_targets(world.objects("Pod"))]
     rules = [ROOT / f"dashboards/rules/{name}.yaml" for name in ("recording", "estimates")]
-    return world.cleanup.enter_context(Prometheus(world.directory.parent / "prometheus", targets, rules))
+    return world.cleanup.enter_context(Prometheus(world.scratch / "prometheus", targets, rules))
 
 
 def predicted_time(prometheus, estimate):

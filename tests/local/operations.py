@@ -1,6 +1,5 @@
 """Provides the operations on the Cluster `main` that several scenarios use."""
 
-import json
 import os
 import signal
 import stat
@@ -21,7 +20,7 @@ def await_scaled(world, brokers):
         there = [b["id"] for b in cluster["status"].get("brokers", [])]
         return ready(cluster) and there == brokers
 
-    world.until("Cluster", "main", reported, f"the Cluster is Ready with brokers {brokers}", LONG)
+    world.cluster_until(reported, f"the Cluster is Ready with brokers {brokers}")
     world.await_brokers(brokers)
 
 
@@ -38,7 +37,7 @@ def await_in_sync(world):
     """Waits until both a client and the Cluster's status show all replicas in sync."""
 
     def complete():
-        topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
+        topics = world.metadata()["topics"]
         return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
 
     eventually(complete, "all replicas are in sync", LONG)
@@ -51,7 +50,7 @@ def await_in_sync(world):
             and not status.get("offlinePartitions")
         )
 
-    world.until("Cluster", "main", reported, "the Cluster is Ready and all replicas are in sync", LONG)
+    world.cluster_until(reported, "the Cluster is Ready and all replicas are in sync")
 
 
 def uid_of(world, kind, name):

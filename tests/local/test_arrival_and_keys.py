@@ -3,18 +3,18 @@
 import signal
 import time
 
-from harness import packages
 from harness.lag_ledger import Ledger
-from harness.numbered_producer import NumberedProducer
 from harness.scenario import equal, eventually
+from harness.world import topic
+from local.clients import start_load
 from local.operations import await_in_sync, await_scaled
-from local.world import LONG, MEASURED_WITHIN_S, SOON, topic
+from local.world import LONG, MEASURED_WITHIN_S, SOON
 
 PROTOCOLS = ("classic", "consumer")
 
 
 def _clients(world):
-    ledger = Ledger(world.bootstrap, world.log.parent / "clients.err")
+    ledger = Ledger(world.bootstrap, world.scratch / "clients.err")
     world.cleanup.callback(ledger.close)
     return ledger
 
@@ -143,13 +143,7 @@ def _scaled(name):
 
 def _await_decision(world, name, reason, partitions):
     """Overloads a topic until the autoscaler reports `reason`, and checks the number of its partitions."""
-    load = NumberedProducer(
-        [packages.command("kcat", "kcat")],
-        world.bootstrap,
-        name,
-        world.log.parent / f"{name}.err",
-        record=lambda n: str(n).ljust(1000),
-    )
+    load = start_load(world, name, 100, size=1000)
     try:
         world.until(
             "Topic",

@@ -8,12 +8,11 @@ import time
 
 import pytest
 
-from harness import packages
-from harness.numbered_producer import NumberedProducer
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
-from local.clients import CLIENTS
-from local.world import LONG, topic
+from harness.world import CLIENTS, topic
+from local.clients import start_load
+from local.world import LONG
 
 SIZE = 1000  # The size of a record in bytes, including its number.
 TARGET = "200k"  # The target throughput of a partition in bytes per second.
@@ -41,19 +40,8 @@ def scaled(name, max_partitions=16, **autoscaling):
 
 def _load(world, name, rate, *options):
     """Starts a producer of numbered records of SIZE bytes."""
-    return NumberedProducer(
-        [packages.command("kcat", "kcat")],
-        world.bootstrap,
-        name,
-        world.log.parent / f"{name}.producer.err",
-        "-X",
-        f"topic.metadata.refresh.interval.ms={REFRESH_MS}",
-        "-X",
-        "sticky.partitioning.linger.ms=0",
-        *options,
-        rate=rate,
-        record=lambda number: f"{number:08d}".ljust(SIZE, "x"),
-    )
+    refresh = f"topic.metadata.refresh.interval.ms={REFRESH_MS}"
+    return start_load(world, name, rate, "-X", refresh, *options, size=SIZE)
 
 
 def new_partitions_used(world, name):
@@ -119,7 +107,7 @@ def test_autoscaling_burst_adds_partitions(shared_world):
         )
     finally:
         sent = load.end()
-    numbers = sorted(int(line[:8]) for line in world.consume("bursting"))
+    numbers = sorted(int(line) for line in world.consume("bursting"))
     equal(sent, len(numbers), "the number of records")
     equal(list(range(sent)), numbers, "the sorted record numbers")
     partitions = world.partitions("bursting")
@@ -149,7 +137,7 @@ class TestLag:
         load = _load(world, "lagging", 150)
         readers = Child(
             [
-                packages.python_venv(CLIENTS / "requirements.txt"),
+                world.python,
                 CLIENTS / "readers.py",
                 world.bootstrap,
                 "lagging",
@@ -157,7 +145,7 @@ class TestLag:
                 2,
                 25,
             ],
-            world.log.parent / "readers.err",
+            world.scratch / "readers.err",
         )
         try:
             note = world.event("lagging", "PartitionsGrown", LONG)

@@ -8,9 +8,9 @@ import pytest
 
 from harness.scenario import check, contains, equal, eventually
 from harness.status_watch import StatusWatch
-from local.clients import run_admin
+from harness.world import condition, topic
 from local.operations import await_scaled, replicas_of, scale
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 OFFSETS = "__consumer_offsets"
 GROUPS = [f"readers-{number}" for number in range(4)]
@@ -30,7 +30,7 @@ def _at_risk(world, names):
     def reported(cluster):
         return [t["name"] for t in cluster["status"].get("faultTolerance", {}).get("topics", [])] == names
 
-    cluster = world.until("Cluster", "main", reported, f"the topics at risk are {names}", LONG)
+    cluster = world.cluster_until(reported, f"the topics at risk are {names}")
     equal(
         "False" if names else "True",
         condition(cluster, "FaultTolerant")["status"],
@@ -61,13 +61,7 @@ def _scale_healthily(world, brokers, **spec):
     with StatusWatch(lambda: world.get("Cluster", "main")) as watch:
         scale(world, brokers, **spec)
         await_scaled(world, list(range(brokers)))
-        world.until(
-            "Cluster",
-            "main",
-            lambda c: condition(c, "Progressing")["status"] == "False",
-            "all work is done",
-            LONG,
-        )
+        world.cluster_until(lambda c: condition(c, "Progressing")["status"] == "False", "all work is done")
     watch.check_always_healthy()
 
     def finished():
@@ -84,7 +78,7 @@ def test_availability_one_broker_is_at_risk(world):
     for group in GROUPS:
         equal(
             10,
-            len(run_admin(world, "consume", "orders", group, "10")),
+            len(world.admin("consume", "orders", group, "10")),
             "the number of records before scaling",
         )
     _at_risk(world, [OFFSETS, "orders"])
@@ -98,7 +92,7 @@ def test_availability_scale_out_replicates_everything(world):
             f"{name} has three replicas",
         )
     _at_risk(world, [])
-    equal("2", run_admin(world, "effective", "orders", "min.insync.replicas"), "min.insync.replicas")
+    equal("2", world.admin("effective", "orders", "min.insync.replicas"), "min.insync.replicas")
 
 
 def test_availability_groups_survive_the_first_broker(world):
@@ -115,7 +109,7 @@ def test_availability_groups_survive_the_first_broker(world):
         for group in GROUPS:
             equal(
                 set(map(str, range(10, 20))),
-                set(run_admin(world, "consume", "orders", group, "10")),
+                set(world.admin("consume", "orders", group, "10")),
                 f"the records of {group}",
             )
         scale(world, 3)
@@ -157,11 +151,11 @@ def test_availability_scale_in_lowers_internal_topics(world):
     scale(world, 1)
     await_scaled(world, [0])
     equal({(0,)}, {tuple(p) for p in replicas_of(world, OFFSETS)}, f"the replicas of {OFFSETS}")
-    equal("1", run_admin(world, "effective", "orders", "min.insync.replicas"), "min.insync.replicas")
+    equal("1", world.admin("effective", "orders", "min.insync.replicas"), "min.insync.replicas")
     world.produce("orders", ["last"])
     equal(
         ["last"],
-        run_admin(world, "consume", "orders", GROUPS[0], "1"),
+        world.admin("consume", "orders", GROUPS[0], "1"),
         "the record after the committed offset",
     )
 
@@ -169,11 +163,11 @@ def test_availability_scale_in_lowers_internal_topics(world):
 def test_availability_waking_with_more_brokers_raises_the_minimum(world):
     """No broker runs with the settings of the smaller cluster, so the operator must use the stored value."""
     scale(world, 1, hibernated=True)
-    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
+    world.cluster_until(lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
     eventually(
-        lambda: run_admin(world, "effective", "orders", "min.insync.replicas") == "2",
+        lambda: world.admin("effective", "orders", "min.insync.replicas") == "2",
         "min.insync.replicas is 2",
         LONG,
         1,

@@ -13,9 +13,10 @@ from harness.object_stores import Directory
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
 from harness.users import user
-from local.edits import check_time, cluster_ready, cluster_until, edit_cluster, start_editable
+from harness.world import condition, secret, topic
+from local.edits import check_time, cluster_ready
 from local.tiering import pod_uids
-from local.world import LONG, World, condition, secret, topic
+from local.world import LONG, LocalWorld
 
 pytestmark = pytest.mark.story
 
@@ -70,17 +71,15 @@ def world(module_world, storage):
     module_world.write("users.yaml", secret("keys", KEYS), *USERS)
     module_world.write("leaver.yaml", user("leaver", "scram"))
     tenants = [_tenant_topic(module_world, name, name) for name in ("red", "blue")]
-    return start_editable(
-        module_world, ORDERS, topic("ticks"), *tenants, brokers=3, config=CONFIG, objectStorage=storage
-    )
+    return module_world.up(ORDERS, topic("ticks"), *tenants, brokers=3, config=CONFIG, objectStorage=storage)
 
 
 @pytest.fixture
 def other(tmp_path):
     """Yields a second World, which has nothing but the key."""
-    with contextlib.closing(World(tmp_path)) as created:
+    with contextlib.closing(LocalWorld(tmp_path)) as created:
         created.write("keys.yaml", secret("keys", KEYS))
-        created.base_spec, created.edits = {"config": CONFIG}, 0
+        created.base_spec = {"config": CONFIG}
         yield created.start()
 
 
@@ -90,7 +89,7 @@ def test_backup_reports_its_period(world, storage):
     for field in ("firstRestorePoint", "lastRestorePoint"):
         check_time(status[field], world.started, field)
     pods = pod_uids(world)
-    edit_cluster(world, objectStorage={"url": storage["url"], "backup": {"intervalSeconds": 1}}, restore={})
+    world.edit(objectStorage={"url": storage["url"], "backup": {"intervalSeconds": 1}}, restore={})
     _await_reason(world, "Restored", "ExistingVolumes", "main-authorities")
     effective = cluster_ready(world)["status"]["effective"]["objectStorage"]
     equal(30, effective["backup"]["retentionDays"], "the omitted retention")
@@ -116,7 +115,7 @@ def test_backup_restores_a_topic_once(world):
     equal(
         "", world.kcat("-G", "readers", "-X", "auto.offset.reset=earliest", "-e", "copy")[1], "unread records"
     )
-    tool = Tool(world.log.parent, world.bootstrap)
+    tool = Tool(world.scratch, world.bootstrap)
     contains(tool("topic", "describe", "copy"), "dohle.retention.hold.until.ms", "the settings")
 
     world.ready("Topic", "lost", LONG)
@@ -191,7 +190,7 @@ def test_backup_source_settings_reach_the_plan(other):
         "serviceAccountAnnotations": identity,
         "encryption": {"secretName": "keys", "key": "first"},
     }
-    edit_cluster(other, restore={"from": source, "allowPartial": True})
+    other.edit(restore={"from": source, "allowPartial": True})
     _await_reason(other, "Degraded", "StepFailed", "the Secret store")
     other.write("store.yaml", secret("store", {"ca.crt": "none"}))
     pod = other.until("Pod", "main-restore-plan", bool, "it exists")
@@ -228,16 +227,16 @@ def test_backup_restores_the_cluster(world, other, storage):
         "objectStorage": storage,
         "controllers": {"mode": "Dedicated", "replicas": 1},
     }
-    edit_cluster(other, restore={})
+    other.edit(restore={})
     _await_reason(other, "Restored", "TakeoverNeedsConsent", f"spec.restore.takeOverFrom to {owner}")
     equal([], other.objects("PersistentVolumeClaim"), "the claims before the consent")
     other.base_spec["restore"] = {"takeOverFrom": owner}
-    edit_cluster(other)
+    other.edit()
     for kind, name in (("User", "app"), ("Pod", "main-broker-1")):
         other.until(kind, name, bool, "it exists", LONG)
         other.kill()
         other.start()
-    status = cluster_until(other, lambda c: condition(c)["status"] == "True", "it is ready")["status"][
+    status = other.cluster_until(lambda c: condition(c)["status"] == "True", "it is ready")["status"][
         "restore"
     ]
     check(status["complete"] and status["point"] > 0, f"the Cluster is ready with {status}")
@@ -259,7 +258,7 @@ def test_backup_restores_the_cluster(world, other, storage):
     _await_point(other)
     other.delete("cluster.yaml")
     eventually(lambda: not other.objects("Pod"), "the Pods are deleted", LONG)
-    edit_cluster(other)
+    other.edit()
     _await_reason(other, "Restored", "ExistingVolumes")
     cluster_ready(other)
     other.await_records("orders", [*range(100), "bad", "new"])

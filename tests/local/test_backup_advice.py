@@ -9,8 +9,8 @@ from backup.test_disturbed_restores import MARK, stalled
 from harness.object_stores import Directory
 from harness.scenario import contains, eventually
 from harness.tool import Tool
-from local.edits import start_editable
-from local.world import LONG, condition, topic
+from harness.world import condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -33,9 +33,7 @@ def store(tmp_path_factory):
 def world(module_world, store):
     logs = topic("logs", partitions=1, config={"remote.storage.enable": "true", "local.retention.ms": "1000"})
     storage = {"url": store.url, "backup": {"intervalSeconds": 1}}
-    started = start_editable(
-        module_world, logs, topic("ticks"), brokers=1, config=CONFIG, objectStorage=storage
-    )
+    started = module_world.up(logs, topic("ticks"), brokers=1, config=CONFIG, objectStorage=storage)
     for name in ("logs", "ticks"):
         started.ready("Topic", name, LONG)
     return started
@@ -64,11 +62,9 @@ def test_failing_uploads_are_reported_until_the_bucket_is_writable(world, store)
 
 def test_lost_records_are_reported_until_they_are_given_up(world, store):
     world.produce("logs", range(10))
-    tool = Tool(world.log.parent, world.bootstrap)
+    tool = Tool(world.scratch, world.bootstrap)
     eventually(
-        lambda: (
-            store.objects("chunks/") and not list(world.log.parent.rglob("logs-0/00000000000000000000.log"))
-        ),
+        lambda: store.objects("chunks/") and not list(world.scratch.rglob("logs-0/00000000000000000000.log")),
         "the records are only in the bucket",
         LONG,
     )
@@ -79,9 +75,8 @@ def test_lost_records_are_reported_until_they_are_given_up(world, store):
 
 
 def test_stalled_restore_of_a_topic_continues_when_a_partial_result_is_allowed(world, store):
-    tool = Tool(world.log.parent, world.bootstrap)
-    world.write("marked.yaml", topic("marked", partitions=1))
-    world.ready("Topic", "marked", LONG)
+    tool = Tool(world.scratch, world.bootstrap)
+    world.add_topic("marked", partitions=1)
     world.produce("marked", [MARK])
     eventually(
         lambda: any(str(MARK).encode() in data for data in contents(store).values()), "it is uploaded", LONG

@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from harness.scenario import equal, eventually
-from local.world import condition, topic
+from harness.world import condition, topic
 
 pytestmark = pytest.mark.story
 

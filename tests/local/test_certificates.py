@@ -12,16 +12,15 @@ from harness.broker import free_port
 from harness.certificates import Authority, replace_file
 from harness.rotation import PARTITIONS, TOPIC, USER, Rotation, secure_listener
 from harness.scenario import check, equal, eventually
-from local.clients import CLIENTS
-from local.edits import cluster_until, edit_cluster, start_editable
-from local.world import LONG, SOON, secret, topic
+from harness.world import CLIENTS, secret, topic
+from local.world import LONG, SOON
 
 pytestmark = pytest.mark.story
 
 
 class LocalRotation(Rotation):
     def __init__(self, world):
-        super().__init__(packages.python_venv(CLIENTS / "requirements.txt"), world.log.parent)
+        super().__init__(packages.python_venv(CLIENTS / "requirements.txt"), world.scratch)
         self.world, self.port, self.annotations = world, free_port(), {}
 
     def cluster(self):
@@ -40,7 +39,7 @@ class LocalRotation(Rotation):
         self.annotations.update(annotations)
         self.world.base_spec["certificates"].update(certificates)
         self.world.base_spec.update(spec or {})
-        return edit_cluster(self.world, self.annotations)
+        return self.world.edit(self.annotations)
 
     def check_serving(self, name, brokers=3):
         """Checks that the operator reaches the brokers, and that all of them replicate a client's record."""
@@ -68,9 +67,7 @@ def rotation(module_world):
     rotation = LocalRotation(module_world)
     listeners = [{"name": "internal", "port": module_world.port}, secure_listener(rotation.port, "Internal")]
     module_world.write("user.yaml", USER)
-    start_editable(
-        module_world, topic(TOPIC, partitions=PARTITIONS), brokers=3, listeners=listeners, certificates={}
-    )
+    module_world.up(topic(TOPIC, partitions=PARTITIONS), brokers=3, listeners=listeners, certificates={})
     module_world.ready("User", "shop")
     return rotation
 
@@ -150,7 +147,7 @@ def test_expiry_during_hibernation_is_repaired(rotation):
     rotation.edit({"dohle.dev/replace-clients-ca": "2"}, clusterCa=short, clientsCa=short, renewAtPercent=90)
     rotation.await_message("All certificates are valid")
     rotation.edit({}, {"hibernated": True})
-    cluster_until(world, lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
+    world.cluster_until(lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
     world.stop()
     pem = replace_file(
         rotation.directory / "authorities.pem",
@@ -162,7 +159,7 @@ def test_expiry_during_hibernation_is_repaired(rotation):
     world.base_spec.update(hibernated=False, certificates={})
     world.write("cluster.yaml", world.cluster(**world.base_spec))
     world.start()
-    cluster_until(world, lambda c: c["status"]["phase"] == "Ready", "Ready")
+    world.cluster_until(lambda c: c["status"]["phase"] == "Ready", "Ready")
     rotation.check_serving("awake", 4)
 
 

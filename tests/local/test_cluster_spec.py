@@ -7,10 +7,10 @@ import pytest
 
 from harness.broker import free_port
 from harness.scenario import check, contains, equal, eventually
-from local.clients import BootstrapNode, cluster_state
-from local.world import LONG, condition
+from harness.world import condition
+from local.clients import described_config
+from local.world import LONG
 
-BROKER, TOPIC = 4, 2  # The resource types of DescribeConfigs.
 BROKERS = [0, 1, 2]
 
 MANIFEST = """\
@@ -67,17 +67,6 @@ def _apply(world, **how):
     return world.ready("Cluster", "main", LONG)
 
 
-def _config(world, resource_type, name):
-    """Returns the configuration that a broker reports to a client."""
-    body = {
-        "resources": [{"resourceType": resource_type, "resourceName": name, "configurationKeys": None}],
-        "includeSynonyms": False,
-        "includeDocumentation": False,
-    }
-    result = cluster_state(world).ask(BootstrapNode(world), "DescribeConfigs", 4, body)["results"][0]
-    return {entry["name"]: entry["value"] for entry in result["configs"]}
-
-
 def _identities(world):
     """Returns values that change when a broker restarts or a claim is replaced, resized or drained."""
     claims = {
@@ -109,7 +98,7 @@ def test_spec_unquoted_values_reach_the_brokers(world):
         "the stored values",
     )
     equal(before, _identities(world), "the broker processes and the claims")
-    equal(0.1, float(_config(world, BROKER, "")["log.cleaner.min.cleanable.ratio"]), "the brokers' ratio")
+    equal(0.1, float(described_config(world)["log.cleaner.min.cleanable.ratio"]), "the brokers' ratio")
     code, _, _ = world.kcat("-P", "-t", "missing", "-X", "message.timeout.ms=1000", stdin="x\n", check=False)
     check(
         code != 0 and world.partitions("missing") == 0,
@@ -119,7 +108,7 @@ def test_spec_unquoted_values_reach_the_brokers(world):
     _write_topic(world, "plain", "preallocate: false, min.cleanable.dirty.ratio: 0.2, segment.ms: 6.048e8")
     world.ready("Topic", "plain")
     wanted = {"preallocate": "false", "min.cleanable.dirty.ratio": "0.2", "segment.ms": "604800000"}
-    eventually(lambda: wanted.items() <= _config(world, TOPIC, "plain").items(), f"the topic has {wanted}")
+    eventually(lambda: wanted.items() <= described_config(world, "plain").items(), f"the topic has {wanted}")
 
 
 def test_spec_unknown_keys_are_reported_without_a_restart(world):
@@ -190,7 +179,7 @@ def test_spec_omitted_fields_keep_their_values(world):
     world.ready("Topic", "inheriting")
     wanted = {"retention.ms": str(720 * 3_600_000), "cleanup.policy": "compact"}
     eventually(
-        lambda: wanted.items() <= _config(world, TOPIC, "inheriting").items(),
+        lambda: wanted.items() <= described_config(world, "inheriting").items(),
         f"a new topic inherits {wanted}",
     )
     equal(

@@ -3,7 +3,7 @@
 import pytest
 
 from harness.scenario import check, equal, eventually
-from local.world import topic
+from harness.world import topic
 
 pytestmark = pytest.mark.story
 

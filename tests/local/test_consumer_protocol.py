@@ -8,23 +8,16 @@ import types
 
 import pytest
 
-from harness import packages, wire
+from harness import wire
 from harness.cluster import BOTH, DOHLE, Cluster
-from harness.numbered_producer import NumberedProducer
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
+from harness.world import CLIENTS, topic
 from interop import drivers, transactions
-from local.clients import (
-    CLIENTS,
-    BootstrapNode,
-    await_topic_on_all_brokers,
-    cluster_state,
-    finish_stream,
-    start_stream,
-)
+from local.clients import BootstrapNode, await_topic_on_all_brokers, cluster_state, start_load
 from local.consumed_topic import ConsumedTopic
-from local.world import LONG, topic
+from local.world import LONG
 
 REBALANCES = "dohle_group_coordinator_rebalance_duration_seconds"
 each_protocol = pytest.mark.parametrize("protocol", ["classic", "consumer"])
@@ -46,7 +39,7 @@ def _readers(world, subscription, group, protocol, members, rate, bootstrap=None
     """Runs the members of a group, which leave the group at the end."""
     readers = Child(
         [
-            packages.python_venv(CLIENTS / "requirements.txt"),
+            world.python,
             CLIENTS / "readers.py",
             bootstrap or world.bootstrap,
             subscription,
@@ -54,7 +47,7 @@ def _readers(world, subscription, group, protocol, members, rate, bootstrap=None
             members,
             rate,
         ],
-        world.log.parent / f"{group}.err",
+        world.scratch / f"{group}.err",
         env={**os.environ, "GROUP_PROTOCOL": protocol},
     )
     try:
@@ -168,16 +161,7 @@ def test_autoscaling_counts_a_consumer_group(shared_world):
     _new_topic(
         world, "lagging", 2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}
     )
-    load = NumberedProducer(
-        [packages.command("kcat", "kcat")],
-        world.bootstrap,
-        "lagging",
-        world.log.parent / "lagging.producer.err",
-        "-X",
-        "sticky.partitioning.linger.ms=0",
-        rate=150,
-    )
-    world.cleanup.callback(load.kill)
+    load = start_load(world, "lagging", 150)
     with _readers(world, "lagging", "slow", "consumer", 2, 25):
         note = world.event("lagging", "PartitionsGrown", LONG)
     load.end()
@@ -247,7 +231,7 @@ class TestFeatureUpgrade:
         for name in ("streamed", "transacted", "modern"):
             _new_topic(world, name, 3)
         processes = [world.broker_pid(broker=b) for b in range(3)]
-        stream = start_stream(world, "steady", "streamed", 3)
+        stream = world.start_stream("steady", "streamed", 3)
         modern = world.cleanup.enter_context(contextlib.closing(ConsumedTopic(world, "modern")))
         modern.start("early", protocol="consumer")
         eventually(
@@ -260,7 +244,7 @@ class TestFeatureUpgrade:
             LONG,
         )
 
-        ground = types.SimpleNamespace(directory=world.log.parent, cluster=world)
+        ground = types.SimpleNamespace(directory=world.scratch, cluster=world)
         committed = []
 
         def transact(producer):
@@ -306,6 +290,6 @@ class TestFeatureUpgrade:
         contains(note, "share.version from 0 to 1", "the event")
         contains(note, "streams.version from 0 to 1", "the event")
         contains(note, "transaction.version from 0 to 2", "the event")
-        finish_stream(world, stream, "streamed", 3)
+        world.finish_streams(stream)
         equal([], stream.errors(), "the errors of the classic group and its producer")
         equal(processes, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")

@@ -6,8 +6,9 @@ import pytest
 
 from harness.local_operator import ready
 from harness.scenario import equal, eventually
+from harness.world import topic
 from local.clients import Producer
-from local.world import LONG, topic
+from local.world import LONG
 
 
 @pytest.fixture(scope="module")
@@ -56,8 +57,7 @@ def test_controllers_form_one_cluster(world):
 
 def test_controllers_replace_a_killed_leader(world):
     """The active controller is killed twice. Each time another one takes over, and no record is lost."""
-    world.write("killed.yaml", topic("killed", partitions=3, replicas=3))
-    world.ready("Topic", "killed", LONG)
+    world.add_topic("killed", partitions=3, replicas=3)
     producer = Producer(world, "killed")
     for round_ in range(2):
         active = eventually(lambda: _active(world), "a controller is active", LONG)
@@ -93,22 +93,18 @@ def test_controllers_over_and_back(world):
         "no controller is left",
         LONG,
     )
-    world.write("after-back.yaml", topic("after-back", partitions=2, replicas=3))
-    world.ready("Topic", "after-back", LONG)
+    world.add_topic("after-back", partitions=2, replicas=3)
     world.write("cluster.yaml", world.cluster(brokers=3, **_controllers(3)))
     _votes(world, [1000, 1001, 1002], timeout_s=2 * LONG)
     sent = producer.end()
     world.await_records("over", range(sent))
-    world.write("after-over.yaml", topic("after-over", partitions=2, replicas=3))
-    world.ready("Topic", "after-over", LONG)
+    world.add_topic("after-over", partitions=2, replicas=3)
 
 
 def test_controllers_are_deleted_with_the_cluster(world):
     """Deleting the Cluster deletes its Pods and Services, and with the policy Delete also its claims."""
     world.write("cluster.yaml", world.cluster(deletion="Delete", brokers=3, **_controllers(3)))
-    world.until(
-        "Cluster", "main", lambda c: c["metadata"].get("finalizers"), "the Cluster has a finalizer", LONG
-    )
+    world.cluster_until(lambda c: c["metadata"].get("finalizers"), "the Cluster has a finalizer")
     world.ready("Cluster", "main", LONG)
     for name in ["cluster.yaml"]:
         world.delete(name)

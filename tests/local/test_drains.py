@@ -6,9 +6,10 @@ import pytest
 
 from harness.scenario import contains, equal, eventually
 from harness.tool import Tool
+from harness.world import condition, topic
 from local.clients import cluster_state
 from local.operations import await_scaled, replicas_of, scale
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 

@@ -9,7 +9,8 @@ import pytest
 from harness import packages
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
-from local.world import ROOT, topic
+from harness.world import topic
+from local.world import ROOT
 
 TOPIC = "org.apache.kafka.tools.TopicCommand"
 CONFIG = "kafka.admin.ConfigCommand"
@@ -60,7 +61,7 @@ class Tools:
 
 @pytest.fixture(scope="module")
 def tools(world):
-    with contextlib.closing(Tools(world.bootstrap, world.log.parent / "tools.log")) as started:
+    with contextlib.closing(Tools(world.bootstrap, world.scratch / "tools.log")) as started:
         yield started
 
 

@@ -9,8 +9,9 @@ import pytest
 
 from demo.clients import RECORD, Client
 from harness.scenario import check, equal, eventually
+from harness.world import topic
 from local.estimates import check_prediction, predicted_time, start_prometheus, time_of
-from local.world import LONG, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -44,7 +45,7 @@ def world(module_world):
     for name in ("idle", *SAFE):
         world.produce(name, ["key:" + "unread" * 500], "-K:")
     for name in ("aging", "filling"):
-        world.cleanup.callback(Client.producer(world.bootstrap, name, 36, world.directory.parent).stop)
+        world.cleanup.callback(Client.producer(world.bootstrap, name, 36, world.scratch).stop)
     return world
 
 
@@ -102,9 +103,7 @@ def test_topics_that_delete_nothing_are_not_at_risk(world, prometheus):
 
 
 def test_a_slow_group_catches_up_at_the_predicted_time(world, prometheus):
-    world.cleanup.callback(
-        Client.consumer(world.bootstrap, "slow", "backlog", 100, world.directory.parent).stop
-    )
+    world.cleanup.callback(Client.consumer(world.bootstrap, "slow", "backlog", 100, world.scratch).stop)
     lag = 'dohle_consumergroup:lag_records:sum{consumergroup="slow"}'
     made = time_of(lambda: prometheus.query(f"{lag} < 3000"), "the group has read half of the backlog")
     predicted = predicted_time(

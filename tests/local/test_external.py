@@ -6,15 +6,14 @@ import json
 
 import pytest
 
-from harness import packages
 from harness.broker import Apache, Dohle, free_port
 from harness.cluster import APACHE, BOTH, BROKER, Cluster
 from harness.lag_ledger import Ledger
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from local.clients import CLIENTS
+from harness.world import topic
 from local.consumed_topic import ConsumedTopic
-from local.world import LONG, MEASURED_WITHIN_S, topic
+from local.world import LONG, MEASURED_WITHIN_S
 
 ALONE = {
     "default.replication.factor": "1",
@@ -135,7 +134,7 @@ def _check_growth(world, broker):
         growing.stop("stopped")
         run(
             [
-                packages.python_venv(CLIENTS / "requirements.txt"),
+                world.python,
                 "-c",
                 _ADD_THIRD_PARTITION,
                 broker.bootstrap,
@@ -170,7 +169,7 @@ def test_topics_on_apache_lag(world, apache, rng):
     """The operator publishes the lag on Apache Kafka, also for a group that uses the protocol of KIP-848."""
     world.write("measured.yaml", topic("measured", bootstrapServers=apache.bootstrap, partitions=3))
     world.ready("Topic", "measured", LONG)
-    ledger = Ledger(apache.bootstrap, world.log.parent / "lag-clients.err")
+    ledger = Ledger(apache.bootstrap, world.scratch / "lag-clients.err")
     try:
         ledger.set_partitions("measured", 3)
         ledger.lower_bounds = True

@@ -15,7 +15,8 @@ import pytest
 from harness.broker import free_port
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from local.world import ROOT, SOON, executable, topic
+from harness.world import topic
+from local.world import ROOT, SOON, executable
 
 pytestmark = [pytest.mark.story, pytest.mark.quick]
 

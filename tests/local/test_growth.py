@@ -11,9 +11,8 @@ import signal
 
 import pytest
 
-from harness.numbered_producer import NumberedProducer
 from harness.scenario import check, equal, eventually
-from local.clients import await_topic_on_all_brokers
+from local.clients import await_topic_on_all_brokers, start_load
 from local.consumed_topic import ConsumedTopic
 from local.world import LONG
 
@@ -107,18 +106,7 @@ def test_growth_by_autoscaling_skips_no_record(world):
         created = world.get("Topic", "scaled")["metadata"]["creationTimestamp"]
         scaled.start("scaled")
         scaled.await_positions("scaled", 2)
-        load = NumberedProducer(
-            ["kcat"],
-            world.bootstrap,
-            "scaled",
-            world.log.parent / "scaled.producer.err",
-            "-X",
-            "topic.metadata.refresh.interval.ms=1000",
-            "-X",
-            "sticky.partitioning.linger.ms=0",
-            rate=200,
-            record=lambda number: f"{number} ".ljust(1000, "x"),
-        )
+        load = start_load(world, "scaled", 200, "-X", "topic.metadata.refresh.interval.ms=1000", size=1000)
         try:
             # The load needs 20 partitions, so the topic grows to its maximum.
             scaled.await_partitions(6)

@@ -2,14 +2,13 @@
 
 import contextlib
 
-from harness import packages
-from harness.numbered_producer import NumberedProducer
 from harness.process import Child
 from harness.scenario import contains, equal, eventually
 from harness.tool import Tool
+from harness.world import topic
 from interop.applications import WordCountAndJoin
-from local.clients import BootstrapNode, cluster_state
-from local.world import LONG, topic
+from local.clients import BootstrapNode, cluster_state, start_load
+from local.world import LONG
 
 AUTOSCALING = {"maxPartitions": 4, "targetBytesPerSecondPerPartition": "10k"}
 
@@ -39,14 +38,7 @@ def _join_streams_group(world, source):
 @contextlib.contextmanager
 def _load(world, name):
     """Produces more than the target of AUTOSCALING."""
-    load = NumberedProducer(
-        [packages.command("kcat", "kcat")],
-        world.bootstrap,
-        name,
-        world.log.parent / "producer.err",
-        rate=100,
-        record=lambda number: f"{number}".ljust(1000, "x"),
-    )
+    load = start_load(world, name, 100, size=1000)
     try:
         yield
     finally:

@@ -5,9 +5,9 @@ import signal
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.clients import finish_stream, start_stream
+from harness.world import condition
 from local.operations import await_in_sync, damage_volume, fail_disk, uid_of, volume_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 HEALING = {"replaceAfterSeconds": 10}
 
@@ -22,21 +22,14 @@ def _another(world, kind, name, uid):
 
 
 def _degraded(world, text):
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: text in condition(c, "Degraded").get("message", ""),
-        f"Degraded: {text}",
-        LONG,
-    )
+    world.cluster_until(lambda c: text in condition(c, "Degraded").get("message", ""), f"Degraded: {text}")
 
 
 def test_healing_restarts_a_hung_broker(world):
     """A suspended broker is restarted because its heartbeats stop, before its liveness probe fails."""
-    world.write("hung.yaml", topic("hung", partitions=6, replicas=3))
-    world.ready("Topic", "hung")
+    world.add_topic("hung", partitions=6, replicas=3)
     # With the default timeouts, a client would wait a minute for an unresponsive broker.
-    stream = start_stream(world, "hung", "hung", 6, hasty=True)
+    stream = world.start_stream("hung", "hung", 6, hasty=True)
     before, pid = uid_of(world, "Pod", "main-broker-0"), world.signal_broker(signal.SIGSTOP)
     _another(world, "Pod", "main-broker-0", before)
     eventually(lambda: world.broker_pid() not in (None, pid), "a new broker process runs", LONG)
@@ -45,7 +38,7 @@ def test_healing_restarts_a_hung_broker(world):
         "the quorum has had no heartbeat from broker" in world.event("main", "RestartHungBroker"),
         "the event does not give the reason for the restart",
     )
-    finish_stream(world, stream, "hung", 6)
+    world.finish_streams(stream)
 
 
 def test_healing_keeps_data_that_is_not_understood(world):
@@ -67,9 +60,8 @@ def test_healing_replaces_a_failed_disk_once(world):
     """A broker with a failed disk gets an empty volume and copies its replicas, but only once for the same
     cause.
     """
-    world.write("filled.yaml", topic("filled", partitions=6, replicas=3))
-    world.ready("Topic", "filled")
-    stream = start_stream(world, "filled", "filled", 6)
+    world.add_topic("filled", partitions=6, replicas=3)
+    stream = world.start_stream("filled", "filled", 6)
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
     fail_disk(world, 1)
     _degraded(world, "Broker 1 exited with code 4 after an I/O error")
@@ -77,7 +69,7 @@ def test_healing_replaces_a_failed_disk_once(world):
     await_in_sync(world)
     equal(6, len(list(volume_of(world, 1).glob("log/filled-*"))), "the number of replicas on the new volume")
     check("data-main-1" in world.event("main", "ReplaceClaim"), "the event does not name the claim")
-    finish_stream(world, stream, "filled", 6)
+    world.finish_streams(stream)
 
     claim = uid_of(world, "PersistentVolumeClaim", "data-main-1")
     repair = fail_disk(world, 1)
@@ -102,9 +94,8 @@ def _fence(world, broker=None):
 
 def test_healing_restores_a_corrupt_log(world):
     """A broker restores the corrupt half of a log from the other replicas. It keeps its other logs."""
-    world.write("torn.yaml", topic("torn", partitions=3, replicas=3))
-    world.ready("Topic", "torn")
-    stream = start_stream(world, "torn", "torn", 3, rate=1000)
+    world.add_topic("torn", partitions=3, replicas=3)
+    stream = world.start_stream("torn", "torn", 3, rate=1000)
     logs = [volume_of(world, 1) / f"log/torn-{partition}/00000000000000000000.log" for partition in range(3)]
     eventually(
         lambda: all(log.stat().st_size > 100_000 for log in logs),
@@ -128,7 +119,7 @@ def test_healing_restores_a_corrupt_log(world):
         LONG,
     )
     equal(untouched, logs[1].stat().st_ino, "the inode of another partition's segment")
-    finish_stream(world, stream, "torn", 3)
+    world.finish_streams(stream)
     check(logs[0].stat().st_size > size, "the corrupt log was not fetched again completely")
 
 

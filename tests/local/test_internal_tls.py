@@ -7,8 +7,8 @@ import pytest
 from harness.broker import answers
 from harness.local_operator import ready
 from harness.scenario import check, equal
-from local.clients import finish_stream, start_stream
-from local.world import LONG, condition, topic
+from harness.world import condition, topic
+from local.world import LONG
 
 INTER_BROKER_PORT, CONTROLLER_PORT = 9091, 9093
 STAGES = ["Disabled", "Allowed", "Preferred", "Required"]
@@ -72,7 +72,7 @@ class TestThreeBrokers:
         """A producer and a consumer group lose nothing while internal TLS is enabled and disabled again."""
         world.up(topic("orders", partitions=PARTITIONS), brokers=3, internalTls=False)
         equal("Disabled", world.get("Cluster", "main")["status"]["internalTls"], "the initial stage")
-        stream = start_stream(world, "orders", "orders", PARTITIONS, rate=200)
+        stream = world.start_stream("orders", "orders", PARTITIONS, rate=200)
         equal(STAGES, _change(world, brokers=3, internalTls=True), "the stages on the way up")
         _check_required(world)
         stream.await_progress("with internal TLS", LONG)
@@ -82,7 +82,7 @@ class TestThreeBrokers:
                 answers(CONTROLLER_PORT, pod["status"]["podIP"]),
                 "the controller port does not serve plaintext again",
             )
-        finish_stream(world, stream, "orders", PARTITIONS)
+        world.finish_streams(stream)
 
 
 class TestDedicatedControllers:

@@ -22,7 +22,8 @@ from harness.lag_ledger import Ledger, by_labels, scrape
 from harness.process import Child, Failure
 from harness.prometheus import SCRAPE_INTERVAL_S, Prometheus, Target
 from harness.scenario import check, equal, eventually
-from local.world import LONG, MEASURED_WITHIN_S, SOON, executable, topic
+from harness.world import topic
+from local.world import LONG, MEASURED_WITHIN_S, SOON, executable
 
 ROUNDS = int(os.environ.get("DOHLE_LAG_ROUNDS", "1"))
 GROUPS = ["billing", "search", "audit", "archive"]
@@ -90,12 +91,12 @@ class Run:
         ]
         targets = [Target(page, {"namespace": "default", "dohle_cluster": "main"}) for page in self.pages]
         self.prometheus = Prometheus(
-            world.log.parent / "prometheus",
+            world.scratch / "prometheus",
             [*targets, Target(self.operator, honor_labels=True)],
             [packages.ROOT / "dashboards/rules/recording.yaml"],
         ).start()
         self.write_topics()
-        self.ledger = Ledger(world.bootstrap, world.log.parent / "clients.err")
+        self.ledger = Ledger(world.bootstrap, world.scratch / "clients.err")
         self.ledger.call("create_topic", "plain", 3)
         for name, partitions in (("orders", self.partitions), ("guest", 2), ("plain", 3)):
             self.ledger.set_partitions(name, partitions)
@@ -518,7 +519,7 @@ def test_lag_without_operator_is_complete(world, rng):
     # The hung broker must stay the leader until the coordinator has been scraped.
     overrides = {"broker.session.timeout.ms": "10000"}
     with Cluster(
-        world.log.parent / "brokers", {i: (DOHLE, BOTH) for i in range(3)}, overrides=overrides
+        world.scratch / "brokers", {i: (DOHLE, BOTH) for i in range(3)}, overrides=overrides
     ) as cluster:
         cluster.start()
         pages = {
@@ -528,7 +529,7 @@ def test_lag_without_operator_is_complete(world, rng):
             )[-1]
             for node in cluster.brokers()
         }
-        ledger = Ledger(cluster.bootstrap, world.log.parent / "clients.err")
+        ledger = Ledger(cluster.bootstrap, world.scratch / "clients.err")
         try:
             ledger.call("create_topic", "plain", 6)
             ledger.set_partitions("plain", 6)

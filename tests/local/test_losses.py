@@ -4,17 +4,15 @@ import shutil
 
 from harness.scenario import contains, equal, eventually
 from harness.tool import Tool
+from harness.world import condition, topic
 from local.operations import uid_of, volume_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 
 def _await_phase(world, phase, degraded):
-    return world.until(
-        "Cluster",
-        "main",
+    return world.cluster_until(
         lambda c: (c["status"]["phase"], condition(c, "Degraded").get("reason")) == (phase, degraded),
         f"the phase is {phase}, and Degraded has the reason {degraded}",
-        LONG,
     )
 
 

@@ -2,7 +2,7 @@
 
 from harness.scenario import check, contains, eventually
 from harness.tool import DOHLE, Tool
-from local.world import topic
+from harness.world import topic
 
 USER = {
     "apiVersion": "dohle.dev/v1alpha1",

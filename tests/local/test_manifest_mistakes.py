@@ -8,11 +8,10 @@ import json
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.clients import BootstrapNode, cluster_state
+from harness.world import condition, topic
+from local.clients import described_config
 from local.operations import uid_of
-from local.world import LONG, condition, topic
-
-TOPIC_RESOURCE = 2  # The resource type of DescribeConfigs.
+from local.world import LONG
 
 MANIFEST = """\
 apiVersion: dohle.dev/v1alpha1
@@ -68,16 +67,6 @@ def _identities(world):
         ("Pod", "main-broker-0"),
     ]
     return [uid_of(world, kind, name) for kind, name in things], world.broker_pid()
-
-
-def _topic_config(world, name):
-    body = {
-        "resources": [{"resourceType": TOPIC_RESOURCE, "resourceName": name, "configurationKeys": None}],
-        "includeSynonyms": False,
-        "includeDocumentation": False,
-    }
-    result = cluster_state(world).ask(BootstrapNode(world), "DescribeConfigs", 4, body)["results"][0]
-    return {entry["name"]: entry["value"] for entry in result["configs"]}
 
 
 @pytest.mark.parametrize(
@@ -146,7 +135,7 @@ items:
     for name in ("first", "second", "third"):
         world.ready("Topic", name)
     wanted = {"retention.ms": "604800000", "segment.ms": "3600000"}
-    eventually(lambda: wanted.items() <= _topic_config(world, "second").items(), f"the topic has {wanted}")
+    eventually(lambda: wanted.items() <= described_config(world, "second").items(), f"the topic has {wanted}")
 
 
 def test_topic_key_in_cluster_config_is_explained(world):

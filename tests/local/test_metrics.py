@@ -7,7 +7,8 @@ import pytest
 from harness.process import PATIENCE
 from harness.prometheus import check_metrics
 from harness.scenario import check, equal, eventually
-from local.world import LONG, topic
+from harness.world import topic
+from local.world import LONG
 
 WRITTEN, READ = 1000, 400
 
@@ -102,10 +103,7 @@ def test_metrics_throughput_matches_the_producer(world):
         "the Topic's status shows its size",
         LONG,
     )
-    world.until(
-        "Cluster",
-        "main",
+    world.cluster_until(
         lambda c: c["status"]["brokers"][0].get("bytes", 0) > 100_000,
         "the Cluster's status shows the size of the broker's replicas",
-        LONG,
     )

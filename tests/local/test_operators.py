@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from harness.scenario import contains, equal, eventually
-from local.world import topic
+from harness.world import topic
 
 pytestmark = pytest.mark.story
 

@@ -9,7 +9,8 @@ import urllib.request
 from demo.processes import http_get
 from harness.broker import free_port
 from harness.scenario import check, equal, eventually
-from local.world import LONG, topic
+from harness.world import topic
+from local.world import LONG
 
 ADDRESS = r"(http://[\d.:]+)/#(\w+)"
 

@@ -7,7 +7,8 @@ import re
 from harness.broker import free_port
 from harness.guide_yaml import guide_yaml
 from harness.scenario import contains, equal
-from local.world import LONG, condition, topic
+from harness.world import condition, topic
+from local.world import LONG
 
 
 def test_platform_fields_ignored(world):

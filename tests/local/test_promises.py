@@ -4,16 +4,16 @@ tests/crd_coverage/fields.txt maps every field to its scenarios.
 """
 
 import collections
-import json
 import time
 
 import pytest
 
 from harness.scenario import equal, eventually
+from harness.world import condition, topic
 from local.clients import BootstrapNode, cluster_state
-from local.edits import check_time, cluster_ready, cluster_until, edit_cluster, start_editable
+from local.edits import check_time, cluster_ready
 from local.operations import await_in_sync, replicas_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 BROKERS = [0, 1, 2]
 
@@ -22,13 +22,11 @@ pytestmark = pytest.mark.story
 
 @pytest.fixture(scope="module")
 def world(module_world):
-    return start_editable(
-        module_world, topic("named", topicName="Moved_Data", partitions=8, replicas=3), brokers=3
-    )
+    return module_world.up(topic("named", topicName="Moved_Data", partitions=8, replicas=3), brokers=3)
 
 
 def _partitions(world):
-    return [p for t in json.loads(world.kcat("-L", "-J")[1])["topics"] for p in t["partitions"]]
+    return [p for t in world.metadata()["topics"] for p in t["partitions"]]
 
 
 def test_promises_status_agrees_with_the_cluster(world):
@@ -117,9 +115,8 @@ def test_promises_status_of_a_stopped_broker(world):
     world.ready("Topic", "single")
     broker = eventually(lambda: world.places("single"), "a client sees the topic")[0]["leader"]
     stopped = time.time()
-    edit_cluster(world, {"dohle.dev/fence": str(broker)})
-    cluster = cluster_until(
-        world,
+    world.edit({"dohle.dev/fence": str(broker)})
+    cluster = world.cluster_until(
         lambda c: (
             c["status"].get("offlinePartitions") == 1
             and c["status"].get("underReplicatedPartitions", 0) >= 8
@@ -134,7 +131,7 @@ def test_promises_status_of_a_stopped_broker(world):
         "the ready brokers",
     )
     check_time(condition(cluster)["lastTransitionTime"], stopped, "the last transition of Ready")
-    edit_cluster(world)
+    world.edit()
     await_in_sync(world)
     world.delete("single.yaml")
     world.gone("Topic", "single")

@@ -6,15 +6,14 @@ import time
 import pytest
 
 from harness.scenario import contains, equal
-from local.edits import check_time, cluster_until, edit_cluster, start_editable
-from local.world import topic
+from harness.world import topic
+from local.edits import check_time
 
 
 @pytest.fixture(scope="module")
 def world(module_world):
     # Even an idle broker uses more than 1 % of this CPU request.
-    return start_editable(
-        module_world,
+    return module_world.up(
         topic("filling"),
         brokers=1,
         resources={"requests": {"cpu": "1m"}},
@@ -28,8 +27,7 @@ def world(module_world):
 
 
 def test_promises_controller_status_is_reported(world):
-    status = cluster_until(
-        world,
+    status = world.cluster_until(
         lambda c: c["status"]["controllers"][0].get("version") and c["status"]["brokers"][0].get("version"),
         "the versions are known",
     )["status"]
@@ -59,10 +57,8 @@ def test_promises_controller_status_is_reported(world):
 
 
 def _scaling_status(world, reason):
-    return cluster_until(
-        world,
-        lambda c: c["status"].get("autoscaling", {}).get("reason") == reason,
-        f"autoscaling reports {reason}",
+    return world.cluster_until(
+        lambda c: c["status"].get("autoscaling", {}).get("reason") == reason, f"autoscaling reports {reason}"
     )["status"]["autoscaling"]
 
 
@@ -74,7 +70,7 @@ def test_promises_autoscaling_dry_run(world):
     world.produce("filling", ["x" * 100_000] * 50)  # These 4.8 MiB fill 30 % of the volume.
     started = time.time()
     dry_run = {"maxBrokers": 2, "dryRun": True}
-    edit_cluster(world, autoscaling={**dry_run, "targetDiskPercent": 1, "scaleOutStabilizationSeconds": 3600})
+    world.edit(autoscaling={**dry_run, "targetDiskPercent": 1, "scaleOutStabilizationSeconds": 3600})
     equal(
         1,
         _scaling_status(world, "Stabilizing")["desired"],
@@ -84,7 +80,7 @@ def test_promises_autoscaling_dry_run(world):
         ("Disk", {"targetDiskPercent": 1}, "disk usage"),
         ("Cpu", {"targetCpuPercent": 1}, "CPU"),
     ):
-        edit_cluster(world, autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
+        world.edit(autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
         status = _scaling_status(world, reason)
         equal(
             (2, None),

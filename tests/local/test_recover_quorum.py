@@ -4,8 +4,9 @@ import os
 import signal
 
 from harness.scenario import contains, equal, eventually
+from harness.world import condition, topic
 from local.operations import await_in_sync, delete_with_claims, volume_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 ORDERS = [f"order-{number:03}" for number in range(100)]
 
@@ -28,23 +29,15 @@ def _start(world, **spec):
 
 def _recovery(world, field):
     """Waits until status.quorumRecovery has `field`, and returns that status."""
-    cluster = world.until(
-        "Cluster",
-        "main",
-        lambda c: c["status"].get("quorumRecovery", {}).get(field),
-        f"the recovery has a {field}",
-        LONG,
+    cluster = world.cluster_until(
+        lambda c: c["status"].get("quorumRecovery", {}).get(field), f"the recovery has a {field}"
     )
     return cluster["status"]["quorumRecovery"]
 
 
 def _approve(world, **spec):
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: condition(c, "Degraded").get("reason") == "QuorumLost",
-        "the quorum is reported as lost",
-        LONG,
+    world.cluster_until(
+        lambda c: condition(c, "Degraded").get("reason") == "QuorumLost", "the quorum is reported as lost"
     )
     proposal = _recovery(world, "plan")
     equal("Proposed", proposal["phase"], "the phase")
@@ -57,12 +50,8 @@ def _approve(world, **spec):
 
 
 def _await_recovered(world, voters):
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: c["status"].get("quorumRecovery") == {"generation": 1},
-        "the recovery has finished",
-        LONG,
+    world.cluster_until(
+        lambda c: c["status"].get("quorumRecovery") == {"generation": 1}, "the recovery has finished"
     )
 
     def voting():

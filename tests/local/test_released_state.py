@@ -19,7 +19,8 @@ from harness import network
 from harness.process import Failure
 from harness.scenario import check, contains, equal, eventually
 from harness.users import acl, user
-from local.world import LONG, ROOT, SOON, World, topic
+from harness.world import topic
+from local.world import LONG, ROOT, SOON, LocalWorld
 
 RELEASED = pathlib.Path(__file__).with_name("released")
 RECORDED_VERSION = os.environ.get("DOHLE_RECORD_RELEASE")
@@ -144,9 +145,9 @@ def world(tmp_path, version):
         pytest.skip(str(error))
     with network.private_namespaces():
         if RECORDED_VERSION:
-            with contextlib.closing(World(tmp_path / "recorded")) as recorded:
+            with contextlib.closing(LocalWorld(tmp_path / "recorded")) as recorded:
                 _record(recorded, version)
-        with contextlib.closing(World(tmp_path)) as created:
+        with contextlib.closing(LocalWorld(tmp_path)) as created:
             with tarfile.open(RELEASED / f"{version}.tar.xz") as archive:
                 archive.extractall(created.directory)
             yield created

@@ -7,9 +7,10 @@ import pytest
 
 from harness.scenario import contains, equal, eventually
 from harness.users import user
+from harness.world import condition, topic
 from local.operations import await_scaled, uid_of
 from local.test_users import LocalSite
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 RECORDS = range(100)
 
@@ -153,16 +154,10 @@ def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
         site.await_result("refused", logins[name], "produce", "public")
     contains(world.event("main", "UsersSuspended"), "goes", "the event")
 
-    def await_degraded(reason):
-        found = world.until(
-            "Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == reason, reason, LONG
-        )
-        return condition(found, "Degraded")["message"]
-
-    contains(await_degraded("UsersSuspended"), "create it and delete it again", "the advice")
+    contains(world.degraded("UsersSuspended"), "create it and delete it again", "the advice")
     site.apply(user("goes", "tls"))
     site.ready("goes")
     site.delete("goes")
-    await_degraded("Healthy")
+    world.degraded("Healthy")
     world.delete("cluster.yaml")
     world.gone("Secret", "main-authorities")

@@ -4,16 +4,17 @@ import contextlib
 
 from harness.object_stores import Directory
 from harness.scenario import equal
+from harness.world import topic
 from local.edits import cluster_ready
 from local.operations import delete_with_claims, uid_of
 from local.test_backup import CONFIG, _await_point, _await_reason
-from local.world import World, topic
+from local.world import LocalWorld
 
 
 def test_a_restore_continues_after_its_claims_are_deleted(tmp_path):
     store = Directory(tmp_path / "store")
     storage = {"url": store.url, "backup": {"intervalSeconds": 1}}
-    with contextlib.closing(World(tmp_path / "lost")) as lost:
+    with contextlib.closing(LocalWorld(tmp_path / "lost")) as lost:
         lost.up(topic("orders", partitions=1), topic("ticks"), config=CONFIG, objectStorage=storage)
         lost.produce("orders", ["intact"])
         _await_point(lost)
@@ -23,7 +24,7 @@ def test_a_restore_continues_after_its_claims_are_deleted(tmp_path):
     for path, content in packs.items():
         path.write_bytes(content.replace(b"intact", b"broken"))
 
-    with contextlib.closing(World(tmp_path / "new")) as new:
+    with contextlib.closing(LocalWorld(tmp_path / "new")) as new:
         new.write("cluster.yaml", new.cluster(config=CONFIG, restore={"from": {"url": store.url}}))
         stalled = _await_reason(new.start(), "Restored", "RestoreFailed", "keep trying")
         claim = uid_of(new, "PersistentVolumeClaim", "data-main-0")

@@ -7,9 +7,10 @@ import pytest
 
 from harness.local_operator import ready_generation
 from harness.scenario import check, equal, eventually
-from local.clients import BootstrapNode, cluster_state, finish_stream, start_stream
+from harness.world import condition
+from local.clients import BootstrapNode, cluster_state, described_config
 from local.operations import await_in_sync
-from local.world import LONG, condition
+from local.world import LONG
 
 BROKERS = range(6)
 # Each partition has one replica in each of the pairs (0, 3), (1, 4) and (2, 5). The two brokers of a pair
@@ -45,7 +46,7 @@ def _roll(world, name, requests, **roll):
     """
     before = _pids(world)
     generation = world.get("Cluster", "main")["metadata"]["generation"]
-    stream = start_stream(world, name, name, PARTITIONS, rate=400)
+    stream = world.start_stream(name, name, PARTITIONS, rate=400)
     away = []
     world.write("cluster.yaml", world.cluster(brokers=6, config={"queued.max.requests": requests}, roll=roll))
 
@@ -54,13 +55,13 @@ def _roll(world, name, requests, **roll):
         away.append(6 - sum(1 for p in pods if condition(p).get("status") == "True"))
         return ready_generation(cluster) > generation
 
-    world.until("Cluster", "main", rolled, "the Cluster is Ready with the new configuration", LONG)
+    world.cluster_until(rolled, "the Cluster is Ready with the new configuration")
     after = _pids(world)
     check(
         not set(before) & set(after) and None not in after,
         f"not all brokers were restarted: the process ids were {before} and are now {after}",
     )
-    finish_stream(world, stream, name, PARTITIONS)
+    world.finish_streams(stream)
     await_in_sync(world)
     return max(away)
 
@@ -71,17 +72,6 @@ def test_rolls_live_config_needs_no_restart(world):
     """
     before = _pids(world)
     door, state = BootstrapNode(world), cluster_state(world)
-
-    def defaults():
-        body = {
-            "resources": [{"resourceType": 4, "resourceName": "", "configurationKeys": None}],
-            "includeSynonyms": False,
-            "includeDocumentation": False,
-        }
-        return {
-            c["name"]: c["value"]
-            for c in state.ask(door, "DescribeConfigs", 4, body)["results"][0]["configs"]
-        }
 
     theirs = {
         "resources": [
@@ -99,13 +89,15 @@ def test_rolls_live_config_needs_no_restart(world):
         "the error code of IncrementalAlterConfigs",
     )
     world.write("cluster.yaml", world.cluster(brokers=6, config={"log.retention.ms": "7200000"}))
-    eventually(lambda: defaults().get("log.retention.ms") == "7200000", "log.retention.ms is set", LONG)
+    eventually(
+        lambda: described_config(world).get("log.retention.ms") == "7200000", "log.retention.ms is set", LONG
+    )
     world.ready("Cluster", "main", LONG)
     equal(before, _pids(world), "the process ids of the brokers")
     world.write("cluster.yaml", world.cluster(brokers=6))
-    eventually(lambda: "log.retention.ms" not in defaults(), "log.retention.ms is removed", LONG)
+    eventually(lambda: "log.retention.ms" not in described_config(world), "log.retention.ms is removed", LONG)
     world.ready("Cluster", "main", LONG)
-    equal("2", defaults().get("log.cleaner.threads"), "the setting of another administrator")
+    equal("2", described_config(world).get("log.cleaner.threads"), "the setting of another administrator")
     equal(before, _pids(world), "the process ids of the brokers")
 
 

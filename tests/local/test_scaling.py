@@ -8,9 +8,10 @@ import re
 import pytest
 
 from harness.scenario import check, eventually
-from local.clients import await_topic_on_all_brokers, finish_stream, start_stream
+from harness.world import condition, topic
+from local.clients import await_topic_on_all_brokers
 from local.operations import await_scaled, replicas_of, scale
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -27,10 +28,10 @@ def test_scaling_one_to_three(world):
     Ready implies that the quorum has grown as well.
     """
     await_topic_on_all_brokers(world, "early", 2)
-    stream = start_stream(world, "growing", "early", 2)
+    stream = world.start_stream("growing", "early", 2)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    finish_stream(world, stream, "early", 2)
+    world.finish_streams(stream)
 
 
 @pytest.mark.quick
@@ -40,7 +41,7 @@ def test_scaling_replicas_change(world):
     world.write("copied.yaml", topic("copied", partitions=4, replicas=1))
     world.ready("Topic", "copied", LONG)
     await_topic_on_all_brokers(world, "copied", 4)
-    stream = start_stream(world, "copying", "copied", 4)
+    stream = world.start_stream("copying", "copied", 4)
     for replicas in (3, 2):
         world.write("copied.yaml", topic("copied", partitions=4, replicas=replicas))
         world.until(
@@ -65,23 +66,21 @@ def test_scaling_replicas_change(world):
     # then.
     eventually(lambda: not _throttles(world), "the throttle is removed after the last reassignment", 15)
     scale(world, 3)
-    finish_stream(world, stream, "copied", 4)
+    world.finish_streams(stream)
 
 
 @pytest.mark.quick
 def test_scaling_three_to_five_to_three(world):
     """Two brokers are added and removed again. Their replicas move away first, and clients see no error."""
-    world.write("moved.yaml", topic("moved", partitions=6, replicas=3))
-    world.ready("Topic", "moved", LONG)
+    world.add_topic("moved", partitions=6, replicas=3)
     await_topic_on_all_brokers(world, "moved", 6)
-    stream = start_stream(world, "moving", "moved", 6)
+    stream = world.start_stream("moving", "moved", 6)
     eventually(lambda: not _throttles(world), "the throttle of the previous step is removed", LONG)
     since = len(world.operator.lines)
     scale(world, 5)
     await_scaled(world, [0, 1, 2, 3, 4])
     _throttled(world, since)
-    world.write("spread.yaml", topic("spread", partitions=10, replicas=3))
-    world.ready("Topic", "spread", LONG)
+    world.add_topic("spread", partitions=10, replicas=3)
     eventually(
         lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p),
         "the new brokers have replicas of a new topic",
@@ -100,7 +99,7 @@ def test_scaling_three_to_five_to_three(world):
             lambda c: c["metadata"]["annotations"].get("dohle.dev/removal") == "done",
             f"the removal of broker {broker} is done",
         )
-    finish_stream(world, stream, "moved", 6)
+    world.finish_streams(stream)
 
 
 def _throttles(world):

@@ -14,8 +14,8 @@ from harness.broker import answers, free_port
 from harness.certificates import Authority, client_context
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from local.clients import CLIENTS, finish_stream, start_stream
-from local.world import LONG, condition, secret, topic
+from harness.world import condition, secret, topic
+from local.world import LONG
 
 NODE = "CN=node,OU=main,OU=default,O=dohle.dev"
 PLAIN_JAAS = (
@@ -37,7 +37,7 @@ pytestmark = pytest.mark.story
 @pytest.fixture(scope="module")
 def setup(module_world):
     world = module_world.up(topic("orders", partitions=3), brokers=3, internalTls=False)
-    directory = world.log.parent
+    directory = world.scratch
     site, clients = Authority(directory / "site"), Authority(directory / "clients", "Clients CA")
     with contextlib.closing(
         oauth.Provider([oauth.Key(directory, "key")], site.issue("provider"))
@@ -161,10 +161,10 @@ def test_missing_secret_stops_no_broker(setup):
 
 def test_anonymous_clients_survive_as_super_users(setup):
     world = setup.world
-    stream = start_stream(world, "orders", "orders", 3)
+    stream = world.start_stream("orders", "orders", 3)
     world.write("logins.yaml", secret("logins", {"admin": b"admin-password", "guest": b"guest-password"}))
     world.ready("Cluster", "main", 3 * LONG)
-    finish_stream(world, stream, "orders", 3)
+    world.finish_streams(stream)
 
 
 def test_no_plaintext_listener_remains(setup):
@@ -178,8 +178,7 @@ def test_no_plaintext_listener_remains(setup):
         "the protocols",
     )
     check(not answers(world.port), "the listener internal still serves plaintext")
-    world.write("later.yaml", topic("later", partitions=2))
-    world.ready("Topic", "later")
+    world.add_topic("later", partitions=2)
     check(
         "admin-password" not in json.dumps(world.objects("Pod") + world.objects("ConfigMap")),
         "a Pod or ConfigMap contains a password",
@@ -248,7 +247,7 @@ def test_tokens_decide_the_access(setup):
     def sees_orders(subject, **claims):
         token = setup.provider.keys[0].sign(oauth.claims("unused", account=subject, **claims))
         code, out, _ = run(
-            [packages.python_venv(CLIENTS / "requirements.txt"), "-c", LIST_WITH_TOKEN, properties, token],
+            [setup.world.python, "-c", LIST_WITH_TOKEN, properties, token],
             check=False,
         )
         return "orders" in out.split() if code == 0 else None

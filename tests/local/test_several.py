@@ -8,9 +8,10 @@ import pytest
 
 from harness.local_operator import ready_generation
 from harness.scenario import check, equal, eventually
+from harness.world import condition, topic
 from local.clients import Producer
 from local.operations import await_in_sync, container_status
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -59,8 +60,7 @@ def test_several_form_one_cluster(world):
 @pytest.mark.quick
 def test_several_brokers_survive_a_kill(world):
     """Each broker is killed in turn. The others keep serving, the broker returns, and no record is lost."""
-    world.write("killed.yaml", topic("killed", partitions=3, replicas=3))
-    world.ready("Topic", "killed")
+    world.add_topic("killed", partitions=3, replicas=3)
     producer = Producer(world, "killed")
     for broker in range(3):
         before = container_status(world, broker)["restartCount"]
@@ -81,8 +81,7 @@ def test_several_brokers_survive_a_kill(world):
 @pytest.mark.quick
 def test_several_rolling_restart_causes_no_error(world):
     """A change of the configuration restarts the brokers one at a time, and the producer sees no error."""
-    world.write("rolled.yaml", topic("rolled", partitions=6, replicas=3))
-    world.ready("Topic", "rolled")
+    world.add_topic("rolled", partitions=6, replicas=3)
     before = [world.broker_pid(broker=b) for b in range(3)]
     producer = Producer(world, "rolled")
     seen = []
@@ -99,7 +98,7 @@ def test_several_rolling_restart_causes_no_error(world):
         )
         return ready_generation(cluster) == 2
 
-    world.until("Cluster", "main", rolled, "the Cluster is Ready with the new configuration", LONG)
+    world.cluster_until(rolled, "the Cluster is Ready with the new configuration")
     sent = producer.end()
     after = [world.broker_pid(broker=b) for b in range(3)]
     check(

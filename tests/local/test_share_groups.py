@@ -5,8 +5,9 @@ import contextlib
 from harness.cluster import APACHE, BOTH, Cluster
 from harness.scenario import check, contains, equal, eventually
 from harness.share_consumer import RELEASE, ShareConsumer
+from harness.world import topic
 from local.clients import await_topic_on_all_brokers
-from local.world import LONG, topic
+from local.world import LONG
 
 
 def _await_status(world, name, members, field, /, **expected):

@@ -11,7 +11,8 @@ from harness import packages, tool
 from harness.broker import free_port
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from local.world import LONG, MEASURED_WITHIN_S, SOON, executable, secret, topic
+from harness.world import secret, topic
+from local.world import LONG, MEASURED_WITHIN_S, SOON, executable
 
 ANNOTATION = "dohle.dev/bootstrap-servers"
 

@@ -5,8 +5,9 @@ import pytest
 from harness.object_stores import Directory
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
-from local.clients import await_topic_on_all_brokers, finish_stream, start_stream
-from local.edits import cluster_ready, cluster_until, edit_cluster, start_editable
+from harness.world import condition, topic
+from local.clients import await_topic_on_all_brokers
+from local.edits import cluster_ready
 from local.operations import await_in_sync, await_scaled, fail_disk, replicas_of, uid_of, volume_of
 from local.tiering import (
     CONFIG,
@@ -18,7 +19,7 @@ from local.tiering import (
     fill,
     pod_uids,
 )
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -33,9 +34,7 @@ def store(tmp_path_factory):
 @pytest.fixture(scope="module")
 def world(module_world):
     topics = [topic(name, partitions=PARTITIONS, replicas=3) for name in ("orders", "live")]
-    return start_editable(
-        module_world, *topics, brokers=3, config=CONFIG, healing={"replaceAfterSeconds": 10}
-    )
+    return module_world.up(*topics, brokers=3, config=CONFIG, healing={"replaceAfterSeconds": 10})
 
 
 def _check_only_tails(world, broker):
@@ -49,15 +48,15 @@ def _check_only_tails(world, broker):
 def test_tiering_is_enabled_on_a_running_cluster(world, store):
     fill(world, "orders", PARTITIONS, RECORDS[:-100])
     await_topic_on_all_brokers(world, "live", PARTITIONS)
-    stream = start_stream(world, "enabling", "live", PARTITIONS)
+    stream = world.start_stream("enabling", "live", PARTITIONS)
     world.base_spec["objectStorage"] = {"url": store.url, "tierByDefault": True}
-    edit_cluster(world)
+    world.edit()
     cluster_ready(world)
     await_store(world, "ObjectStorageAvailable")
     world.until("Topic", "orders", lambda t: "remoteBytes" in t["status"], "the topic is tiered", LONG)
     fill(world, "orders", PARTITIONS, RECORDS[-100:])  # The next write closes the large segments.
     equal("Ready", condition(await_uploaded(world, "orders"))["reason"], "the reason of the Topic")
-    finish_stream(world, stream, "live", PARTITIONS)
+    world.finish_streams(stream)
 
     def agrees(cluster):
         status = cluster["status"]["objectStorage"]
@@ -66,7 +65,7 @@ def test_tiering_is_enabled_on_a_running_cluster(world, store):
 
     equal(
         store.url,
-        cluster_until(world, agrees, "the sizes agree")["status"]["objectStorage"]["url"],
+        world.cluster_until(agrees, "the sizes agree")["status"]["objectStorage"]["url"],
         "the URL",
     )
 
@@ -77,16 +76,16 @@ def test_tiering_scales_without_copying_uploaded_records(world):
     check(local > TOTAL_BYTES, f"broker 0 has only {local} bytes")
     world.write("moving.yaml", topic("moving", partitions=2, replicas=3))
     await_topic_on_all_brokers(world, "moving", 2)
-    stream = start_stream(world, "scaling", "moving", 2)
-    edit_cluster(world, brokers=4)
+    stream = world.start_stream("scaling", "moving", 2)
+    world.edit(brokers=4)
     await_scaled(world, [0, 1, 2, 3])
     eventually(lambda: list(volume_of(world, 3).glob("log/[!_]*/*.log")), "broker 3 gets replicas", LONG)
     # The drain gives the new broker a replica of every partition, whatever the balancer has chosen.
-    edit_cluster(world, {"dohle.dev/remove-brokers": "2"})
+    world.edit({"dohle.dev/remove-brokers": "2"})
     await_scaled(world, [0, 1, 3])
     eventually(lambda: replicas_of(world, "orders") == [[0, 1, 3]] * PARTITIONS, "the replicas move", LONG)
     _check_only_tails(world, 3)
-    finish_stream(world, stream, "moving", 2)
+    world.finish_streams(stream)
     world.await_records("orders", RECORDS)
 
 
@@ -110,10 +109,10 @@ def test_tiering_needs_a_takeover_after_a_deletion(world, store):
     storage = world.base_spec.pop("objectStorage")
     world.delete("cluster.yaml")
     eventually(lambda: not world.objects("Pod"), "the Pods are gone", LONG)
-    edit_cluster(world)
+    world.edit()
     contains(await_store(world, "ObjectStorageRequired"), "Set spec.objectStorage", "the condition")
-    edit_cluster(world, objectStorage=storage)
-    cluster_until(world, lambda c: "Delete these Pods" in condition(c, "Degraded")["message"], "it advises")
+    world.edit(objectStorage=storage)
+    world.cluster_until(lambda c: "Delete these Pods" in condition(c, "Degraded")["message"], "it advises")
     for pod in world.objects("Pod"):
         name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
         world.command("delete", "pod", name)
@@ -125,7 +124,7 @@ def test_tiering_needs_a_takeover_after_a_deletion(world, store):
             LONG,
         )
     contains(await_store(world, "ArchiveOwnedByAnotherCluster"), f"takeOverFrom to {owner}", "the condition")
-    edit_cluster(world, objectStorage={**storage, "takeOverFrom": owner})
+    world.edit(objectStorage={**storage, "takeOverFrom": owner})
     cluster_ready(world)
     await_store(world, "ObjectStorageAvailable")
     world.await_records("orders", RECORDS)
@@ -134,16 +133,16 @@ def test_tiering_needs_a_takeover_after_a_deletion(world, store):
 
 def test_tiering_is_removed_only_after_a_recall(world, tmp_path):
     before = pod_uids(world)
-    edit_cluster(world)
+    world.edit()
     contains(await_store(world, "ObjectStorageInUse"), " topic recall`", "the condition")
     tool = Tool(tmp_path, world.bootstrap)
     tool("topic", "recall", "orders", "moving", "--yes")
-    cluster_until(
-        world, lambda c: "Topic live is tiered" in condition(c, "Degraded")["message"], "one topic is left"
+    world.cluster_until(
+        lambda c: "Topic live is tiered" in condition(c, "Degraded")["message"], "one topic is left"
     )
     equal(before, pod_uids(world), "the Pods")
     tool("topic", "recall", "live", "--yes")
-    cluster_until(world, lambda c: not condition(c, "ObjectStorageReady"), "the condition is removed")
+    world.cluster_until(lambda c: not condition(c, "ObjectStorageReady"), "the condition is removed")
     check("objectStorage" not in cluster_ready(world)["status"]["effective"], "the field is still in effect")
     equal(set(), before & pod_uids(world), "the Pods that were not restarted")
     world.await_records("orders", RECORDS)

@@ -7,10 +7,11 @@ import signal
 from harness.broker import free_port
 from harness.object_stores import Directory, Minio
 from harness.scenario import check, contains, equal, eventually
-from local.edits import cluster_ready, edit_cluster, planned_step, start_editable
+from harness.world import secret, topic
+from local.edits import cluster_ready, planned_step
 from local.operations import container_status, volume_of
 from local.tiering import CONFIG, RECORDS, await_store, await_uploaded, fill, pod_uids
-from local.world import LONG, secret, topic
+from local.world import LONG
 
 DEDICATED = {"mode": "Dedicated", "replicas": 1}
 
@@ -20,7 +21,7 @@ class TestWrongCredentials:
         store = world.cleanup.enter_context(Minio(tmp_path / "store"))
         storage = {"url": store.url, "endpoint": store.endpoint, "credentialsSecretName": "keys"}
         orders = topic("orders", config={"remote.storage.enable": "true"})
-        start_editable(world, orders, config=CONFIG, controllers=DEDICATED, objectStorage=storage)
+        world.up(orders, config=CONFIG, controllers=DEDICATED, objectStorage=storage)
         pods = pod_uids(world)
         contains(
             world.event("main", "ObjectStorageSecretUnusable"), "Secret keys does not exist", "the event"
@@ -32,11 +33,11 @@ class TestWrongCredentials:
         world.write("keys.yaml", secret("keys", store.credentials))
         await_uploaded(world, "orders")
 
-        edit_cluster(world, objectStorage={**storage, "credentialsSecretName": "typo"})
+        world.edit(objectStorage={**storage, "credentialsSecretName": "typo"})
         planned_step(world, "RestartBroker", "the Secret typo does not exist")
         equal((pods, 0), (pod_uids(world), container_status(world, 0)["restartCount"]), "the Pods")
 
-        edit_cluster(world, objectStorage={**storage, "url": "s3://missing/cluster"})
+        world.edit(objectStorage={**storage, "url": "s3://missing/cluster"})
         contains(await_store(world, "WrongBucket"), "s3://missing", "the condition")
         cluster_ready(world)
         world.await_records("orders", RECORDS)
@@ -77,7 +78,7 @@ class TestSettings:
         }
         world.write("keys.yaml", secret("keys", Minio.credentials))
         annotated = {**storage, "serviceAccountAnnotations": {identity: "id"}}
-        start_editable(world, controllers=DEDICATED, objectStorage=annotated)
+        world.up(controllers=DEDICATED, objectStorage=annotated)
         contains(await_store(world, "ObjectStorageSecretUnusable"), "has no key ca.crt", "the condition")
         for name in ("main-broker-0", "main-controller-1000"):
             pod = world.get("Pod", name)
@@ -89,7 +90,7 @@ class TestSettings:
             return identity in world.get("ServiceAccount", "main-broker")["metadata"]["annotations"]
 
         check(has_identity(), "the ServiceAccount lacks the annotation")
-        edit_cluster(world, objectStorage=storage)
+        world.edit(objectStorage=storage)
         eventually(lambda: not has_identity(), "the annotation is removed", LONG)
 
 
@@ -99,7 +100,7 @@ class TestUnreachableBucket:
         storage = {"url": store.url, "endpoint": store.endpoint, "credentialsSecretName": "keys"}
         world.write("keys.yaml", secret("keys", store.credentials))
         topics = [topic(name, partitions=1) for name in ("intact", "lost")]
-        start_editable(world, *topics, config=CONFIG, objectStorage=storage | {"tierByDefault": True})
+        world.up(*topics, config=CONFIG, objectStorage=storage | {"tierByDefault": True})
         for name in ("intact", "lost"):
             fill(world, name)
             await_uploaded(world, name)

@@ -6,9 +6,9 @@ import pytest
 
 from harness.scenario import check, contains, equal, eventually
 from harness.status_watch import StatusWatch
-from local.clients import run_admin
+from harness.world import condition, topic
 from local.operations import replicas_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 TWO_BY_DEFAULT = {"default.replication.factor": "2", "log.retention.bytes": "1000000000"}
 
@@ -103,7 +103,7 @@ def test_topic_defaults_removing_fields_loses_nothing(world):
     )
     equal("RetentionKept", condition(bare)["reason"], "the reason of Ready")
     contains(world.event("lasting", "RetentionKept"), "set it in spec.config", "the advice in the event")
-    eventually(lambda: run_admin(world, "describe", "lasting") == lasting, "only segment.ms is removed")
+    eventually(lambda: world.admin("describe", "lasting") == lasting, "only segment.ms is removed")
     _await_replicas(world, "lasting", 3)
     world.delete("lasting.yaml")
     world.gone("Topic", "lasting")
@@ -118,15 +118,13 @@ def test_topic_defaults_adoption_keeps_retention_until_it_is_lowered(world):
     )
     short = {"retention.ms": "3600000", "retention.bytes": "1000000", "cleanup.policy": "delete"}
     _apply(world, "lasting", replicas=2, config=short)
-    eventually(
-        lambda: run_admin(world, "describe", "lasting") == short, "explicit values shorten the retention"
-    )
+    eventually(lambda: world.admin("describe", "lasting") == short, "explicit values shorten the retention")
     _await_replicas(world, "lasting", 2)
     check(
         "keptConfig" not in _apply(world, "lasting")["status"],
         "the Topic keeps values that are shorter than the defaults",
     )
-    eventually(lambda: run_admin(world, "describe", "lasting") == {}, "the longer defaults apply")
+    eventually(lambda: world.admin("describe", "lasting") == {}, "the longer defaults apply")
 
 
 def test_topic_defaults_the_clusters_config_sets_the_default(world):

@@ -8,8 +8,8 @@ import time
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.clients import run_admin
-from local.world import LONG, SOON, topic
+from harness.world import topic
+from local.world import LONG, SOON
 
 RECORDS = range(10)
 
@@ -90,7 +90,7 @@ def test_operator_that_starts_after_the_deadline(world):
     for name in names:
         world.delete(f"{name}.yaml")
     deadline = max(_await_pending(world, name)["deletionTime"] for name in names)
-    run_admin(world, "delete", "replaced")
+    world.admin("delete", "replaced")
     world.await_partitions("replaced", 0)
     world.produce("replaced", ["new"])
     world.await_records("expired", RECORDS)
@@ -225,5 +225,5 @@ def test_topics_return_after_their_cluster_was_recreated(world):
     world.ready("Cluster", "main", LONG)
     after = _apply(world, restored)
     equal((before["topicId"], 3), (after["topicId"], after["partitions"]), "the topic")
-    equal(config, run_admin(world, "describe", "lasting"), "the configuration")
+    equal(config, world.admin("describe", "lasting"), "the configuration")
     world.await_records("lasting", RECORDS)

@@ -12,8 +12,8 @@ import threading
 import pytest
 
 from harness.scenario import contains, equal, eventually
-from local.clients import run_admin
-from local.world import LONG, condition, topic
+from harness.world import condition, topic
+from local.world import LONG
 
 LONG_RETENTION = {"retention.ms": "-1"}
 
@@ -77,7 +77,7 @@ def _remove(world, name):
 
 def _check_untouched(world, name):
     equal([2, 2], [len(p["replicas"]) for p in world.places(name)], "the replicas of each partition")
-    equal(LONG_RETENTION, run_admin(world, "describe", name), "the configuration")
+    equal(LONG_RETENTION, world.admin("describe", name), "the configuration")
     equal(10, len(world.consume(name)), "the number of records")
 
 

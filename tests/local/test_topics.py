@@ -6,7 +6,7 @@ Each scenario has its own manifest file.
 import pytest
 
 from harness.scenario import check, contains, equal, eventually
-from local.world import condition, topic
+from harness.world import condition, topic
 
 pytestmark = pytest.mark.quick
 
@@ -94,8 +94,7 @@ def test_topic_retained_keeps_its_records(world):
 
 def test_topic_second_resource_does_not_own_the_topic(world):
     """The older of two resources owns a topic, and deleting the other one does not affect the topic."""
-    world.write("mine.yaml", topic("mine", partitions=2))
-    world.ready("Topic", "mine")
+    world.add_topic("mine", partitions=2)
     world.await_partitions("mine", 2)
     world.write("mine-too.yaml", topic("mine-too", topicName="mine", partitions=9))
     contains(world.not_ready("mine-too", "ResourceConflict"), "mine", "the condition")

@@ -8,12 +8,11 @@ import json
 import signal
 import time
 
-from harness import packages
 from harness.process import Child
 from harness.scenario import check, equal, eventually
-from local.clients import CLIENTS
+from harness.world import CLIENTS, topic
 from local.operations import await_scaled, scale
-from local.world import LONG, topic
+from local.world import LONG
 
 TOLERANCE = 0.1
 UNIT = 20_000  # The bytes per second of a partition with weight 1.
@@ -51,7 +50,7 @@ class SkewedLoad:
         self.by_weight = sorted(range(len(weights)), key=lambda partition: leaders[partition])
         self.rates = [UNIT * weights[self.by_weight.index(partition)] for partition in range(len(weights))]
         read = [[self.by_weight[index] for index in reader] for reader in readers or [range(len(weights))]]
-        python = packages.python_venv(CLIENTS / "requirements.txt")
+        python = world.python
         self.client = Child(
             [
                 python,
@@ -61,7 +60,7 @@ class SkewedLoad:
                 json.dumps(self.rates),
                 json.dumps(read),
             ],
-            world.log.parent / "load.err",
+            world.scratch / "load.err",
         )
 
     def __enter__(self):

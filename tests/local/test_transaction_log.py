@@ -4,12 +4,12 @@ metrics.
 
 import pytest
 
-from harness import packages
 from harness.process import run
 from harness.scenario import check, equal, eventually
-from local.clients import CLIENTS, await_topic_on_all_brokers, run_admin
+from harness.world import topic
+from local.clients import await_topic_on_all_brokers
 from local.operations import await_scaled, replicas_of, scale
-from local.world import LONG, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -43,7 +43,7 @@ def world(module_world):
 
 def _transact(world, *transactions):
     run(
-        [packages.python_venv(CLIENTS / "requirements.txt"), "-c", PRODUCER, world.bootstrap, *transactions],
+        [world.python, "-c", PRODUCER, world.bootstrap, *transactions],
         timeout_s=LONG,
     )
 
@@ -81,7 +81,7 @@ def test_the_transaction_log_grows_with_the_cluster(world):
         LONG,
     )
     eventually(
-        lambda: run_admin(world, "effective", "__transaction_state", "min.insync.replicas") == "2",
+        lambda: world.admin("effective", "__transaction_state", "min.insync.replicas") == "2",
         "min.insync.replicas of the transaction log is 2",
         LONG,
     )
@@ -109,7 +109,7 @@ def test_two_brokers_can_lose_one_replica(world):
     scale(world, 2)
     await_scaled(world, [0, 1])
     eventually(
-        lambda: run_admin(world, "effective", "__transaction_state", "min.insync.replicas") == "1",
+        lambda: world.admin("effective", "__transaction_state", "min.insync.replicas") == "1",
         "min.insync.replicas of the transaction log is 1",
         LONG,
     )

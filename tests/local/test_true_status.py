@@ -7,8 +7,9 @@ import signal
 import pytest
 
 from harness.scenario import contains, equal
+from harness.world import condition, topic
 from local.operations import await_in_sync, volume_of
-from local.world import LONG, condition, topic
+from local.world import LONG
 
 pytestmark = pytest.mark.story
 
@@ -48,11 +49,9 @@ def _frozen(world, *brokers):
 def test_frozen_broker_is_reported_before_its_pod_fails(world):
     """Only the brokers report this message. frozen_broker_is_reported.txt checks how soon it appears."""
     for broker in (2, 0):
-        world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Ready", "Ready", LONG)
+        world.cluster_until(lambda c: c["status"]["phase"] == "Ready", "Ready")
         with _frozen(world, broker):
-            cluster = world.until(
-                "Cluster", "main", lambda c: c["status"]["phase"] == "Degraded", "Degraded", LONG
-            )
+            cluster = world.cluster_until(lambda c: c["status"]["phase"] == "Degraded", "Degraded")
             contains(condition(cluster, "Degraded")["message"], f"Broker {broker} is offline", "the message")
             equal(2, cluster["status"]["readyReplicas"], "the number of ready brokers")
 

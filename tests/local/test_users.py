@@ -13,13 +13,13 @@ from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
 from harness.users import PARTITIONS, Site, acl, secured_spec, user
-from local.clients import CLIENTS
-from local.world import LONG, SOON, World, condition, secret, topic
+from harness.world import CLIENTS, condition, secret, topic
+from local.world import LONG, SOON, LocalWorld
 
 
 class LocalSite(Site):
     def __init__(self, world, key, ports, authority):
-        super().__init__(packages.python_venv(CLIENTS / "requirements.txt"), world.log.parent, key)
+        super().__init__(packages.python_venv(CLIENTS / "requirements.txt"), world.scratch, key)
         self.world, self.ports, self.authority = world, dict(zip(("tls", "scram", "oauth"), ports)), authority
 
     def apply(self, *things):
@@ -89,7 +89,7 @@ class LocalSite(Site):
 @pytest.fixture(scope="module")
 def site(module_world):
     world, ports = module_world, [free_port() for _ in range(3)]
-    key, authority = oauth.Key(world.log.parent, "key"), Authority(world.log.parent / "clients-ca")
+    key, authority = oauth.Key(world.scratch, "key"), Authority(world.scratch / "clients-ca")
     provider = oauth.Provider([key])
     world.cleanup.callback(provider.close)
     created = LocalSite(world, key, ports, authority)
@@ -348,7 +348,7 @@ def test_user_undeclared_principals_and_restart(site, world):
 class TestWithoutAuthorization:
     @pytest.fixture
     def world(self, tmp_path):
-        with contextlib.closing(World(tmp_path)) as created:
+        with contextlib.closing(LocalWorld(tmp_path)) as created:
             yield created
 
     def test_user_renewal_and_revocation_without_acls(self, world):

@@ -2,13 +2,11 @@
 data loss.
 """
 
-import json
-
 import pytest
 
 from harness.scenario import check, equal, eventually
-from local.clients import finish_stream, start_stream
-from local.world import LONG, condition, topic
+from harness.world import condition, topic
+from local.world import LONG
 
 CLAIMS = [f"data-main-{broker}" for broker in range(3)]
 
@@ -93,13 +91,7 @@ def test_volumes_grow_when_full(world):
         "no event reports the usage and the sizes",
     )
     world.produce("ledger", [line] * 5_000)
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: condition(c, "Degraded").get("reason") == "VolumeFull",
-        "VolumeFull",
-        LONG,
-    )
+    world.cluster_until(lambda c: condition(c, "Degraded").get("reason") == "VolumeFull", "VolumeFull")
     equal(
         ["18Mi"] * 3,
         [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
@@ -114,12 +106,8 @@ def test_volumes_grow_when_full(world):
     equal(16_000, len(world.consume("ledger")), "the number of records")
     # The volumes keep their grown size after autoGrow is removed.
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
-    world.until(
-        "Cluster",
-        "main",
-        lambda c: condition(c, "Degraded").get("status") == "False",
-        "the Cluster is no longer Degraded",
-        LONG,
+    world.cluster_until(
+        lambda c: condition(c, "Degraded").get("status") == "False", "the Cluster is no longer Degraded"
     )
     equal(
         ["18Mi"] * 3,
@@ -144,10 +132,9 @@ def _away(world):
 
 def test_volumes_move_to_another_class(world):
     """Each broker in turn is drained and returns on a volume of the new class."""
-    world.write("moved.yaml", topic("moved", partitions=6, replicas=2))
-    world.ready("Topic", "moved", LONG)
+    world.add_topic("moved", partitions=6, replicas=2)
     before, first = _uids(world), world.ready("Cluster", "main", LONG)["status"]["clusterId"]
-    stream = start_stream(world, "refitted", "moved", 6)
+    stream = world.start_stream("refitted", "moved", 6)
     since = len(world.operator.lines)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
     unavailable_counts = []
@@ -173,11 +160,11 @@ def test_volumes_move_to_another_class(world):
         "the requested sizes of the claims",
     )
     equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
-    finish_stream(world, stream, "moved", 6)
+    world.finish_streams(stream)
     equal(16_000, len(world.consume("ledger")), "the number of records from before the replacement")
 
     def complete():
-        topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
+        topics = world.metadata()["topics"]
         return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
 
     eventually(complete, "all replicas are in sync", LONG)

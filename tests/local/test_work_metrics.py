@@ -5,7 +5,8 @@ under load.
 import re
 
 from harness.scenario import equal, eventually
-from local.world import SOON, topic
+from harness.world import topic
+from local.world import SOON
 
 
 def test_series_appear_and_disappear_with_their_resources(world):

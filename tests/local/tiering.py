@@ -1,7 +1,7 @@
 """Provides the settings and the steps that the scenarios with object storage share."""
 
-from local.edits import cluster_until
-from local.world import LONG, condition
+from harness.world import condition
+from local.world import LONG
 
 SEGMENT_BYTES = 65536
 CONFIG = {
@@ -33,8 +33,8 @@ def await_uploaded(world, name):
 
 def await_store(world, reason):
     """Waits until the condition ObjectStorageReady has this reason, and returns its message."""
-    cluster = cluster_until(
-        world, lambda c: condition(c, "ObjectStorageReady").get("reason") == reason, reason
+    cluster = world.cluster_until(
+        lambda c: condition(c, "ObjectStorageReady").get("reason") == reason, reason
     )
     return condition(cluster, "ObjectStorageReady")["message"]
 

@@ -1,21 +1,19 @@
-"""Provides World, which is a directory of manifests together with the operator that applies them.
+"""Provides LocalWorld, which is a directory of manifests together with the operator that applies them.
 
-Tests observe a World as a user does, through files, output, commands and clients.
+Tests observe it as a user does, through files, output, commands and clients.
 """
 
-import base64
-import contextlib
 import json
 import os
 import pathlib
 import re
 import urllib.request
 
-from harness import packages
 from harness.broker import answers, free_port
-from harness.local_operator import node_pid, ready
+from harness.local_operator import node_pid
 from harness.process import PATIENCE, Child, Failure, run
 from harness.scenario import check, equal, eventually
+from harness.world import World
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # These timeouts in seconds only detect a hang, so they leave room for a loaded machine.
@@ -31,42 +29,15 @@ def executable():
     return path
 
 
-def topic(name, cluster="main", **spec):
-    where = {} if "bootstrapServers" in spec else {"cluster": cluster}
-    return {
-        "apiVersion": "dohle.dev/v1alpha1",
-        "kind": "Topic",
-        "metadata": {"name": name},
-        "spec": {**where, **spec},
-    }
+class LocalWorld(World):
+    soon_s, long_s = SOON, LONG
 
-
-def secret(name, data, type="Opaque", annotations=None):
-    """Returns the manifest of a Secret. The values of `data` are texts or bytes."""
-    encoded = {
-        key: base64.b64encode(value.encode() if isinstance(value, str) else value).decode()
-        for key, value in data.items()
-    }
-    return {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": name, "annotations": annotations or {}},
-        "type": type,
-        "data": encoded,
-    }
-
-
-def condition(thing, kind="Ready"):
-    return next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == kind), {})
-
-
-class World:
     def __init__(self, directory):
+        super().__init__(directory)
         self.directory = directory / "manifests"
         self.state = self.directory / ".dohle"
         self.log = directory / "operator.err"
         self.port = free_port()
-        self.cleanup = contextlib.ExitStack()  # close() stops the clients that are registered here.
         self.operator = None
         self.directory.mkdir(parents=True)
 
@@ -105,7 +76,24 @@ class World:
         """Deletes all resources that a manifest describes, and removes the manifest."""
         self.command("delete", self.directory / name)
 
+    def _file(self, kind, name):
+        return "cluster.yaml" if (kind, name) == ("Cluster", self.name) else f"{kind}-{name}.yaml"
+
+    def apply(self, *things):
+        for thing in things:
+            self.write(self._file(thing["kind"], thing["metadata"]["name"]), thing)
+
+    def remove(self, kind, name):
+        self.delete(self._file(kind, name))
+
     # The following methods control the operator.
+
+    def up(self, *topics, **spec):
+        """Also starts the operator. The Topics share the file topics.yaml."""
+        self.change(**spec)
+        if topics:
+            self.write("topics.yaml", *topics)
+        return self.start().await_up(*topics)
 
     def start(self, *flags):
         self.operator = Child(
@@ -187,61 +175,11 @@ class World:
     def get(self, kind, name):
         return next((o for o in self.objects(kind) if o["metadata"]["name"] == name), None)
 
-    def until(self, kind, name, predicate, what, timeout_s=SOON):
-        """Waits until the predicate holds for the object, and returns the object."""
-        last = []
-
-        def seen():
-            last[:] = [self.get(kind, name)]
-            return last[0] if last[0] is not None and predicate(last[0]) else None
-
-        try:
-            return eventually(seen, what, timeout_s)
-        except Failure as error:
-            raise Failure(f"{kind} {name}: {error}\n{json.dumps(last, indent=1)[-3000:]}") from None
-
-    def ready(self, kind, name, timeout_s=SOON):
-        """Returns the object once the operator has finished applying its present spec."""
-        return self.until(kind, name, ready, "Ready", timeout_s)
-
-    def not_ready(self, name, reason, timeout_s=SOON, kind="Topic"):
-        """Waits until the condition Ready has this reason, and returns its message."""
-        return condition(
-            self.until(
-                kind,
-                name,
-                lambda t: condition(t).get("reason") == reason,
-                f"Ready is False: {reason}",
-                timeout_s,
-            )
-        )["message"]
-
-    def gone(self, kind, name, timeout_s=SOON):
-        eventually(lambda: self.get(kind, name) is None, f"{kind} {name} is deleted", timeout_s)
-
-    def event(self, name, reason, timeout_s=SOON):
-        """Waits for an event about the object `name`, and returns its note."""
-
-        def found():
-            return next(
-                (
-                    e["note"]
-                    for e in self.objects("Event")
-                    if e["regarding"]["name"] == name and e["reason"] == reason
-                ),
-                None,
-            )
-
-        return eventually(found, f"an event {reason} is recorded for {name}", timeout_s)
-
     def secret(self, name):
-        """Returns the bytes of each key of a Secret, or None if it does not exist. get() omits the values."""
+        """Reads the files of the Secret, because get() omits the values."""
         try:
-            return {
-                path.name: path.read_bytes()
-                for path in (self.state / "secrets/default" / name).iterdir()
-                if not path.name.startswith("..")
-            }
+            paths = (self.state / "secrets/default" / name).iterdir()
+            return {path.name: path.read_bytes() for path in paths if not path.name.startswith("..")}
         except FileNotFoundError:
             return None
 
@@ -253,6 +191,9 @@ class World:
 
     def broker_pid(self, cluster="main", broker=0):
         return self.node_pid(f"{cluster}-broker-{broker}")
+
+    def incarnation(self, broker):
+        return self.broker_pid(self.name, broker)
 
     def node_pid(self, pod):
         """Returns the process id of a broker or controller, or None if it does not run."""
@@ -297,94 +238,3 @@ class World:
 
     def answering(self):
         eventually(lambda: answers(self.port), "the cluster responds to requests", SOON)
-
-    def kcat(self, *words, stdin=None, check=True):
-        return run(
-            [packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(20 * PATIENCE), *words],
-            timeout_s=LONG,
-            stdin=stdin,
-            check=check,
-        )
-
-    def produce(self, name, values, *words):
-        """Produces the values and returns when all of them are acknowledged."""
-        self.kcat(
-            "-P",
-            "-t",
-            name,
-            "-X",
-            "acks=all",
-            "-X",
-            "topic.metadata.refresh.interval.ms=1000",
-            *words,
-            stdin="".join(f"{v}\n" for v in values),
-        )
-
-    def consume(self, name):
-        """Returns the values of all records of a topic."""
-        return self.kcat("-C", "-t", name, "-o", "beginning", "-e", "-q")[1].splitlines()
-
-    def places(self, name):
-        """Returns the partitions of a topic as some broker reports them, or an empty list if it does not know
-        the topic.
-        """
-        # List all topics, because a request for a topic by name would create it automatically.
-        found = [
-            t
-            for t in json.loads(self.kcat("-L", "-J")[1])["topics"]
-            if t["topic"] == name and "error" not in t
-        ]
-        return found[0]["partitions"] if found else []
-
-    def partitions(self, name):
-        return len(self.places(name))
-
-    def await_partitions(self, name, count):
-        """Waits until a client sees `count` partitions.
-
-        A broker can learn of a change later than the operator.
-        """
-
-        def seen():
-            equal(count, self.partitions(name), f"the partitions of {name}")
-            return True
-
-        eventually(seen, f"a client sees {count} partitions of {name}", SOON)
-
-    def await_records(self, name, values):
-        """Waits until the topic holds exactly these values, in any order.
-
-        A single read can end early, because a new leader exposes the last records only after its followers
-        have fetched from it.
-        """
-        expected = sorted(map(str, values))
-
-        def complete():
-            equal(expected, sorted(self.consume(name)), f"the records of {name}")
-            return True
-
-        eventually(complete, f"a consumer reads all {len(expected)} records of {name}", SOON, 0.5)
-
-    def await_brokers(self, ids):
-        """Waits until a client sees exactly these brokers.
-
-        A broker can learn of a change later than the operator.
-        """
-        eventually(
-            lambda: ids == sorted(b["id"] for b in json.loads(self.kcat("-L", "-J")[1])["brokers"]),
-            f"a client sees the brokers {ids}",
-            SOON,
-        )
-
-    def up(self, *topics, **spec):
-        """Starts the operator with the Cluster `main` and these Topics, and waits until all of them are
-        ready.
-        """
-        self.write("cluster.yaml", self.cluster(**spec))
-        if topics:
-            self.write("topics.yaml", *topics)
-        self.start()
-        self.ready("Cluster", "main", LONG)
-        for thing in topics:
-            self.ready("Topic", thing["metadata"]["name"], LONG)
-        return self
