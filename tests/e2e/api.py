@@ -2,7 +2,9 @@
 
 import http.client
 import json
+import re
 import ssl
+import urllib.parse
 
 from e2e import deadlines
 from harness.process import Failure
@@ -30,6 +32,14 @@ GROUPS = {
 }
 
 
+_WITHOUT_NAMESPACE = ("nodes", "namespaces", "persistentvolumes", "customresourcedefinitions")
+
+
+def plural(kind):
+    """Returns the name of the resource for a kind such as "Cluster"."""
+    return re.sub("y$", "ie", kind.lower()) + "s"
+
+
 class Api:
     """Reads from a lab's API server as the administrator.
 
@@ -46,7 +56,9 @@ class Api:
 
     def list(self, kind, namespace=None, selector=""):
         """Returns the matching objects of one namespace or of all. Returns [] if the kind is not served."""
-        path = self._path(kind, namespace) + (f"?labelSelector={selector}" if selector else "")
+        path = self._path(kind, namespace) + (
+            f"?labelSelector={urllib.parse.quote(selector)}" if selector else ""
+        )
         found = self._ask(path)
         return found["items"] if found else []
 
@@ -58,7 +70,8 @@ class Api:
 
     @staticmethod
     def _path(kind, namespace):
-        return f"/{GROUPS[kind]}" + (f"/namespaces/{namespace}" if namespace else "") + f"/{kind}"
+        scope = f"/namespaces/{namespace}" if namespace and kind not in _WITHOUT_NAMESPACE else ""
+        return f"/{GROUPS[kind]}{scope}/{kind}"
 
     def _ask(self, path, parse=True):
         """Sends a GET request and returns the body, or None for status 404.

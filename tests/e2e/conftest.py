@@ -1,7 +1,8 @@
-"""Defines the fixtures of the end-to-end suite. All tests share one Kubernetes, which the first test starts.
+"""Defines the fixtures of the end-to-end suite. The first test starts a Kubernetes for all tests.
 
-The modules run in alphabetical order. test_uninstall.py must run last, because it removes the operator and
-the quickstart.
+A module gets its own namespace from `world`. It can override that fixture with `fresh_world`, which is a
+namespace for each test, or with `quickstart`. The modules run in alphabetical order. test_uninstall.py must
+run last, because it removes the operator.
 """
 
 import contextlib
@@ -11,88 +12,82 @@ import time
 
 import pytest
 
-from e2e import deadlines
-from e2e.disaster import Site
 from e2e.kube.lab import Lab
-from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, PLUGIN, RELEASE, ROOT, World
+from e2e.world import OPERATOR_NAMESPACE, PLUGIN, ROOT, SAMPLES, KubernetesWorld
 from harness import packages
 from harness.scenario import check
+from harness.world import topic
 
 IMAGES = [ROOT / f"build/image/{program}.tar" for program in ("dohle-broker", "dohle-operator")]
-_SITE_NUMBERS = itertools.count(1)
+_NUMBERS = itertools.count(1)
 
 
 @pytest.fixture(scope="package")
-def world(request):
-    """Yields a World whose Kubernetes has Dohle's images. The tests run inside its network namespace."""
+def kubernetes(request):
+    """Yields the World of the default namespace. The tests run inside the lab's network namespace."""
     for path in (*IMAGES, PLUGIN):
         check(path.exists(), f"{path.relative_to(ROOT)} does not exist. Run `make e2e`, which builds it.")
     config = request.config
     lab, keep = Lab(config.getoption("lab_name")), config.getoption("keep_lab")
-    world = World(lab, packages.temporary_directory("e2e"))
+    directory = packages.temporary_directory("e2e")
+    (directory / "default").mkdir()
     earlier_failures, passed = request.session.testsfailed, False
     with lab.reserved():
         try:
             if not keep:
                 lab.down()
-            with world.started(config.getoption("lab_nodes"), IMAGES):
+            world = KubernetesWorld(lab, directory / "default")
+            with world.connected(config.getoption("lab_nodes"), IMAGES):
                 yield world
             passed = request.session.testsfailed == earlier_failures
         finally:
             if passed:
-                shutil.rmtree(world.directory)
+                shutil.rmtree(directory)
             elif (lab.state / "logs").exists():
-                shutil.copytree(lab.state / "logs", world.directory / "logs")
-                print(f"The logs of Kubernetes are in {world.directory}/logs.")
+                shutil.copytree(lab.state / "logs", directory / "logs")
+                print(f"The logs of Kubernetes are in {directory}/logs.")
             if not keep:
                 lab.down()
 
 
 @pytest.fixture(scope="package")
-def operator(world):
+def operator(kubernetes):
     """Installs the chart, and waits until the operator is ready."""
     # The API server builds its OpenAPI document on the first request. On a loaded machine, that can exceed
     # Helm's fixed timeout.
-    world.kubectl("get", "--raw", "/openapi/v2", timeout_s=deadlines.HELM)
-    world.helm(
-        "upgrade",
-        "--install",
-        RELEASE,
-        CHART,
-        "-n",
-        OPERATOR_NAMESPACE,
-        "--create-namespace",
-        "--reset-values",
-        "--wait",
-        "--timeout",
-        f"{deadlines.HELM}s",
-    )
-
-
-@pytest.fixture(scope="package")
-def quickstart(world, operator):
-    """Applies manifests/samples/quickstart.yaml in the namespace NAMESPACE, and waits until everything is
-    Ready.
-    """
-    world.namespace(NAMESPACE)
-    started = time.monotonic()
-    world.apply((ROOT / "manifests/samples/quickstart.yaml").read_text())
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
-    for name in ("orders", "clicks"):
-        world.ready("topics", name, deadlines.TOPIC_READY)
-    world.note(f"kubectl apply to Ready: {time.monotonic() - started:.1f} s")
+    kubernetes.kubectl("get", "--raw", "/openapi/v2")
+    kubernetes.at(OPERATOR_NAMESPACE).create().upgrade_operator("--install", "--reset-values")
 
 
 @pytest.fixture(scope="module")
-def all_nodes(world, operator):
-    """Lets the module's Pods run on every node. Otherwise, only the first two nodes accept Pods."""
-    world.uncordon_all_nodes()
-    yield
-    world.cordon_spare_nodes()
+def world(request, kubernetes, operator):
+    """Yields the World of a new namespace. The module's variable PLACE can choose its name."""
+    name = getattr(request.module, "PLACE", request.path.stem.replace("_", "-"))
+    with contextlib.closing(kubernetes.at(name).create()) as created:
+        yield created
 
 
 @pytest.fixture
-def site(world, all_nodes):
-    """Yields a Site that is not started yet, and deletes its namespace after the test."""
-    with contextlib.closing(Site(world, f"site-{next(_SITE_NUMBERS)}")) as created:
+def fresh_world(kubernetes, operator):
+    """Yields the World of a new namespace for one test."""
+    with contextlib.closing(kubernetes.at(f"test-{next(_NUMBERS)}").create()) as created:
         yield created
+
+
+@pytest.fixture(scope="package")
+def quickstart(kubernetes, operator):
+    """Yields a World with manifests/samples/quickstart.yaml, which several modules share."""
+    with contextlib.closing(kubernetes.at("shop").create()) as world:
+        world.name, started = "quickstart", time.monotonic()
+        world.apply((SAMPLES / "quickstart.yaml").read_text())
+        world.await_up(topic("orders"), topic("clicks"))
+        print(f"kubectl apply to Ready: {time.monotonic() - started:.1f} s")
+        yield world
+
+
+@pytest.fixture(scope="module")
+def all_nodes(kubernetes, operator):
+    """Lets the module's Pods run on every node. Otherwise, only the first two nodes accept Pods."""
+    kubernetes.uncordon_all_nodes()
+    yield
+    kubernetes.cordon_spare_nodes()

@@ -2,12 +2,10 @@
 real clients.
 """
 
-import json
-
 from e2e import deadlines
-from e2e.world import condition
 from harness.guide_yaml import guide_yaml
 from harness.scenario import check, contains, equal, eventually
+from harness.world import condition
 
 NAME = "main"
 BUSYBOX = "localhost/kubelab/busybox:1"
@@ -23,39 +21,28 @@ def as_cluster(fragment):
     return f"apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {NAME}}}\n{fragment}"
 
 
-def merge(world, namespace, fragment):
+def merge(world, fragment):
     """Merges YAML that begins with `spec:` into the Cluster."""
-    world.kubectl("patch", "clusters.dohle.dev", NAME, "-n", namespace, "--type=merge", "-p", fragment)
+    world.kubectl("patch", "clusters.dohle.dev", NAME, "--type=merge", "-p", fragment)
 
 
-def node_pods(world, namespace):
-    """Returns the Pods of the brokers and controllers by name."""
-    return {
-        p["metadata"]["name"]: p for p in world.api.list("pods", namespace, f"dohle.dev%2Fcluster%3D{NAME}")
-    }
-
-
-def pod_uids(world, namespace):
-    return {name: pod["metadata"]["uid"] for name, pod in node_pods(world, namespace).items()}
-
-
-def degraded(world, namespace, reason, text):
+def degraded(world, reason, text):
     """Waits until the present spec is Degraded with this reason and text, and until an event has
     the reason.
     """
 
     def reported(cluster):
-        found = condition(cluster, "Degraded") or {}
+        found = condition(cluster, "Degraded")
         current = found.get("observedGeneration") == cluster["metadata"]["generation"]
         return current and found.get("reason") == reason and text in found["message"]
 
-    world.until("clusters", NAME, reported, f"Degraded with {reason}: {text}", deadlines.POD_BACK, namespace)
-    equal("Warning", world.event(NAME, reason, namespace)["type"], f"the type of the event {reason}")
+    world.cluster_until(reported, f"Degraded with {reason}: {text}")
+    world.event(NAME, reason, type="Warning")
 
 
 def advertised(world, address):
     """Returns the address that each broker advertises to a client of `address`, by broker id."""
-    return {b["id"]: b["name"] for b in json.loads(world.kcat(address, "-L", "-J"))["brokers"]}
+    return {b["id"]: b["name"] for b in world.metadata(address=address)["brokers"]}
 
 
 def round_trip(world, address, topic, brokers):
@@ -64,9 +51,7 @@ def round_trip(world, address, topic, brokers):
     """
 
     def partitions():
-        found = next(t for t in json.loads(world.kcat(address, "-L", "-J", "-t", topic))["topics"])[
-            "partitions"
-        ]
+        found = next(t for t in world.metadata("-t", topic, address=address)["topics"])["partitions"]
         return found if {p["leader"] for p in found} == set(brokers) else None
 
     numbers = [
@@ -75,23 +60,16 @@ def round_trip(world, address, topic, brokers):
             partitions, f"each of the brokers {list(brokers)} leads a partition", deadlines.SCALED, 1
         )
     ]
-    before = world.kcat(address, "-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines()
+    before = world.consume(topic, address=address)
     for number in numbers:
-        world.kcat(
-            address, "-P", "-t", topic, "-p", str(number), "-X", "acks=all", stdin=f"{len(before)}-{number}\n"
-        )
-    after = world.kcat(address, "-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines()
+        world.produce(topic, [f"{len(before)}-{number}"], "-p", number, address=address)
+    after = world.consume(topic, address=address)
     equal(
         sorted(before + [f"{len(before)}-{number}" for number in numbers]),
         sorted(after),
         f"the records of {topic}",
     )
     return len(after)
-
-
-def node_port_address(world, namespace):
-    """Returns the bootstrap address of the node port listener `external`."""
-    return world.bootstrap("external", NAME, namespace)
 
 
 def process_directory(world, pod):

@@ -74,7 +74,7 @@ class MetricsServer:
             }
         if len(words) == 6 and words[3] == "namespaces" and words[5] == "pods":
             selector = urllib.parse.parse_qs(url.query).get("labelSelector", [""])[0]
-            pods = self.world.api.list("pods", words[4], urllib.parse.quote(selector))
+            pods = self.world.api.list("pods", words[4], selector)
             self.found[selector] = sorted(pod["metadata"]["name"] for pod in pods)
             return {
                 "kind": "PodMetricsList",
@@ -123,7 +123,7 @@ def registered(world, api, port):
     """
     objects = _objects(api, port)
     try:
-        world.apply(objects, _PLACE)
+        world.at(_PLACE).apply(*objects)
         yield
     finally:
         names = [f"{thing['kind']}/{thing['metadata']['name']}" for thing in reversed(objects)]

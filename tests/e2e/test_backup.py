@@ -10,24 +10,22 @@ import time
 import pytest
 
 from e2e import deadlines
-from e2e.three_brokers import SAMPLES
-from e2e.world import LAB_HOST, ROOT, condition, topic
+from e2e.world import LAB_HOST, ROOT, SAMPLES
 from harness.object_stores import Minio, minio_program
 from harness.process import Child, run
 from harness.scenario import check, contains, equal, eventually
 from harness.users import acl, user
+from harness.world import condition, secret, topic
 
-pytestmark = pytest.mark.usefixtures("operator")
-
-PLACE, NAME = "backup", "shop"
+NAME = "shop"
 
 
 class Bank:
     """Holds what survives the disaster: the manifest, the two Secrets, and the application's credentials."""
 
     def __init__(self, world, store):
-        self.world, self.credentials = world, {}
-        (self.cluster,) = world.objects((SAMPLES / "backup.yaml").read_text())
+        self.world, self.credentials, world.name = world, {}, NAME
+        (self.cluster,) = world.parse((SAMPLES / "backup.yaml").read_text())
         self.cluster["spec"]["objectStorage"] |= {"url": store.url, "endpoint": store.endpoint}
         self.cluster["spec"] |= {
             "authorization": {},
@@ -45,25 +43,21 @@ class Bank:
             "config": {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2},
         }
         keys = {"first": base64.b64encode(os.urandom(32)).decode()}
-        self.secrets = [
-            {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
-            for name, data in (("store", store.credentials), ("backup-keys", keys))
-        ]
+        self.secrets = [secret("store", store.credentials), secret("backup-keys", keys)]
 
     def create(self, *resources, **spec):
-        self.world.namespace(PLACE)
-        self.world.apply(
-            [*self.secrets, {**self.cluster, "spec": self.cluster["spec"] | spec}, *resources], PLACE
+        self.world.create().apply(
+            *self.secrets, {**self.cluster, "spec": self.cluster["spec"] | spec}, *resources
         )
-        cluster = self.world.ready("clusters", NAME, deadlines.CLUSTER_READY + 60, PLACE)
-        for kind, names in (("topics", ("orders", "balances")), ("users", ("teller", "auditor"))):
+        cluster = self.world.ready("Cluster", NAME, deadlines.SCALED)
+        for kind, names in (("Topic", ("orders", "balances")), ("User", ("teller", "auditor"))):
             for name in names:
-                self.world.ready(kind, name, deadlines.TOPIC_READY, PLACE)
+                self.world.ready(kind, name)
         return cluster
 
     def copy_credentials(self):
         def read(name, key):
-            return base64.b64decode(self.world.api.get("secrets", name, PLACE)["data"][key]).decode()
+            return self.world.secret(name)[key].decode()
 
         trust = {"ssl.ca.pem": read("teller", "ca.crt")}
         self.credentials = {
@@ -83,9 +77,7 @@ class Bank:
         }
 
     def command(self, listener, *words):
-        config = self.credentials[listener] | {
-            "bootstrap.servers": self.world.bootstrap(listener, NAME, PLACE)
-        }
+        config = self.credentials[listener] | {"bootstrap.servers": self.world.address(listener)}
         return [self.world.python, ROOT / "tests/e2e/clients/bank.py", json.dumps(config), *words]
 
     def audit(self):
@@ -93,7 +85,7 @@ class Bank:
 
     @contextlib.contextmanager
     def transferring(self):
-        teller = Child(self.command("tls", "transfer"), self.world.directory / "teller.log")
+        teller = Child(self.command("tls", "transfer"), self.world.scratch / "teller.log")
         try:
             teller.wait_for(lambda lines: len(lines) >= 20, "the application commits transfers", 120)
             yield teller
@@ -103,7 +95,7 @@ class Bank:
     def await_point(self):
         """Returns the time of a restore point that was made after the call."""
         # The point that is being made may have been sampled already.
-        since, address = time.time() + 1, self.world.broker_pod(NAME, 0, PLACE)["status"]["podIP"]
+        since, address = time.time() + 1, self.world.broker_pod()["status"]["podIP"]
 
         def newer_point():
             (last,) = self.world.scrape(address)["dohle_backup_last_restore_point_timestamp_seconds"].values()
@@ -112,12 +104,11 @@ class Bank:
         return eventually(newer_point, "the cluster makes a restore point", 90, 0.5)
 
     def destroy(self):
-        self.world.leave(PLACE)
-        self.world.gone("namespaces", PLACE, PLACE, deadlines.SCALED)
+        self.world.remove("Namespace", self.world.namespace)
 
 
 @pytest.fixture(scope="module")
-def bank(world, operator, tmp_path_factory):
+def bank(world, tmp_path_factory):
     with world.outer_network():
         minio_program()
     with Minio(tmp_path_factory.mktemp("minio"), LAB_HOST) as store:
@@ -132,21 +123,20 @@ def bank(world, operator, tmp_path_factory):
         created.copy_credentials()
         run(created.command("tls", "order", "20000"), timeout_s=120)
         yield created
-        world.leave(PLACE)
 
 
 def _await_backup(world):
     def is_current(cluster):
-        return (condition(cluster, "BackupReady") or {}).get("reason") == "BackupCurrent"
+        return condition(cluster, "BackupReady").get("reason") == "BackupCurrent"
 
-    return world.until("clusters", NAME, is_current, "the backup is current", deadlines.SCALED, PLACE)
+    return world.cluster_until(is_current, "the backup is current")
 
 
 def test_backup_survives_the_deletion_of_the_namespace(world, bank):
     """The restore returns to a point before a bad write. That point was made during transactions."""
     owner = _await_backup(world)["status"]["backup"]["owner"]
-    contains(world.dohle("status", NAME, namespace=PLACE), "restorable from", "the status")
-    contains(world.dohle("backup", "verify", namespace=PLACE), "are intact", "the verification")
+    contains(world.dohle("status", NAME), "restorable from", "the status")
+    contains(world.dohle("backup", "verify"), "are intact", "the verification")
     with bank.transferring() as teller:
         saved = int(teller.lines[-1])
         before = bank.await_point()
@@ -160,7 +150,7 @@ def test_backup_survives_the_deletion_of_the_namespace(world, bank):
     equal("RestoreComplete", condition(cluster, "Restored")["reason"], "the result")
     equal(None, cluster["status"]["restore"].get("omissions"), "the omissions")
     audit = bank.audit()
-    world.note(f"The restore contains {audit['done']} of {teller.lines[-1]} acknowledged transfers.")
+    print(f"The restore contains {audit['done']} of {teller.lines[-1]} acknowledged transfers.")
     check(
         audit["correct"] and audit["done"] >= saved, f"{saved} transfers were saved, and the audit is {audit}"
     )

@@ -2,11 +2,10 @@
 
 import re
 
-from e2e.world import CHART, OPERATOR_NAMESPACE, RELEASE, ROOT
+from e2e.world import CHART, CLUSTER_CHART, OPERATOR_NAMESPACE, RELEASE, ROOT
 from harness.process import run
 from harness.scenario import check, contains, equal
 
-CLUSTER_CHART = ROOT / "charts/dohle-cluster"
 ALL_MONITORING = [
     word
     for part in ("serviceMonitor", "podMonitor", "rules", "dashboards")
@@ -21,20 +20,20 @@ VARIANTS = {
 }
 
 
-def test_install_lint_accepts_the_charts(world):
+def test_install_lint_accepts_the_charts(kubernetes):
     for chart in (CHART, CLUSTER_CHART):
         contains(
-            world.helm("lint", "--strict", chart),
+            kubernetes.helm("lint", "--strict", chart),
             "1 chart(s) linted, 0 chart(s) failed",
             f"the output of `helm lint {chart.name}`",
         )
 
 
-def test_install_generated_is_up_to_date(world):
+def test_install_generated_is_up_to_date(kubernetes):
     run([ROOT / "charts/generate", "--check"])
 
 
-def test_install_values_are_checked(world):
+def test_install_values_are_checked(kubernetes):
     for bad, place in (
         (["--set", "replicas=many"], "replicas"),
         (["--set", "replica=2"], "replica"),
@@ -53,28 +52,28 @@ def test_install_values_are_checked(world):
         check(code != 0, f"helm template accepted the invalid value {bad}")
 
 
-def test_install_templates_are_accepted(world):
-    world.helm(
+def test_install_templates_are_accepted(kubernetes):
+    kubernetes.helm(
         "template", "x", CLUSTER_CHART, "--set", "topics.orders.partitions=3", "--set", "topics.plain=null"
     )
-    world.namespace(OPERATOR_NAMESPACE)
+    kubernetes.at(OPERATOR_NAMESPACE).create()
     for name, values in VARIANTS.items():
-        text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *values)
+        text = kubernetes.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *values)
         check(
             "monitoring.coreos.com" not in text,
             f"the variant '{name}' renders monitoring objects although their API is not served",
         )
-        world.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
+        kubernetes.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
 
 
-def test_install_leases_differ_between_namespaces(world):
+def test_install_leases_differ_between_namespaces(kubernetes):
     """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
     for watch, name in (
         ([], "dohle-operator"),
         (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a"),
     ):
-        text = world.helm(
+        text = kubernetes.helm(
             "template",
             RELEASE,
             CHART,
@@ -84,14 +83,16 @@ def test_install_leases_differ_between_namespaces(world):
             "templates/lease.yaml",
             *watch,
         )
-        equal([name], [lease["metadata"]["name"] for lease in world.objects(text)], f"the Lease with {watch}")
+        equal(
+            [name], [lease["metadata"]["name"] for lease in kubernetes.parse(text)], f"the Lease with {watch}"
+        )
 
 
-def test_install_monitoring_is_rendered_if_enabled_or_available(world):
+def test_install_monitoring_is_rendered_if_enabled_or_available(kubernetes):
     """The chart renders the monitoring objects if they are enabled, or if their API exists."""
 
     def kinds(*arguments):
-        text = world.helm(
+        text = kubernetes.helm(
             "template",
             RELEASE,
             CHART,
@@ -117,7 +118,7 @@ def test_install_monitoring_is_rendered_if_enabled_or_available(world):
     )
 
 
-def test_install_runbook_links_cover_every_alert(world):
+def test_install_runbook_links_cover_every_alert(kubernetes):
     text = run(
         [
             "helm",
@@ -139,20 +140,20 @@ def test_install_runbook_links_cover_every_alert(world):
     )
 
 
-def test_install_manifests_are_accepted(world):
-    world.namespace(OPERATOR_NAMESPACE)
+def test_install_manifests_are_accepted(kubernetes):
+    kubernetes.at(OPERATOR_NAMESPACE).create()
     # Helm owns the same objects if an earlier module has installed the chart.
     dry_run = ["apply", "--server-side", "--force-conflicts", "--dry-run=server"]
-    world.kubectl(*dry_run, "-k", ROOT / "manifests")
-    world.kubectl(*dry_run, "-f", ROOT / "manifests/install.yaml")
+    kubernetes.kubectl(*dry_run, "-k", ROOT / "manifests")
+    kubernetes.kubectl(*dry_run, "-f", ROOT / "manifests/install.yaml")
 
 
-def test_install_crds_are_the_manifests(world):
+def test_install_crds_are_the_manifests(kubernetes):
     """The CRDs that Helm renders are identical to those in manifests/crds."""
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
-        (ours,) = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
-        text_by_helm = world.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
-        by_helm = next(d for d in world.objects(text_by_helm) if d["metadata"]["name"] == crd)
+        (ours,) = kubernetes.parse((ROOT / f"manifests/crds/{crd}.yaml").read_text())
+        text_by_helm = kubernetes.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
+        by_helm = next(d for d in kubernetes.parse(text_by_helm) if d["metadata"]["name"] == crd)
         equal(
             None,
             _difference(ours["spec"], by_helm["spec"]),

@@ -9,21 +9,22 @@ import pytest
 
 from cli.test_ui import Page
 from e2e import deadlines
-from e2e.world import PLUGIN, ROOT, VERSION, cluster, topic
+from e2e.world import PLUGIN, ROOT, SAMPLES, VERSION
 from harness import packages
 from harness.guide_commands import shell_commands, tool_commands
 from harness.guide_yaml import guide_yaml
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
+from harness.world import topic
 
 PLACE = "tool"
 
 
 def person(world, name, role):
     """Returns a Tool whose kubeconfig has a built-in role in the namespace."""
-    tool = Tool(world.directory)
-    tool.environment["KUBECONFIG"] = str(world.kubeconfig_with_role(name, role, PLACE))
+    tool = Tool(world.scratch)
+    tool.environment["KUBECONFIG"] = str(world.kubeconfig_with_role(name, role))
     return tool
 
 
@@ -40,16 +41,14 @@ def is_running(pid):
 @pytest.fixture(scope="module")
 def editor(world, all_nodes):
     """Starts the sample Cluster, in whose topic `orders` a record blocks the group `billing`."""
-    world.namespace(PLACE)
-    world.apply((ROOT / "manifests/samples/users.yaml").read_text().replace("10Gi", "1Gi"), PLACE)
-    world.apply([topic("events", "main", topicName="shop.events", partitions=1)], PLACE)
-    for name in ("clusters/main", "topics/orders", "topics/events", "users/shop", "users/billing"):
-        world.ready(*name.split("/"), deadlines.CLUSTER_READY, PLACE)
+    world.apply((SAMPLES / "users.yaml").read_text().replace("10Gi", "1Gi"))
+    world.apply(topic("events", "main", topicName="shop.events", partitions=1))
+    for name in ("Cluster/main", "Topic/orders", "Topic/events", "User/shop", "User/billing"):
+        world.ready(*name.split("/"))
     with contextlib.closing(person(world, "editor", "edit")) as tool:
         plugin(tool, "topic produce orders -p 2 --as-user shop", stdin="tea\nnot an order\ncake\n")
         plugin(tool, "group import billing - --yes", stdin="orders,0,0\norders,1,0\norders,2,1\n")
         yield tool
-    world.leave(PLACE)
 
 
 def test_cli_skips_a_record_as_the_guide_shows(editor):
@@ -76,7 +75,7 @@ def test_cli_shows_resources_and_events(editor, world):
     def names(table):
         return [line.split()[0] for line in table.splitlines()]
 
-    listed = world.kubectl("get", "topics.dohle.dev", "-n", PLACE)[1]
+    listed = world.kubectl("get", "topics.dohle.dev")[1]
     equal(
         listed.split("\n")[0].split(), plugin(editor, "get topics").out.split("\n")[0].split(), "the columns"
     )
@@ -86,10 +85,7 @@ def test_cli_shows_resources_and_events(editor, world):
     (secret,) = json.loads(plugin(editor, "get secret billing -o json").out)
     equal({""}, set(secret["data"].values()), "the values of a Secret")
 
-    for run_plugin in (
-        lambda words: plugin(editor, words).out,
-        lambda words: world.dohle(*words.split(), namespace=PLACE),
-    ):
+    for run_plugin in (lambda words: plugin(editor, words).out, lambda words: world.dohle(*words.split())):
         events = json.loads(run_plugin("events -o json"))
         subjects = {event["object"] for event in events}
         check(
@@ -101,7 +97,7 @@ def test_cli_shows_resources_and_events(editor, world):
         equal("main", described["spec"]["cluster"], "the Cluster of the described Topic")
         contains(text[end:], "Topic/orders", "the events of the Topic")
         check("Cluster/main" not in text[end:], "the description has the events of another object")
-    world.note(plugin(editor, "events").out)
+    print(plugin(editor, "events").out)
 
 
 def test_cli_serves_the_page_of_a_cluster(editor):
@@ -128,7 +124,7 @@ def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
 
     def refused(words, reason):
         result = plugin(viewer, words, code=4)
-        world.note(result.err)
+        print(result.err)
         equal("", result.out, "the output of a refused command")
         contains(result.err, reason, "the refusal")
 
@@ -136,22 +132,16 @@ def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
     refused("topic consume orders", "permission to get the Secret main-node-certs")
     refused("topic consume orders --as-user billing", "permission to get the Secret billing")
     role = guide_yaml("grant-access", "Let a person act as one User")
-    world.apply(role.replace("pods/portforward", "pods/log"), PLACE)
+    world.apply(role.replace("pods/portforward", "pods/log"))
     world.kubectl(
-        "create",
-        "-n",
-        PLACE,
-        "rolebinding",
-        "billing",
-        "--role=act-as-billing",
-        f"--serviceaccount={PLACE}:viewer",
+        "create", "rolebinding", "billing", "--role=act-as-billing", f"--serviceaccount={PLACE}:viewer"
     )
     refused("topic consume orders --as-user billing", "to create pods/portforward")
-    world.apply(role, PLACE)
+    world.apply(role)
     consume, doctor = (
         viewer.shell(line).out for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
     )
-    world.note(doctor)
+    print(doctor)
     contains(consume, "not an order", "the records")
     contains(doctor, "may read, may not write", "the doctor's output")
     refused("topic consume shop.events --as-user billing", "shop.events")
@@ -168,12 +158,12 @@ def test_cli_points_to_the_managing_resource(editor):
 
 
 def test_cli_asks_which_cluster_is_meant(editor, world):
-    world.apply([cluster("other", paused=True)], PLACE)
+    world.apply(world.cluster("other", paused=True))
     try:
         contains(plugin(editor, "topic list", code=2).err, "main, other", "the error")
         contains(plugin(editor, "topic list --cluster main").out, "orders", "the topics")
     finally:
-        world.delete("cluster", "other", PLACE)
+        world.remove("Cluster", "other")
 
 
 def test_cli_follows_a_restarted_pod_and_leaves_no_process(editor, world):
@@ -184,9 +174,9 @@ def test_cli_follows_a_restarted_pod_and_leaves_no_process(editor, world):
     consumer = editor.start("topic", "consume", "single", "--follow", timeout, program=PLUGIN)
     equal("before", consumer.next_line(deadlines.KCAT), "the first record")
     leader = editor.json("topic", "describe", "single", program=PLUGIN)["partitions"][0]["leader"]
-    pod = world.broker_pod("main", leader, PLACE)
-    world.delete("pod", pod["metadata"]["name"], PLACE, wait=False)
-    world.broker_ready("main", leader, PLACE, unlike=pod)
+    pod = world.broker_pod(leader)
+    world.remove("Pod", pod["metadata"]["name"], wait=False)
+    world.broker_ready(leader, unlike=pod)
     plugin(editor, f"topic produce single {timeout}", stdin="after\n")
     equal("after", consumer.next_line(deadlines.POD_BACK), f"the second record {consumer.log_tail()}")
     children = run([packages.command("pgrep", "procps"), "-P", consumer.process.pid])[1].split()
@@ -204,4 +194,4 @@ def test_cli_inspects_a_volume_as_the_guide_shows(editor, world):
     )
     for text in ("meta.properties", "not an order", "TopicRecord"):
         contains(output, text, "the output of the guide's commands")
-    world.broker_ready("main", 1, PLACE)
+    world.broker_ready(1)

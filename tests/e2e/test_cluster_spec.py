@@ -4,13 +4,9 @@ The Clusters are paused, so the operator reports their status but starts no brok
 
 import json
 
-import pytest
-
-from e2e import deadlines
-from e2e.world import ROOT, condition
+from e2e.world import CLUSTER_CHART
 from harness.scenario import check, contains, equal
-
-pytestmark = pytest.mark.usefixtures("operator")
+from harness.world import condition
 
 PLACE = "manifests"
 HEAD = "apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {name}}}\nspec:\n  paused: true\n"
@@ -33,7 +29,7 @@ MODES = {"client-side": [], "server-side": ["--server-side"]}
 
 def _apply(world, name, spec, *options):
     code, out, err = world.kubectl(
-        "apply", "-n", PLACE, *options, "-f", "-", stdin=HEAD.format(name=name) + spec, check=False
+        "apply", *options, "-f", "-", stdin=HEAD.format(name=name) + spec, check=False
     )
     return code, out + err
 
@@ -44,9 +40,7 @@ def _observed(world, name):
     def observed(cluster):
         return cluster.get("status", {}).get("observedGeneration") == cluster["metadata"]["generation"]
 
-    cluster = world.until(
-        "clusters", name, observed, "the operator has observed the spec", deadlines.CHANGE_SEEN, PLACE
-    )
+    cluster = world.until("Cluster", name, observed, "the operator has observed the spec")
     equal("Paused", cluster["status"]["phase"], f"the phase ({condition(cluster, 'Degraded')})")
     return cluster
 
@@ -64,7 +58,6 @@ def _scale_of(world, name):
 
 
 def test_spec_unquoted_values_are_accepted(world):
-    world.namespace(PLACE)
     for mode, options in MODES.items():
         for balance in ("{mode: Auto, throttle: Disabled}", "{mode: Disabled, throttle: 50000000}"):
             _applied(world, f"unquoted-{mode}", f"{UNQUOTED}  balance: {balance}\n", *options)
@@ -74,11 +67,10 @@ def test_spec_unquoted_values_are_accepted(world):
             "  config: {preallocate: true, min.cleanable.dirty.ratio: 0.1}\n"
             "  autoscaling: {maxPartitions: 4, targetBytesPerSecondPerPartition: 1000000}\n"
         )
-        world.kubectl("apply", "-n", PLACE, *options, "--dry-run=server", "-f", "-", stdin=topic)
+        world.kubectl("apply", *options, "--dry-run=server", "-f", "-", stdin=topic)
 
 
 def test_spec_invalid_values_are_refused(world):
-    world.namespace(PLACE)
     for spec, message in (
         ("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
         ("config: {node.id: 7}", "node.id must not be set"),
@@ -100,7 +92,6 @@ def test_spec_invalid_values_are_refused(world):
 
 
 def test_spec_listeners_are_merged_by_name(world):
-    world.namespace(PLACE)
     _applied(world, "keyed", "", "--server-side")
     _applied(world, "keyed", "  listeners: [{name: apps, type: internal}]\n", "--server-side")
     merged = _applied(
@@ -155,7 +146,6 @@ def test_embedded_types_match_kubernetes(world):
 
 
 def test_spec_omitted_fields_keep_their_values(world):
-    world.namespace(PLACE)
     for mode, options in MODES.items():
         name = f"omitted-{mode}"
         effective = _applied(world, name, LARGE, *options)["status"]["effective"]
@@ -173,9 +163,7 @@ def test_spec_omitted_fields_keep_their_values(world):
             "spec.brokers after the manifest sets it again",
         )
         _applied(world, name, "", *options)
-        world.kubectl(
-            "scale", f"clusters.dohle.dev/{name}", "-n", PLACE, "--current-replicas=6", "--replicas=7"
-        )
+        world.kubectl("scale", f"clusters.dohle.dev/{name}", "--current-replicas=6", "--replicas=7")
         equal(
             7,
             _applied(world, name, "", *options)["spec"]["brokers"],
@@ -184,14 +172,11 @@ def test_spec_omitted_fields_keep_their_values(world):
 
 
 def test_spec_omitted_values_of_the_chart(world):
-    world.namespace(PLACE)
-    values = world.directory / "cluster-values.yaml"
+    values = world.scratch / "cluster-values.yaml"
 
     def upgrade(spec):
         values.write_text(f"spec:\n  paused: true\n{spec}")
-        world.helm(
-            "upgrade", "--install", "charted", ROOT / "charts/dohle-cluster", "-n", PLACE, "-f", values
-        )
+        world.helm("upgrade", "--install", "charted", CLUSTER_CHART, "-f", values)
         return _observed(world, "charted")["status"]["effective"]
 
     equal(upgrade(LARGE), upgrade(""), "the settings after the values were removed")
@@ -200,4 +185,3 @@ def test_spec_omitted_values_of_the_chart(world):
     # Helm rounds this number, because it reads all numbers as doubles.
     effective = upgrade("  config: {log.retention.ms: 9223372036854775807}\n")
     equal({"log.retention.ms": "9223372036854775807"}, effective["config"], "the largest integer")
-    world.leave(PLACE)

@@ -5,17 +5,13 @@ autoscaler.
 import contextlib
 import json
 
-import pytest
-
 from e2e import deadlines, metrics_server
-from e2e.world import HERE, ROOT, client_pod, pod_ready
+from e2e.world import HERE, ROOT, SAMPLES, client_pod, pod_ready
 from harness import packages
 from harness.broker import free_port
 from harness.process import Child
 from harness.prometheus import Prometheus, Target
 from harness.scenario import equal, eventually
-
-pytestmark = pytest.mark.usefixtures("operator")
 
 INTEGRATIONS = ROOT / "manifests/integrations"
 PLACE, CLUSTER, TOPIC, GROUP = "billing", "three-brokers", "ledger", "billing"
@@ -61,11 +57,11 @@ def _adapter(world, program, prometheus):
             *credentials,
             f"--config={INTEGRATIONS / 'prometheus-adapter.yaml'}",
             f"--secure-port={port}",
-            f"--cert-dir={world.directory / 'adapter'}",
+            f"--cert-dir={world.scratch / 'adapter'}",
             f"--prometheus-url=http://127.0.0.1:{prometheus.port}",
             "--metrics-relist-interval=5s",
         ],
-        world.directory / "adapter.log",
+        world.scratch / "adapter.log",
     )
     try:
         with metrics_server.registered(world, API, port):
@@ -81,61 +77,44 @@ def _lag(world):
 
 
 def _pods(world):
-    return world.api.list("pods", PLACE, f"app%3D{GROUP}")
+    return world.objects("Pod", f"app={GROUP}")
 
 
 def _working_consumers(world):
     return sum(
-        "handled" in world.kubectl("logs", "-n", PLACE, pod["metadata"]["name"], "--tail=1")[1]
+        "handled" in world.kubectl("logs", pod["metadata"]["name"], "--tail=1")[1]
         for pod in _pods(world)
         if pod_ready(pod)
     )
 
 
 def test_consumers_scale_with_their_lag(world):
+    world.name = CLUSTER
     with world.outer_network():
         program = packages.go_program(
             HERE / "programs/adapter", "sigs.k8s.io/prometheus-adapter/cmd/adapter", optimize=False
         )
-    world.namespace(PLACE)
-    cluster, topic = world.objects((ROOT / "manifests/samples/three-brokers.yaml").read_text())
-    world.apply([cluster, topic], PLACE)
-    world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)
-    world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
-    brokers = [world.broker_pod(CLUSTER, broker, PLACE)["status"]["podIP"] for broker in range(3)]
+    cluster, topic = world.parse((SAMPLES / "three-brokers.yaml").read_text())
+    world.apply(cluster, topic)
+    world.ready("Cluster", CLUSTER)
+    world.ready("Topic", TOPIC)
+    brokers = [world.broker_pod(broker)["status"]["podIP"] for broker in range(3)]
     targets = [
         Target(f"{address}:9404", {"namespace": PLACE, "dohle_cluster": CLUSTER}) for address in brokers
     ]
-    [autoscaler] = world.objects((INTEGRATIONS / "consumer-hpa.yaml").read_text())
+    [autoscaler] = world.parse((INTEGRATIONS / "consumer-hpa.yaml").read_text())
     # The test differs from the example only in its size and in its patience.
     autoscaler["spec"]["maxReplicas"] = CONSUMERS
     autoscaler["spec"]["behavior"]["scaleDown"]["stabilizationWindowSeconds"] = 15
-    world.apply([_consumers(), autoscaler, client_pod()], PLACE)
-    world.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK, PLACE)
+    world.apply(_consumers(), autoscaler)
 
     def produce(records):
-        world.kubectl(
-            "exec",
-            "-i",
-            "-n",
-            PLACE,
-            "client",
-            "--",
-            "kcat",
-            "-b",
-            f"{CLUSTER}-bootstrap:9092",
-            "-P",
-            "-t",
-            TOPIC,
-            "-X",
-            "sticky.partitioning.linger.ms=0",
-            stdin=f"{RECORD}\n" * records,
-            timeout_s=deadlines.KCAT,
-        )
+        command = f"kcat -b {CLUSTER}-bootstrap:9092 -P -t {TOPIC} -X sticky.partitioning.linger.ms=0"
+        world.inside(command, f"{RECORD}\n" * records)
 
     with (
         Prometheus(
-            world.directory / "prometheus", targets, [ROOT / "dashboards/rules/recording.yaml"]
+            world.scratch / "prometheus", targets, [ROOT / "dashboards/rules/recording.yaml"]
         ) as prometheus,
         _adapter(world, program, prometheus),
     ):
@@ -152,7 +131,7 @@ def test_consumers_scale_with_their_lag(world):
             deadlines.SCALED,
             interval_s=1,
         )
-        world.note(world.kubectl("get", "hpa", "-n", PLACE)[1])
+        print(world.kubectl("get", "hpa")[1])
         keda_query = " ".join(
             (INTEGRATIONS / "consumer-keda.yaml")
             .read_text()
@@ -172,4 +151,3 @@ def test_consumers_scale_with_their_lag(world):
             deadlines.SCALED,
             interval_s=1,
         )
-    world.leave(PLACE)

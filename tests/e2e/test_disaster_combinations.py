@@ -7,27 +7,30 @@
 `--accident-rounds` sets the length of the run. The seed fixes the choices, but not the timing.
 """
 
-import json
 import random
 import time
 
-from e2e import deadlines
+import pytest
+
+from e2e import deadlines, disaster
 from e2e.disaster import CLUSTER, TOPIC
-from e2e.world import OPERATOR_NAMESPACE, condition, topic
-from harness import packages
-from harness.process import run
+from e2e.world import OPERATOR_NAMESPACE, OPERATOR_SELECTOR
 from harness.scenario import equal, eventually
+from harness.world import condition, topic
 
 SINGLE, REPLICATED = "single", "replicated"
 TRUTH_WITHIN_S = 45  # The status may lag behind an outage for this long.
 MAX_PAUSE_S = 15  # The longest time for which the operator reacts to a step before the next step follows.
 
 
+pytestmark = pytest.mark.usefixtures("all_nodes")
+
+
 class Probe:
     """Writes to two topics with a new client each time, and remembers the acknowledged values."""
 
-    def __init__(self, site):
-        self._site = site
+    def __init__(self, world):
+        self._world = world
         self._acknowledged = {SINGLE: set(), REPLICATED: set()}
         self._attempts = 0
         self.manifests = [
@@ -37,29 +40,15 @@ class Probe:
 
     def _write(self, address, name):
         self._attempts += 1
-        code, _, _ = run(
-            [
-                packages.command("kcat", "kcat"),
-                "-b",
-                address,
-                "-P",
-                "-t",
-                name,
-                "-X",
-                "acks=all",
-                "-X",
-                "message.timeout.ms=3000",
-            ],
-            stdin=f"{self._attempts}\n",
-            check=False,
-        )
+        words = ["-P", "-t", name, "-X", "acks=all", "-X", "message.timeout.ms=3000"]
+        code, _, _ = self._world.kcat(*words, stdin=f"{self._attempts}\n", check=False, address=address)
         if code == 0:
             self._acknowledged[name].add(str(self._attempts))
         return code == 0
 
     def _status_is_true(self):
-        found = self._site.get("clusters", CLUSTER) or {}
-        claims = [(condition(found, kind) or {}).get("status") for kind in ("Ready", "Degraded")]
+        found = self._world.get("Cluster", CLUSTER) or {}
+        claims = [condition(found, kind).get("status") for kind in ("Ready", "Degraded")]
         if claims != ["True", "False"]:
             return True
         address = next(
@@ -81,7 +70,7 @@ class Probe:
     def check_records(self):
         def complete():
             for name, values in self._acknowledged.items():
-                stored = self._site.kcat("-C", "-t", name, "-o", "beginning", "-e", "-q").split()
+                stored = self._world.consume(name)
                 equal(set(), values - set(stored), f"the acknowledged records that {name} has lost")
             return True
 
@@ -91,37 +80,35 @@ class Probe:
 class Round:
     """Holds the steps of one round. A step returns its remedy, or None if the operator needs no help."""
 
-    def __init__(self, site, probe, rng, number):
-        self.site, self.probe, self.rng, self.number = site, probe, rng, number
-        brokers = [broker["id"] for broker in site.healthy()["status"]["brokers"]]
-        self.holder = json.loads(site.kcat("-L", "-J", "-t", SINGLE))["topics"][0]["partitions"][0]["leader"]
+    def __init__(self, world, probe, rng, number):
+        self.world, self.probe, self.rng, self.number = world, probe, rng, number
+        brokers = [broker["id"] for broker in world.healthy()["status"]["brokers"]]
+        self.holder = world.metadata("-t", SINGLE)["topics"][0]["partitions"][0]["leader"]
         self.others = rng.sample([broker for broker in brokers if broker != self.holder], 2)
 
     def _change(self, **spec):
-        before = {name: self.site.cluster_manifest["spec"].get(name) for name in spec}
-        self.site.edit(**spec)
-        return lambda: self.site.edit(**before)
+        before = {name: self.world.base_spec.get(name) for name in spec}
+        self.world.change(**spec)
+        return lambda: self.world.change(**before)
 
     def _delete(self, kind, *names):
-        self.site.kubectl("delete", kind, *names, "--wait=false", "--ignore-not-found")
+        self.world.kubectl("delete", kind, *names, "--wait=false", "--ignore-not-found")
 
     def _apply_topics(self):
-        self.site.apply(self.site.topic_manifest, *self.probe.manifests)
+        self.world.apply(disaster.ledger(), *self.probe.manifests)
 
     # --- Losses. They come first in a round, while the other brokers are known to have every record.
 
     def lose_one_volume(self):
-        self.site.lose_volumes(self.others[0])
+        disaster.lose_volumes(self.world, self.others[0])
 
     def lose_two_volumes(self):
-        self.site.lose_volumes(*self.others)
+        disaster.lose_volumes(self.world, *self.others)
         return self.recover_quorum
 
     def recover_quorum(self):
         eventually(
-            lambda: self.site.kubectl(
-                "dohle", "recover-quorum", CLUSTER, "--yes", timeout_s=deadlines.POD_BACK
-            ),
+            lambda: self.world.kubectl("dohle", "recover-quorum", CLUSTER, "--yes"),
             "the command accepts the recovery",
             deadlines.POD_BACK,
             2,
@@ -147,21 +134,24 @@ class Round:
         self._delete("pod", f"{CLUSTER}-broker-{self.others[1]}")
 
     def delete_topics(self):
-        self.site.kubectl(
-            "delete", "topics.dohle.dev", "--all", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE
-        )
+        self.world.kubectl("delete", "topics.dohle.dev", "--all")
         return self._apply_topics
 
     def recreate_cluster(self):
-        self.site.kubectl("delete", "clusters.dohle.dev", CLUSTER)
-        self.site.stop_load()
-        self.site.apply(self.site.cluster_manifest)
+        self.world.kubectl("delete", "clusters.dohle.dev", CLUSTER)
+        disaster.stop_load(self.world)
+        self.world.change()
 
     def restore_cluster(self):
         """Recreates the Cluster without its uid and status. Its objects lose their owner references."""
-        saved = self.site.get("clusters", CLUSTER)["metadata"].get("annotations", {})
-        self.site.kubectl("delete", "clusters.dohle.dev", CLUSTER, "--cascade=orphan")
-        self.site.apply({**self.site.cluster_manifest, "metadata": {"name": CLUSTER, "annotations": saved}})
+        saved = self.world.get("Cluster", CLUSTER)["metadata"].get("annotations", {})
+        self.world.kubectl("delete", "clusters.dohle.dev", CLUSTER, "--cascade=orphan")
+        self.world.apply(
+            {
+                **self.world.cluster(**self.world.base_spec),
+                "metadata": {"name": CLUSTER, "annotations": saved},
+            }
+        )
 
     # --- Ordinary work
 
@@ -169,26 +159,20 @@ class Round:
         return self._change(brokers=4)
 
     def change_pods(self):
-        self.site.edit(resources={"requests": {"cpu": "100m", "memory": f"{129 + self.number}Mi"}})
+        self.world.change(resources={"requests": {"cpu": "100m", "memory": f"{129 + self.number}Mi"}})
 
     def change_setting(self):
-        self.site.edit(config={"log.retention.ms": str(10**9 + self.number)})
+        self.world.change(config={"log.retention.ms": str(10**9 + self.number)})
 
     def restart_broker(self):
-        self.site.kubectl("dohle", "restart", CLUSTER, str(self.holder), check=False)
+        self.world.kubectl("dohle", "restart", CLUSTER, str(self.holder), check=False)
 
     def replace_volumes(self):
-        self.site.kubectl("dohle", "replace-volumes", CLUSTER, str(self.holder), check=False)
+        self.world.kubectl("dohle", "replace-volumes", CLUSTER, str(self.holder), check=False)
 
     def restart_operator(self):
-        self.site.world.kubectl(
-            "delete",
-            "pods",
-            "-n",
-            OPERATOR_NAMESPACE,
-            "--wait=false",
-            "-l",
-            "app.kubernetes.io/name=dohle-operator",
+        self.world.kubectl(
+            "delete", "pods", "-n", OPERATOR_NAMESPACE, "--wait=false", "-l", OPERATOR_SELECTOR
         )
 
     def _choose(self):
@@ -216,7 +200,7 @@ class Round:
 
     def play(self):
         steps = self._choose()
-        self.site.world.note(f"Round {self.number}: {', '.join(step.__name__ for step in steps)}.")
+        print(f"Round {self.number}: {', '.join(step.__name__ for step in steps)}.")
         remedies = []
         for step in steps:
             if remedy := step():
@@ -229,31 +213,29 @@ class Round:
             self.probe.check_status()
 
 
-def _check_converged(site, probe):
-    site.until(
+def _check_converged(world, probe):
+    world.cluster_until(
         lambda found: (
-            not found.get("status", {}).get("plan")
-            and (condition(found, "Degraded") or {}).get("status") == "False"
+            not found.get("status", {}).get("plan") and condition(found, "Degraded").get("status") == "False"
         ),
         "the Cluster has no problem and no plan",
-        deadlines.ROLLED,
     )
-    site.recovered()
+    disaster.recovered(world)
     for name in (TOPIC, SINGLE, REPLICATED):
-        site.world.ready("topics", name, deadlines.TOPIC_READY, site.namespace)
+        world.ready("Topic", name)
     probe.check_status()
     probe.check_records()
-    site.start_load()
+    disaster.start_load(world)
 
 
-def test_random_accidents_lose_nothing_and_can_be_reverted(site, seed, pytestconfig):
-    probe = Probe(site.start())
-    site.apply(*probe.manifests)
-    _check_converged(site, probe)
+def test_random_accidents_lose_nothing_and_can_be_reverted(world, seed, pytestconfig):
+    probe = Probe(disaster.start(world))
+    world.apply(*probe.manifests)
+    _check_converged(world, probe)
     for number in range(pytestconfig.getoption("accident_rounds")):
         # A failed round can be repeated alone, with the sum of the seed and its number as the seed.
-        Round(site, probe, random.Random(seed + number), number).play()
-        _check_converged(site, probe)
+        Round(world, probe, random.Random(seed + number), number).play()
+        _check_converged(world, probe)
     for brokers in (4, 3):
-        site.edit(brokers=brokers)
-        _check_converged(site, probe)
+        world.change(brokers=brokers)
+        _check_converged(world, probe)

@@ -1,51 +1,48 @@
 """Follows docs/how-to/restore.md under counted load."""
 
-import base64
 import json
 import random
 
-from e2e import deadlines
-from e2e.world import OPERATOR_NAMESPACE, condition
+import pytest
+
+from e2e import deadlines, disaster
+from e2e.world import OPERATOR_NAMESPACE
 from harness import users
 from harness.scenario import check, contains, equal, eventually
+from harness.world import condition
 
 LOGINS = ("tls", "scram")  # Each is the name of a listener and of a User.
 KINDS = "clusters.dohle.dev,topics.dohle.dev,users.dohle.dev,pvc,secrets,pods,services,cm,sa,pdb,netpol"
 
 
-class Clients(users.Site):
-    """Starts a Site with secured listeners and Users, and keeps the first credentials of these Users."""
+pytestmark = pytest.mark.usefixtures("all_nodes")
 
-    def __init__(self, site, **spec):
-        super().__init__(site.world.python, site.world.directory, None)
-        self.site, self.users = site, [users.user(kind, kind) for kind in LOGINS]
+
+@pytest.fixture
+def world(fresh_world):
+    return fresh_world
+
+
+class FirstCredentials(users.SecuredClients):
+    """Starts a Cluster with secured listeners and Users, and keeps the first credentials of these Users."""
+
+    def __init__(self, world, **spec):
+        super().__init__(world)
+        self.users = [users.user(kind, kind) for kind in LOGINS]
         secured = users.secured_spec((9095, 9096), "NodePort", None)["listeners"]
-        site.start(listeners=site.cluster_manifest["spec"]["listeners"] + secured, **spec)
-        site.apply(*self.users, {**site.topic_manifest, "metadata": {"name": "public"}})
+        disaster.start(world, listeners=world.cluster()["spec"]["listeners"] + secured, **spec)
+        world.apply(*self.users, {**disaster.ledger(), "metadata": {"name": "public"}})
         self.await_users("Ready")
         self.first = {kind: self.login(kind, kind) for kind in LOGINS}
 
-    def secret(self, name):
-        return {key: base64.b64decode(value) for key, value in self.site.get("secrets", name)["data"].items()}
-
-    def bootstrap(self, listener):
-        return self.site.world.bootstrap(listener, "main", self.site.namespace)
-
     def await_users(self, reason):
         for name in LOGINS:
-            self.site.world.until(
-                "users",
-                name,
-                lambda u: (condition(u, "Ready") or {}).get("reason") == reason,
-                reason,
-                deadlines.CHANGE_SEEN,
-                self.site.namespace,
-            )
+            self.world.until("User", name, lambda u: condition(u).get("reason") == reason, reason)
 
     def expect(self, result):
         for kind, login in self.first.items():
             self.await_result(
-                result, {**login, "bootstrap.servers": self.bootstrap(kind)}, "produce", "public"
+                result, {**login, "bootstrap.servers": self.world.address(kind)}, "produce", "public"
             )
 
 
@@ -58,38 +55,36 @@ def as_restored(thing):
     return thing
 
 
-def create(site, things):
-    site.kubectl("create", "-f", "-", stdin="".join(f"---\n{json.dumps(thing)}\n" for thing in things))
+def create(world, things):
+    world.kubectl("create", "-f", "-", stdin="".join(f"---\n{json.dumps(thing)}\n" for thing in things))
 
 
-def _patch_volume(site, claim, spec):
-    site.kubectl("patch", "pv", claim["spec"]["volumeName"], "--type=merge", "-p", json.dumps({"spec": spec}))
+def _patch_volume(world, claim, spec):
+    world.patch("PersistentVolume", claim["spec"]["volumeName"], spec)
 
 
-def _reserve_volume(site, claim, name):
-    _patch_volume(site, claim, {"claimRef": {"name": name, "uid": None, "resourceVersion": None}})
+def _reserve_volume(world, claim, name):
+    _patch_volume(world, claim, {"claimRef": {"name": name, "uid": None, "resourceVersion": None}})
 
 
-def _lose_namespace(site):
+def _lose_namespace(world):
     """Deletes and recreates the namespace, and returns the claims whose volumes were retained."""
-    claims = site.world.api.list("persistentvolumeclaims", site.namespace)
+    claims = world.objects("PersistentVolumeClaim")
     for claim in claims:
-        _patch_volume(site, claim, {"persistentVolumeReclaimPolicy": "Retain"})
-    site.kubectl("delete", "namespace", site.namespace, "--wait=false")
-    eventually(
-        lambda: not site.world.api.list("pods", site.namespace), "the Pods are deleted", deadlines.GONE
-    )
-    site.stop_load()
-    site.world.gone("namespaces", site.namespace, None)
-    site.world.namespace(site.namespace)
+        _patch_volume(world, claim, {"persistentVolumeReclaimPolicy": "Retain"})
+    world.kubectl("delete", "namespace", world.namespace, "--wait=false")
+    eventually(lambda: not world.objects("Pod"), "the Pods are deleted", deadlines.GONE)
+    disaster.stop_load(world)
+    world.gone("Namespace", world.namespace)
+    world.create()
     return claims
 
 
-def test_namespace_is_restored_in_the_worst_order(site):
-    clients = Clients(site, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
+def test_namespace_is_restored_in_the_worst_order(world):
+    clients = FirstCredentials(world, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
     backup = [
         as_restored(thing)
-        for thing in json.loads(site.kubectl("get", KINDS, "-o", "json")[1])["items"]
+        for thing in json.loads(world.kubectl("get", KINDS, "-o", "json")[1])["items"]
         if thing["metadata"]["name"] not in ("default", "kube-root-ca.crt")
     ]
     seed = random.randrange(1 << 32)
@@ -99,12 +94,12 @@ def test_namespace_is_restored_in_the_worst_order(site):
     def restore(*kinds, prefix=""):
         chosen = [t for t in backup if t["kind"] in kinds and t["metadata"]["name"].startswith(prefix)]
         backup[:] = [thing for thing in backup if thing not in chosen]
-        create(site, chosen)
+        create(world, chosen)
 
-    for claim in _lose_namespace(site):
-        _reserve_volume(site, claim, claim["metadata"]["name"])
+    for claim in _lose_namespace(world):
+        _reserve_volume(world, claim, claim["metadata"]["name"])
     restore("Cluster", "ServiceAccount")
-    contains(site.degraded("AwaitingRestore"), "claim data-main-0", "the condition")
+    contains(world.degraded("AwaitingRestore"), "claim data-main-0", "the condition")
     restore(
         "PersistentVolumeClaim",
         "Pod",
@@ -114,10 +109,10 @@ def test_namespace_is_restored_in_the_worst_order(site):
         "NetworkPolicy",
         "Topic",
     )
-    pod = site.get("pods", "main-broker-0")["metadata"]["uid"]
+    pod = world.get("Pod", "main-broker-0")["metadata"]["uid"]
     restore("Secret", prefix="main-")
-    uid = site.healthy()["metadata"]["uid"]
-    adopted = site.get("pods", "main-broker-0")["metadata"]
+    uid = world.healthy()["metadata"]["uid"]
+    adopted = world.get("Pod", "main-broker-0")["metadata"]
     equal((pod, [uid]), (adopted["uid"], [o["uid"] for o in adopted["ownerReferences"]]), "the adopted Pod")
     clients.expect("refused")
     restore("User")
@@ -128,24 +123,22 @@ def test_namespace_is_restored_in_the_worst_order(site):
     equal(clients.first, {kind: clients.login(kind, kind) for kind in LOGINS}, "the credentials")
     clients.expect("ok")
 
-    site.kubectl("delete", "users.dohle.dev", "--all")
-    site.apply(*clients.users)
+    world.kubectl("delete", "users.dohle.dev", "--all")
+    world.apply(*clients.users)
     clients.await_users("Ready")
     clients.expect("refused")
-    site.recovered()
-    site.cluster_manifest["spec"]["listeners"][-1]["port"] = 9097
-    site.world.patch("clusters", "main", site.cluster_manifest["spec"], site.namespace)
-    site.world.until(
-        "services",
+    disaster.recovered(world)
+    world.base_spec["listeners"][-1]["port"] = 9097
+    world.patch("Cluster", "main", world.base_spec)
+    world.until(
+        "Service",
         "main-scram-0",
         lambda s: [p["port"] for p in s["spec"]["ports"]] == [9097],
         "an adopted Service follows the spec",
-        deadlines.CHANGE_SEEN,
-        site.namespace,
     )
 
 
-def test_cluster_is_applied_over_retained_volumes(site):
+def test_cluster_is_applied_over_retained_volumes(world):
     """The volume of broker 0 is lost.
 
     The others get claims without annotations, which are swapped at first.
@@ -153,9 +146,9 @@ def test_cluster_is_applied_over_retained_volumes(site):
 
     def bind(claims):
         for broker, claim in enumerate(claims, 1):
-            _reserve_volume(site, claim, f"data-main-{broker}")
+            _reserve_volume(world, claim, f"data-main-{broker}")
         create(
-            site,
+            world,
             [
                 {
                     "apiVersion": "v1",
@@ -167,32 +160,34 @@ def test_cluster_is_applied_over_retained_volumes(site):
             ],
         )
 
-    cluster_id = site.start(podTemplate={"spec": {"terminationGracePeriodSeconds": 10}}).healthy()["status"][
-        "clusterId"
-    ]
-    retained = _lose_namespace(site)[1:]
+    disaster.start(world, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
+    cluster_id = world.healthy()["status"]["clusterId"]
+    retained = _lose_namespace(world)[1:]
     bind(retained[::-1])
-    site.apply(site.cluster_manifest, site.topic_manifest)
+    world.change()
+    world.apply(disaster.ledger())
     eventually(
-        lambda: "to the claim of node" in site.degraded("ForeignVolume"),
+        lambda: "to the claim of node" in world.degraded("ForeignVolume"),
         "the status names the right claim",
         deadlines.POD_BACK,
     )
-    site.edit(paused=True)
-    site.until(lambda found: condition(found, "Progressing")["reason"] == "Paused", "the operator has paused")
+    world.change(paused=True)
+    world.cluster_until(
+        lambda found: condition(found, "Progressing")["reason"] == "Paused", "the operator has paused"
+    )
     # The operator may just have deleted a Pod that had the provisional cluster id.
-    site.kubectl("delete", "pod", "main-broker-1", "main-broker-2", "--ignore-not-found")
-    site.remove_finalizers("data-main-1", "data-main-2")
-    site.kubectl("delete", "pvc", "data-main-1", "data-main-2")
+    world.kubectl("delete", "pod", "main-broker-1", "main-broker-2", "--ignore-not-found")
+    disaster.remove_finalizers(world, "data-main-1", "data-main-2")
+    world.kubectl("delete", "pvc", "data-main-1", "data-main-2")
     bind(retained)
-    site.edit(paused=False)
-    equal(cluster_id, site.healthy()["status"]["clusterId"], "the cluster id")
-    site.start_load()
-    site.edit(brokers=4)
-    site.recovered()
+    world.change(paused=False)
+    equal(cluster_id, world.healthy()["status"]["clusterId"], "the cluster id")
+    disaster.start_load(world)
+    world.change(brokers=4)
+    disaster.recovered(world)
 
 
-def test_slow_api_server_degrades_nothing(site, world):
+def test_slow_api_server_degrades_nothing(world):
     def log():
         return world.kubectl("logs", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE)[1][skipped:]
 
@@ -202,7 +197,7 @@ def test_slow_api_server_degrades_nothing(site, world):
             + "".join(f"kill -STOP $pid; sleep {pause}; kill -CONT $pid; sleep 1; " for pause in pauses_s)
         )
 
-    site.start()
+    disaster.start(world)
     skipped = 0
     skipped = len(log())
     stall(4, 4, 4, 4)
@@ -210,5 +205,5 @@ def test_slow_api_server_degrades_nothing(site, world):
     # This exceeds the renew deadline. After 16 seconds, the lab would also declare its Nodes to be down.
     stall(11)
     eventually(lambda: "has acquired" in log(), "the operator leads again", deadlines.TAKE_OVER)
-    site.recovered()
-    check(f"{site.namespace}/main is in phase Degraded" not in log(), f"the Cluster was degraded:\n{log()}")
+    disaster.recovered(world)
+    check(f"{world.namespace}/main is in phase Degraded" not in log(), f"the Cluster was degraded:\n{log()}")

@@ -1,67 +1,70 @@
 """Tests that mistaken storage changes, deleted claims and bad images lose no record on Kubernetes."""
 
-from e2e import deadlines
-from e2e.world import cluster, pod_ready, topic
+import pytest
+
+from e2e import deadlines, disaster
+from e2e.world import pod_ready
 from harness.scenario import contains, equal, eventually
 
-CLAIMS = "persistentvolumeclaims"
+CLAIMS = "PersistentVolumeClaim"
 OURS = "app.kubernetes.io/component=broker"
 RECORDS = [f"{number:02}" for number in range(30)]
+
+
+pytestmark = pytest.mark.usefixtures("all_nodes")
+
+
+@pytest.fixture
+def world(fresh_world):
+    return fresh_world
 
 
 def _storage(**more):
     return {"volumes": [{"name": "data", "size": "1Gi", **more}]}
 
 
-def _list(site, kind):
-    return site.world.api.list(kind, site.namespace, OURS)
+def _list(world, kind):
+    return world.objects(kind, OURS)
 
 
-def _uids(site, kind):
-    return {found["metadata"]["name"]: found["metadata"]["uid"] for found in _list(site, kind)}
+def _uids(world, kind):
+    return {found["metadata"]["name"]: found["metadata"]["uid"] for found in _list(world, kind)}
 
 
-def _replaced(site, kind, before, *names):
+def _replaced(world, kind, before, *names):
     for name in names:
-        site.world.until(
-            kind,
-            name,
-            lambda found, old=before[name]: found["metadata"]["uid"] != old,
-            f"{name} is replaced",
-            deadlines.POD_BACK,
-            site.namespace,
+        world.until(
+            kind, name, lambda found, old=before[name]: found["metadata"]["uid"] != old, f"{name} is replaced"
         )
 
 
-def _write_only_copies(site):
-    site.apply(topic("single", "main", partitions=3, replicas=1))
-    site.world.ready("topics", "single", deadlines.TOPIC_READY, site.namespace)
+def _write_only_copies(world):
+    world.add_topic("single", partitions=3, replicas=1)
     for partition in range(3):
-        site.kcat("-P", "-t", "single", "-p", str(partition), stdin="\n".join(RECORDS[partition::3]) + "\n")
+        world.produce("single", RECORDS[partition::3], "-p", partition)
 
 
-def _recovered_with_only_copies(site):
-    site.recovered()
-    equal(RECORDS, sorted(site.kcat("-C", "-t", "single", "-e", "-q").split()), "the unreplicated records")
+def _recovered_with_only_copies(world):
+    disaster.recovered(world)
+    equal(RECORDS, sorted(world.consume("single")), "the unreplicated records")
 
 
-def _await_retained(site, count):
-    selector = f"dohle.dev/retained-for=cluster.{site.get('clusters', 'main')['status']['clusterId']}.id"
+def _await_retained(world, count):
+    selector = f"dohle.dev/retained-for=cluster.{world.get('Cluster', 'main')['status']['clusterId']}.id"
     eventually(
-        lambda: len(site.world.api.list("persistentvolumes", None, selector)) == count,
+        lambda: len(world.objects("PersistentVolume", selector)) == count,
         f"{count} volumes are retained",
         deadlines.CHANGE_SEEN,
     )
 
 
-def test_storage_mistakes_cost_no_claim(site):
-    site.world.namespace(site.namespace)
-    site.apply(cluster("main", brokers=3, storage=_storage(storageClassName="fsat")))
-    site.degraded("StorageClassNotFound")
-    site.start()
-    before = _uids(site, CLAIMS), _uids(site, "pods")
+def test_storage_mistakes_cost_no_claim(world):
+    world.apply(world.cluster("main", brokers=3, storage=_storage(storageClassName="fsat")))
+    world.degraded("StorageClassNotFound")
+    disaster.start(world)
+    before = _uids(world, CLAIMS), _uids(world, "Pod")
     for name in ("dead", "rationed"):
-        site.apply(
+        world.apply(
             {
                 "apiVersion": "storage.k8s.io/v1",
                 "kind": "StorageClass",
@@ -69,7 +72,7 @@ def test_storage_mistakes_cost_no_claim(site):
                 "provisioner": "example.com/absent",
             }
         )
-    site.kubectl(
+    world.kubectl(
         "create", "quota", "none", "--hard=rationed.storageclass.storage.k8s.io/persistentvolumeclaims=0"
     )
     added = {"volumes": _storage()["volumes"] + _storage(name="more", storageClassName="fsat")["volumes"]}
@@ -79,96 +82,91 @@ def test_storage_mistakes_cost_no_claim(site):
         (_storage(storageClassName="dead"), "VolumeNotProvisioned", "describe pvc"),
         (_storage(storageClassName="rationed"), "StepFailed", "quota"),
     ):
-        site.edit(storage=storage)
-        contains(site.degraded(reason), text, "the message")
-        site.edit(storage=_storage())
-        site.healthy()
-    site.edit(storage=_storage(size="1000Ti"))
-    site.world.event("main", "GrowVolume", site.namespace)
-    site.edit(storage=_storage())
-    site.recovered()
-    equal(before, (_uids(site, CLAIMS), _uids(site, "pods")), "the claims and Pods")
+        world.change(storage=storage)
+        contains(world.degraded(reason), text, "the message")
+        world.change(storage=_storage())
+        world.healthy()
+    world.change(storage=_storage(size="1000Ti"))
+    world.event("main", "GrowVolume")
+    world.change(storage=_storage())
+    disaster.recovered(world)
+    equal(before, (_uids(world, CLAIMS), _uids(world, "Pod")), "the claims and Pods")
 
 
-def test_deleted_claims_lose_no_only_copy(site):
-    site.start()
-    _write_only_copies(site)
-    before = _uids(site, CLAIMS)
-    site.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
-    equal("Warning", site.world.event("main", "ClaimDeleted", site.namespace)["type"], "the event's type")
-    site.world.until(
-        "poddisruptionbudgets",
+def test_deleted_claims_lose_no_only_copy(world):
+    disaster.start(world)
+    _write_only_copies(world)
+    before = _uids(world, CLAIMS)
+    world.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
+    world.event("main", "ClaimDeleted", type="Warning")
+    world.until(
+        "PodDisruptionBudget",
         "main",
         lambda budget: budget["spec"]["minAvailable"] == 3,
         "no eviction is allowed",
-        deadlines.CHANGE_SEEN,
-        site.namespace,
     )
-    _replaced(site, CLAIMS, before, *before)
-    _recovered_with_only_copies(site)
-    _await_retained(site, 0)
+    _replaced(world, CLAIMS, before, *before)
+    _recovered_with_only_copies(world)
+    _await_retained(world, 0)
 
     # This time the Pods are deleted too, before any data has moved.
-    site.start_load()
-    before = _uids(site, CLAIMS)
-    site.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
-    _await_retained(site, 3)
-    site.kubectl("delete", "pod", "-l", OURS, "--wait=false")
-    _replaced(site, CLAIMS, before, *before)
-    _recovered_with_only_copies(site)
-    _await_retained(site, 0)
+    disaster.start_load(world)
+    before = _uids(world, CLAIMS)
+    world.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
+    _await_retained(world, 3)
+    world.kubectl("delete", "pod", "-l", OURS, "--wait=false")
+    _replaced(world, CLAIMS, before, *before)
+    _recovered_with_only_copies(world)
+    _await_retained(world, 0)
 
 
-def test_pods_and_claims_deleted_together_lose_no_only_copy(site):
+def test_pods_and_claims_deleted_together_lose_no_only_copy(world):
     """The first deletion races with the operator. During the second one, the operator does nothing."""
-    site.start()
-    _write_only_copies(site)
+    disaster.start(world)
+    _write_only_copies(world)
     for paused in (False, True):
-        site.start_load()
-        before = _uids(site, CLAIMS)
+        disaster.start_load(world)
+        before = _uids(world, CLAIMS)
         if paused:
-            site.edit(paused=True)
-            site.until(lambda found: found["status"]["phase"] == "Paused", "the Cluster is paused")
-        site.kubectl("delete", "pod,pvc", "-l", OURS, "--wait=false")
+            world.change(paused=True)
+            world.cluster_until(lambda found: found["status"]["phase"] == "Paused", "the Cluster is paused")
+        world.kubectl("delete", "pod,pvc", "-l", OURS, "--wait=false")
         if paused:
-            eventually(lambda: not _list(site, "pods"), "the Pods are gone", deadlines.POD_BACK)
-            equal(before, _uids(site, CLAIMS), "the claims")
-            site.edit(paused=False)
-        _replaced(site, CLAIMS, before, *before)
-        _recovered_with_only_copies(site)
-        _await_retained(site, 0)
+            eventually(lambda: not _list(world, "Pod"), "the Pods are gone", deadlines.POD_BACK)
+            equal(before, _uids(world, CLAIMS), "the claims")
+            world.change(paused=False)
+        _replaced(world, CLAIMS, before, *before)
+        _recovered_with_only_copies(world)
+        _await_retained(world, 0)
 
     # The finalizers do not outlive the Cluster.
-    site.kubectl("delete", "clusters.dohle.dev", "main")
-    site.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
-    eventually(lambda: not _list(site, CLAIMS), "the claims are gone", deadlines.GONE)
+    world.kubectl("delete", "clusters.dohle.dev", "main")
+    world.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
+    eventually(lambda: not _list(world, CLAIMS), "the claims are gone", deadlines.GONE)
 
 
-def test_bad_image_stays_on_one_broker_and_commands_act_on_one(site):
-    site.start()
-    _write_only_copies(site)
-    site.edit(image="localhost/no-such-image:1")
-    site.degraded("ImageUnavailable")
-    second = next(pod["metadata"]["name"] for pod in _list(site, "pods") if pod_ready(pod))
-    for victims in ([second], list(_uids(site, "pods"))):
-        before = _uids(site, "pods")
-        site.kubectl("delete", "pod", *victims, "--wait=false")
-        _replaced(site, "pods", before, *victims)
+def test_bad_image_stays_on_one_broker_and_commands_act_on_one(world):
+    disaster.start(world)
+    _write_only_copies(world)
+    world.change(image="localhost/no-such-image:1")
+    world.degraded("ImageUnavailable")
+    second = next(pod["metadata"]["name"] for pod in _list(world, "Pod") if pod_ready(pod))
+    for victims in ([second], list(_uids(world, "Pod"))):
+        before = _uids(world, "Pod")
+        world.kubectl("delete", "pod", *victims, "--wait=false")
+        _replaced(world, "Pod", before, *victims)
         eventually(
-            lambda: len(list(filter(pod_ready, _list(site, "pods")))) >= 2,
+            lambda: len(list(filter(pod_ready, _list(world, "Pod")))) >= 2,
             "two brokers are ready",
             deadlines.POD_BACK,
         )
-        site.start_load()
-    site.edit(image=None)
-    site.healthy()
-    for verb, kind, name in (
-        ("restart", "pods", "main-broker-1"),
-        ("replace-volumes", CLAIMS, "data-main-1"),
-    ):
-        before = _uids(site, kind)
-        site.kubectl("dohle", verb, "main", "1")
-        _replaced(site, kind, before, name)
-        site.healthy()
-        equal([name], [key for key, _ in before.items() - _uids(site, kind).items()], "the replaced objects")
-    _recovered_with_only_copies(site)
+        disaster.start_load(world)
+    world.change(image=None)
+    world.healthy()
+    for verb, kind, name in (("restart", "Pod", "main-broker-1"), ("replace-volumes", CLAIMS, "data-main-1")):
+        before = _uids(world, kind)
+        world.kubectl("dohle", verb, "main", "1")
+        _replaced(world, kind, before, name)
+        world.healthy()
+        equal([name], [key for key, _ in before.items() - _uids(world, kind).items()], "the replaced objects")
+    _recovered_with_only_copies(world)

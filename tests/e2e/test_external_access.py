@@ -9,14 +9,14 @@ import socket
 import pytest
 
 from e2e import deadlines
-from e2e.examples import NAME, advertised, as_cluster, degraded, example, pod_uids, round_trip
+from e2e.examples import NAME, advertised, as_cluster, degraded, example, round_trip
 from e2e.test_clusters import BALANCERS, give_balancers
-from e2e.world import condition, reachable, topic
 from harness import packages
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
+from harness.world import condition, reachable, topic
 
-pytestmark = [pytest.mark.story, pytest.mark.usefixtures("operator")]
+pytestmark = pytest.mark.story
 
 GUIDE, PLACE, TOPIC = "expose-cluster", "exposed", "visits"
 NODES = ("10.245.0.1", "10.245.0.2")  # up.sh assigns these addresses to the first two nodes.
@@ -30,18 +30,18 @@ GATEWAY_API_OF_TRAEFIK, GATEWAY_API_WITH_STABLE_TCP_ROUTE = "v1.5.1", "v1.6.3"
 
 def _listener(world, heading):
     """Returns the external listener of an example."""
-    (main,) = world.objects(
+    (main,) = world.parse(
         as_cluster(example(GUIDE, heading).replace("host: kafka.example.com", f"host: {NODES[0]}"))
     )
     return main["spec"]["listeners"][1]
 
 
 def _set_listeners(world, *listeners):
-    world.patch("cluster", NAME, {"listeners": [{"name": "internal"}, *listeners]}, PLACE)
+    world.patch("Cluster", NAME, {"listeners": [{"name": "internal"}, *listeners]})
 
 
 def _listeners(world):
-    return world.api.get("clusters", NAME, PLACE)["spec"]["listeners"][1:]
+    return world.get("Cluster", NAME)["spec"]["listeners"][1:]
 
 
 def _crds(world, version):
@@ -50,9 +50,7 @@ def _crds(world, version):
 
 
 def _routes(world):
-    return sorted(
-        world.kubectl("get", TCP_ROUTES, "-n", PLACE, "-o", "jsonpath={.items[*].metadata.name}")[1].split()
-    )
+    return sorted(world.kubectl("get", TCP_ROUTES, "-o", "jsonpath={.items[*].metadata.name}")[1].split())
 
 
 def _route_names(brokers):
@@ -60,20 +58,7 @@ def _route_names(brokers):
 
 
 def _await_accepted_routes(world):
-    world.until(
-        "clusters",
-        NAME,
-        lambda c: condition(c, "RoutesReady")["status"] == "True",
-        "RoutesReady",
-        deadlines.POD_BACK,
-        PLACE,
-    )
-
-
-@pytest.fixture(scope="module")
-def cleanup():
-    with contextlib.ExitStack() as stack:
-        yield stack
+    world.cluster_until(lambda c: condition(c, "RoutesReady")["status"] == "True", "RoutesReady")
 
 
 def test_external_services_are_created(world):
@@ -81,37 +66,32 @@ def test_external_services_are_created(world):
 
     It serves although the Gateway API is not installed.
     """
-    world.namespace(PLACE)
-    (main,) = world.objects(as_cluster(example(GUIDE, "Use fixed node ports")))
+    (main,) = world.parse(as_cluster(example(GUIDE, "Use fixed node ports")))
     main["spec"]["listeners"] += [
         _listener(world, "Use load balancers with DNS names"),
         _listener(world, "Add the listener"),
     ]
-    world.apply([main, topic(TOPIC, NAME, partitions=8)], PLACE)
-    degraded(world, PLACE, "GatewayApiMissing", f"{TCP_ROUTES} is not installed")
-    world.until(
-        "clusters",
-        NAME,
-        lambda c: c["status"].get("readyReplicas") == 3 and condition(c, "Ready")["status"] == "True",
+    world.apply(main, topic(TOPIC, NAME, partitions=8))
+    degraded(world, "GatewayApiMissing", f"{TCP_ROUTES} is not installed")
+    world.cluster_until(
+        lambda c: c["status"].get("readyReplicas") == 3 and condition(c)["status"] == "True",
         "three brokers serve",
-        deadlines.CLUSTER_READY,
-        PLACE,
     )
-    world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
+    world.ready("Topic", TOPIC)
 
 
 def test_external_fixed_node_ports(world):
-    address = world.bootstrap("external", NAME, PLACE)
+    address = world.bootstrap
     equal("30199", address.rpartition(":")[2], "the bootstrap port")
     for broker, name in advertised(world, address).items():
         equal(
-            f"{world.broker_pod(NAME, broker, PLACE)['status']['hostIP']}:{30200 + broker}",
+            f"{world.broker_pod(broker)['status']['hostIP']}:{30200 + broker}",
             name,
             f"the address of broker {broker}",
         )
         equal(
             "Cluster",
-            world.api.get("services", f"main-external-{broker}", PLACE)["spec"]["externalTrafficPolicy"],
+            world.get("Service", f"main-external-{broker}")["spec"]["externalTrafficPolicy"],
             "the traffic policy",
         )
     round_trip(world, address, TOPIC, range(3))
@@ -134,13 +114,13 @@ def test_external_load_balancers_enforce_source_ranges(world):
         ("bootstrap", "", "bootstrap"),
         *((i, f"broker-{i}.", f"broker-{i}") for i in range(3)),
     ):
-        metadata = world.api.get("services", f"main-public-{suffix}", PLACE)["metadata"]
+        metadata = world.get("Service", f"main-public-{suffix}")["metadata"]
         equal(
             (f"{host}kafka.example.com", label),
             (metadata["annotations"][DNS_NAME], metadata["labels"]["example.com/endpoint"]),
             f"the metadata of the Service {metadata['name']}",
         )
-    balancers = give_balancers(world, PLACE, (f"{BALANCERS}.{i}" for i in range(101, 255)))
+    balancers = give_balancers(world, (f"{BALANCERS}.{i}" for i in range(101, 255)))
     allowed_source = "192.0.2.7"
     run(["ip", "address", "replace", allowed_source, "dev", "lo"])
     eventually(
@@ -148,13 +128,13 @@ def test_external_load_balancers_enforce_source_ranges(world):
     )
     check(not connects(NODES[0]), "a client outside the source range can connect")
 
-    before = pod_uids(world, PLACE)
+    before = world.pod_uids()
     node_ports, public, edge = _listeners(world)
     del public["loadBalancerSourceRanges"], public["brokerServices"]
     _set_listeners(world, node_ports, public, edge)
     eventually(lambda: connects(NODES[0]), "every client connects", deadlines.CHANGE_SEEN)
     check(
-        DNS_NAME not in world.api.get("services", "main-public-1", PLACE)["metadata"]["annotations"],
+        DNS_NAME not in world.get("Service", "main-public-1")["metadata"]["annotations"],
         "the removed annotation remains",
     )
     equal(
@@ -162,10 +142,10 @@ def test_external_load_balancers_enforce_source_ranges(world):
         advertised(world, f"{balancers['main-public-1']}:9095"),
         "the advertised names",
     )
-    equal(before, pod_uids(world, PLACE), "the Pods")
+    equal(before, world.pod_uids(), "the Pods")
 
 
-def test_external_gateway_reaches_every_broker(world, cleanup):
+def test_external_gateway_reaches_every_broker(world):
     """The running operator notices the new CRDs, and a client reaches every broker through Traefik."""
     with world.outer_network():
         traefik = packages.conda_program("traefik", TRAEFIK_VERSION)
@@ -174,24 +154,22 @@ def test_external_gateway_reaches_every_broker(world, cleanup):
     ):
         if "_vap_" not in crd.name:  # That admission policy would forbid replacing a CRD later.
             world.kubectl("apply", "--server-side", "-f", crd)
-            cleanup.callback(world.kubectl, "delete", "--ignore-not-found", "--wait=false", "-f", crd)
-    degraded(world, PLACE, "RoutePending", "Gateway exposed/edge has not accepted")
+            world.cleanup.callback(world.kubectl, "delete", "--ignore-not-found", "--wait=false", "-f", crd)
+    degraded(world, "RoutePending", "Gateway exposed/edge has not accepted")
     world.apply(
-        [
-            {
-                "apiVersion": "gateway.networking.k8s.io/v1",
-                "kind": "GatewayClass",
-                "metadata": {"name": "traefik"},
-                "spec": {"controllerName": "traefik.io/gateway-controller"},
-            }
-        ]
+        {
+            "apiVersion": "gateway.networking.k8s.io/v1",
+            "kind": "GatewayClass",
+            "metadata": {"name": "traefik"},
+            "spec": {"controllerName": "traefik.io/gateway-controller"},
+        }
     )
-    world.apply(example(GUIDE, "Create the Gateway"), PLACE)
+    world.apply(example(GUIDE, "Create the Gateway"))
     entry_points = [
         f"--entrypoints.port{port}.address={NODES[0]}:{port}"
         for port in (19092, *range(FIRST_PORT, FIRST_PORT + 4))
     ]
-    cleanup.callback(
+    world.cleanup.callback(
         Child(
             [
                 traefik,
@@ -199,11 +177,11 @@ def test_external_gateway_reaches_every_broker(world, cleanup):
                 "--global.checknewversion=false",
                 *entry_points,
             ],
-            world.directory / "traefik.log",
+            world.scratch / "traefik.log",
         ).kill
     )
     _await_accepted_routes(world)
-    address = world.bootstrap("edge", NAME, PLACE)
+    address = world.address("edge")
     equal(f"{NODES[0]}:19092", address, "the bootstrap address")
     eventually(
         lambda: advertised(world, address) == {i: f"{NODES[0]}:{FIRST_PORT + i}" for i in range(3)},
@@ -214,30 +192,26 @@ def test_external_gateway_reaches_every_broker(world, cleanup):
 
 def test_external_routes_follow_scaling(world):
     address = f"{NODES[0]}:19092"
-    world.patch("cluster", NAME, {"brokers": 4}, PLACE)
-    degraded(world, PLACE, "RouteRejected", f"a TCP listener on port {FIRST_PORT + 3}")
-    check(
-        "main-broker-3" not in pod_uids(world, PLACE),
-        "the broker has started although clients cannot reach it",
-    )
+    world.patch("Cluster", NAME, {"brokers": 4})
+    degraded(world, "RouteRejected", f"a TCP listener on port {FIRST_PORT + 3}")
+    check("main-broker-3" not in world.pod_uids(), "the broker has started although clients cannot reach it")
     world.apply(
         example(GUIDE, "Create the Gateway")
-        + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n",
-        PLACE,
+        + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n"
     )
-    world.ready("clusters", NAME, deadlines.SCALED, PLACE)
+    world.ready("Cluster", NAME, deadlines.SCALED)
     round_trip(world, address, TOPIC, range(4))
     check(reachable(f"{NODES[0]}:30203"), "the new broker does not have its fixed node port")
 
-    world.patch("cluster", NAME, {"brokers": 3}, PLACE)
-    world.kubectl("delete", TCP_ROUTES, "main-edge-0", "-n", PLACE)
+    world.patch("Cluster", NAME, {"brokers": 3})
+    world.kubectl("delete", TCP_ROUTES, "main-edge-0")
     eventually(
         lambda: _routes(world) == _route_names(3),
         "one route is restored, and the other is deleted",
         deadlines.SCALED,
         1,
     )
-    world.ready("clusters", NAME, deadlines.SCALED, PLACE)
+    world.ready("Cluster", NAME, deadlines.SCALED)
     equal(32, round_trip(world, address, TOPIC, range(3)), "the number of records")
 
 
@@ -280,12 +254,4 @@ def test_external_stable_routes_are_created_and_deleted(world):
     )
     _set_listeners(world, *others)
     eventually(lambda: not routes(), "the routes are deleted", deadlines.CHANGE_SEEN, 1)
-    world.until(
-        "clusters",
-        NAME,
-        lambda c: not condition(c, "RoutesReady"),
-        "the condition RoutesReady is removed",
-        deadlines.CHANGE_SEEN,
-        PLACE,
-    )
-    world.leave(PLACE)
+    world.cluster_until(lambda c: not condition(c, "RoutesReady"), "the condition RoutesReady is removed")

@@ -10,17 +10,18 @@ import time
 
 import pytest
 
-from e2e import deadlines
-from e2e.world import HERE, ROOT, cluster, condition, is_ready, topic
+from e2e.world import HERE, ROOT
 from harness import packages
+from harness.local_operator import ready
 from harness.maintenance import HOUR_S, minute_after, weekly_window
 from harness.process import run
 from harness.scenario import contains, equal
+from harness.world import condition, topic
 
 pytestmark = pytest.mark.story
 
 INTEGRATIONS = ROOT / "manifests/integrations"
-PLACE, NAME = "gitops", "main"
+NAME = "main"
 # These are the verdicts of Argo CD, of Flux with healthCheckExprs, and of kstatus alone.
 HEALTHY = ("Healthy", "Current", "Current")
 PROGRESSING = ("Progressing", "InProgress", "InProgress")
@@ -30,8 +31,8 @@ ARGO_CD = ["--field-manager=argocd-controller"]
 
 
 @pytest.fixture(scope="module")
-def expect(world, operator):
-    """Yields a function that checks the verdicts for an object, and returns the message of Argo CD."""
+def expect(world):
+    """Returns a function that checks the verdicts for an object, and returns the message of Argo CD."""
     with world.outer_network():
         program = packages.go_program(HERE / "programs/health", optimize=False)
 
@@ -49,9 +50,7 @@ def expect(world, operator):
         )
         return found["argoMessage"]
 
-    world.namespace(PLACE)
-    yield check_verdicts
-    world.leave(PLACE)
+    return check_verdicts
 
 
 def _sync(world, thing, tool=FLUX):
@@ -61,37 +60,24 @@ def _sync(world, thing, tool=FLUX):
     """
     return json.loads(
         world.kubectl(
-            "apply",
-            *tool,
-            "-n",
-            PLACE,
-            "-o",
-            "json",
-            "--show-managed-fields",
-            "-f",
-            "-",
-            stdin=json.dumps(thing),
+            "apply", *tool, "-o", "json", "--show-managed-fields", "-f", "-", stdin=json.dumps(thing)
         )[1]
     )
 
 
 def _await(world, kind, name, predicate, what):
     def current(thing):
-        return (condition(thing, "Ready") or {}).get("observedGeneration") == thing["metadata"]["generation"]
+        return condition(thing).get("observedGeneration") == thing["metadata"]["generation"]
 
-    return world.until(
-        kind, name, lambda thing: current(thing) and predicate(thing), what, deadlines.CLUSTER_READY, PLACE
-    )
+    return world.until(kind, name, lambda thing: current(thing) and predicate(thing), what)
 
 
 def _await_phase(world, phase):
-    return _await(world, "clusters", NAME, lambda c: c["status"]["phase"] == phase, f"the phase is {phase}")
+    return _await(world, "Cluster", NAME, lambda c: c["status"]["phase"] == phase, f"the phase is {phase}")
 
 
 def _await_reason(world, name, reason):
-    return _await(
-        world, "topics", name, lambda t: condition(t, "Ready")["reason"] == reason, f"the reason is {reason}"
-    )
+    return _await(world, "Topic", name, lambda t: condition(t)["reason"] == reason, f"the reason is {reason}")
 
 
 def test_gitops_health_of_new_resources(world, expect):
@@ -101,7 +87,11 @@ def test_gitops_health_of_new_resources(world, expect):
         _await_reason(world, "orders", "ClusterNotFound"),
         "a Topic that was applied before its Cluster",
     )
-    expect(PROGRESSING, _sync(world, cluster(NAME, brokers=3, balance={"throttle": "200k"})), "a new Cluster")
+    expect(
+        PROGRESSING,
+        _sync(world, world.cluster(NAME, brokers=3, balance={"throttle": "200k"})),
+        "a new Cluster",
+    )
     expect(PROGRESSING, _await_phase(world, "Creating"), "a Cluster that is starting")
     expect(HEALTHY, _await_phase(world, "Ready"), "a ready Cluster")
     expect(HEALTHY, _await_reason(world, "orders", "Ready"), "a ready Topic")
@@ -109,9 +99,7 @@ def test_gitops_health_of_new_resources(world, expect):
 
 def test_gitops_health_of_changed_topics(world, expect):
     # With the Cluster's throttle, copying these records takes long enough to be observed.
-    world.kcat(
-        world.bootstrap("external", NAME, PLACE), "-P", "-t", "orders", stdin=("x" * 1000 + "\n") * 2000
-    )
+    world.kcat("-P", "-t", "orders", stdin=("x" * 1000 + "\n") * 2000)
     expect(
         PROGRESSING,
         _sync(world, topic("orders", NAME, partitions=2, replicas=3)),
@@ -136,7 +124,9 @@ def test_gitops_health_of_changed_topics(world, expect):
 def test_gitops_keeps_autoscaled_values(world, expect, tool):
     """Applying the same manifests again changes nothing after the autoscalers have acted."""
     name = "scaled-" + ("flux" if tool is FLUX else "argocd")
-    scaled_cluster = cluster(name, autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetDiskPercent": 90})
+    scaled_cluster = world.cluster(
+        name, autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetDiskPercent": 90}
+    )
     del scaled_cluster["spec"]["brokers"]
     scaled_topic = topic(
         "growing-" + name,
@@ -148,25 +138,27 @@ def test_gitops_keeps_autoscaled_values(world, expect, tool):
     _sync(world, scaled_cluster, tool)
     _sync(world, scaled_topic, tool)
     _await_reason(world, topic_name, "Ready")
-    address = world.bootstrap("external", name, PLACE)
+    scaled = world.at(world.namespace)
+    scaled.name = name
+    address = scaled.bootstrap
 
     def grown(thing):
-        world.kcat(address, "-P", "-t", topic_name, stdin=("x" * 1000 + "\n") * 50)
+        world.kcat("-P", "-t", topic_name, stdin=("x" * 1000 + "\n") * 50, address=address)
         return thing["status"]["partitions"] == 2
 
-    _await(world, "topics", topic_name, grown, "the autoscaler has added a partition")
+    _await(world, "Topic", topic_name, grown, "the autoscaler has added a partition")
     scaled_cluster["spec"]["autoscaling"]["minBrokers"] = 2
     _sync(world, scaled_cluster, tool)
     _await(
         world,
-        "clusters",
+        "Cluster",
         name,
-        lambda c: c["spec"]["brokers"] == 2 and is_ready(c),
+        lambda c: c["spec"]["brokers"] == 2 and ready(c),
         "the autoscaler has added a broker",
     )
 
-    for kind, manifest in (("clusters", scaled_cluster), ("topics", scaled_topic)):
-        before = _await(world, kind, manifest["metadata"]["name"], is_ready, "Ready")
+    for kind, manifest in (("Cluster", scaled_cluster), ("Topic", scaled_topic)):
+        before = _await(world, kind, manifest["metadata"]["name"], ready, "Ready")
         after = _sync(world, manifest, tool)
         equal(
             (before["metadata"]["generation"], before["spec"]),
@@ -185,19 +177,19 @@ def test_gitops_keeps_autoscaled_values(world, expect, tool):
     expect(
         HEALTHY, _await_reason(world, topic_name, "Ready"), "a Topic that has more partitions than its spec"
     )
-    world.delete("clusters", name, PLACE, wait=False)
+    world.remove("Cluster", name, wait=False)
 
 
 def test_gitops_health_of_changed_clusters(world, expect):
     def change(**spec):
-        return _sync(world, cluster(NAME, brokers=3, **spec))
+        return _sync(world, world.cluster(NAME, brokers=3, **spec))
 
     closed = weekly_window(minute_after(time.time() + 24 * HOUR_S))
     restart = {"config": {"queued.max.requests": 400}}
     expect(PROGRESSING, change(maintenance=closed, **restart), "a Cluster with a stale status")
     waiting = _await(
         world,
-        "clusters",
+        "Cluster",
         NAME,
         lambda c: condition(c, "MaintenancePending") and c["status"]["phase"] == "Ready",
         "restarts wait",

@@ -1,10 +1,9 @@
 """Tests the broker's image without the operator, as a non-root user with a read-only root and a claim."""
 
-from e2e import deadlines
 from e2e.world import VERSION, incarnation, pod_ready
 from harness.scenario import equal
 
-NAME = "bare"  # The name of the namespace and of all objects in it.
+NAME = "bare"  # The name of the claim and of the Pod.
 CLAIM = {
     "apiVersion": "v1",
     "kind": "PersistentVolumeClaim",
@@ -56,20 +55,16 @@ def pod():
 
 
 def test_image_of_the_broker(world):
-    world.namespace(NAME)
-    world.apply([CLAIM, pod()], NAME)
-    first = world.until("pods", NAME, pod_ready, "Ready", deadlines.POD_BACK, NAME)
+    world.apply(CLAIM, pod())
+    first = world.until("Pod", NAME, pod_ready, "Ready")
     address = first["status"]["podIP"] + ":9092"
-    world.kcat(address, "-P", "-t", "letters", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(1000)))
+    world.produce("letters", range(1000), address=address)
     world.signal(first, "broker")
     world.until(
-        "pods",
+        "Pod",
         NAME,
         lambda p: pod_ready(p) and incarnation(p) != incarnation(first),
         "the Cluster is Ready after SIGKILL",
-        deadlines.POD_BACK,
-        NAME,
     )
-    out = world.kcat(address, "-C", "-t", "letters", "-o", "beginning", "-e", "-q")
-    equal(sorted(map(str, range(1000))), sorted(out.split()), "the records after SIGKILL")
-    world.leave(NAME)
+    out = world.consume("letters", address=address)
+    equal(sorted(map(str, range(1000))), sorted(out), "the records after SIGKILL")

@@ -6,8 +6,6 @@ from e2e import deadlines
 from e2e.world import OPERATOR, OPERATOR_NAMESPACE, OPERATOR_SELECTOR, RELEASE
 from harness.scenario import check, contains, equal, eventually
 
-pytestmark = pytest.mark.usefixtures("operator")
-
 
 @pytest.mark.ci
 def test_install_by_helm_runs_an_unprivileged_operator(world):
@@ -20,7 +18,7 @@ def test_install_by_helm_runs_an_unprivileged_operator(world):
         "runAsNonRoot and runAsUser of the operator",
     )
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
-        made = world.api.get("customresourcedefinitions", crd)
+        made = world.get("CustomResourceDefinition", crd)
         equal(
             "keep",
             made["metadata"]["annotations"]["helm.sh/resource-policy"],

@@ -14,14 +14,16 @@ import time
 import pytest
 
 from e2e import deadlines
-from e2e.world import HERE, ROOT, condition, is_ready, sum_of
+from e2e.world import HERE, SAMPLES, sum_of
+from harness.local_operator import ready
 from harness.process import Child, Failure
 from harness.scenario import check, equal, eventually
 from harness.status_watch import StatusWatch
+from harness.world import condition
 
 pytestmark = pytest.mark.usefixtures("all_nodes")
 
-NAMESPACE, CLUSTER = "lifecycle", "quickstart"
+CLUSTER = "quickstart"
 TOPICS = ("orders", "clicks")
 ACTIVE_GROUP = "shoppers"
 # This group reads the first records and then stops, so its lag grows all the time.
@@ -46,14 +48,7 @@ class Story:
         self._sampler = threading.Thread(target=self._sample_lag, daemon=True)
 
     def cluster(self):
-        return self.world.api.get("clusters", CLUSTER, NAMESPACE)
-
-    def bootstrap(self):
-        return self.world.bootstrap("external", CLUSTER, NAMESPACE)
-
-    def partitions(self, topic):
-        topics = json.loads(self.world.kcat(self.bootstrap(), "-L", "-J"))["topics"]
-        return next(t["partitions"] for t in topics if t["topic"] == topic)
+        return self.world.get("Cluster", CLUSTER)
 
     def set_load(self, load):
         self.clients.send(json.dumps(load))
@@ -63,8 +58,8 @@ class Story:
 
     def start_clients(self):
         self.clients = Child(
-            [self.world.python, HERE / "clients/shop.py", self.bootstrap(), ACTIVE_GROUP],
-            self.world.directory / "shop.log",
+            [self.world.python, HERE / "clients/shop.py", self.world.bootstrap, ACTIVE_GROUP],
+            self.world.scratch / "shop.log",
         )
 
     def start_sampling(self):
@@ -81,7 +76,7 @@ class Story:
         """Adds up the lag on the pages of all brokers and operators, as
         `sum(kafka_consumergroup_lag)` does.
         """
-        brokers = self.world.api.list("pods", NAMESPACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
+        brokers = self.world.objects("Pod", f"dohle.dev/cluster={CLUSTER}")
         lag = {}
         for pod in brokers + self.world.operator_pods():
             try:
@@ -104,41 +99,31 @@ class Story:
     def settle(self, brokers):
         def settled(cluster):
             return (
-                is_ready(cluster)
+                ready(cluster)
                 and condition(cluster, "Progressing")["status"] == "False"
                 and [b["id"] for b in cluster["status"]["brokers"]] == list(range(brokers))
             )
 
-        return self.world.until(
-            "clusters",
-            CLUSTER,
-            settled,
-            f"the Cluster is stable with {brokers} brokers",
-            deadlines.SCALED,
-            NAMESPACE,
-        )
+        return self.world.cluster_until(settled, f"the Cluster is stable with {brokers} brokers")
 
     def scale(self, brokers):
         started = time.monotonic()
         with StatusWatch(self.cluster) as watch:
-            self.world.kubectl(
-                "scale", f"clusters.dohle.dev/{CLUSTER}", "-n", NAMESPACE, f"--replicas={brokers}"
-            )
+            self.world.kubectl("scale", f"clusters.dohle.dev/{CLUSTER}", f"--replicas={brokers}")
             self.settle(brokers)
         watch.check_always_healthy()
-        self.world.note(f"scaled to {brokers} brokers in {time.monotonic() - started:.0f} s")
+        print(f"scaled to {brokers} brokers in {time.monotonic() - started:.0f} s")
 
 
 def start_with_the_quickstart(story):
     world = story.world
-    world.namespace(NAMESPACE)
-    world.apply((ROOT / "manifests/samples/quickstart.yaml").read_text(), NAMESPACE)
-    world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, NAMESPACE)
+    world.apply((SAMPLES / "quickstart.yaml").read_text())
+    world.ready("Cluster", CLUSTER)
     for topic in TOPICS:
-        world.ready("topics", topic, deadlines.TOPIC_READY, NAMESPACE)
-        world.kcat(story.bootstrap(), "-P", "-t", topic, stdin="first\n" * FIRST_RECORDS)
+        world.ready("Topic", topic)
+        world.kcat("-P", "-t", topic, stdin="first\n" * FIRST_RECORDS)
         for group in (STOPPED_GROUP, ACTIVE_GROUP):
-            world.admin("consume", topic, group, str(FIRST_RECORDS), bootstrap=story.bootstrap())
+            world.admin("consume", topic, group, str(FIRST_RECORDS))
     story.start_clients()
     story.set_load({**EVEN_LOAD, "orders": 5})
     eventually(
@@ -153,7 +138,7 @@ def start_with_the_quickstart(story):
 def scale_out(story):
     story.scale(3)
     for topic in (*TOPICS, "__consumer_offsets"):
-        equal({3}, {len(p["isrs"]) for p in story.partitions(topic)}, f"the in-sync replicas of {topic}")
+        equal({3}, {len(p["isrs"]) for p in story.world.places(topic)}, f"the in-sync replicas of {topic}")
     equal("True", condition(story.cluster(), "FaultTolerant")["status"], "the condition FaultTolerant")
     story.scale(5)
 
@@ -165,7 +150,7 @@ def rebalance_a_skewed_load(story):
     """
 
     def leaders():
-        return [p["leader"] for p in sorted(story.partitions("clicks"), key=lambda p: p["partition"])]
+        return [p["leader"] for p in sorted(story.world.places("clicks"), key=lambda p: p["partition"])]
 
     before = leaders()
     equal(set(range(5)), set(before), "the brokers that lead a partition of clicks")
@@ -182,25 +167,20 @@ def rebalance_a_skewed_load(story):
         return all(abs(traffic[broker] - mean) <= TOLERANCE * mean for broker in range(5))
 
     eventually(balanced, "every broker receives the same traffic", 2 * deadlines.SCALED, interval_s=1)
-    story.world.note(f"a load of 2:1:1:0.5:0.5 was balanced after {time.monotonic() - started:.0f} s")
+    print(f"a load of 2:1:1:0.5:0.5 was balanced after {time.monotonic() - started:.0f} s")
 
 
 def add_partitions_by_autoscaling(story):
     autoscaling = {"maxPartitions": 8, "targetBytesPerSecondPerPartition": "20k", "keyOrder": "Relaxed"}
-    story.world.patch("topic", "orders", {"autoscaling": autoscaling}, NAMESPACE)
+    story.world.patch("Topic", "orders", {"autoscaling": autoscaling})
     story.set_load({**EVEN_LOAD, "orders": 60})
     story.world.until(
-        "topics",
-        "orders",
-        lambda t: t["status"]["partitions"] == 8,
-        "8 partitions",
-        deadlines.SCALED,
-        NAMESPACE,
+        "Topic", "orders", lambda t: t["status"]["partitions"] == 8, "8 partitions", deadlines.SCALED
     )
     eventually(
-        lambda: story.world.kcat(
-            story.bootstrap(), "-C", "-t", "orders", "-p", "7", "-o", "beginning", "-c", "1", "-e", "-q"
-        ),
+        lambda: story.world.kcat("-C", "-t", "orders", "-p", "7", "-o", "beginning", "-c", "1", "-e", "-q")[
+            1
+        ],
         "the producer writes to the new partitions",
         deadlines.CHANGE_SEEN,
     )
@@ -210,8 +190,8 @@ def stop_a_broker(story):
     """Stops and restarts broker 0, which once held the only copy of all data."""
     world = story.world
     with StatusWatch(story.cluster) as watch:
-        world.dohle("fence", CLUSTER, "0", namespace=NAMESPACE)
-        world.gone("pods", f"{CLUSTER}-broker-0", NAMESPACE)
+        world.dohle("fence", CLUSTER, "0")
+        world.gone("Pod", f"{CLUSTER}-broker-0")
         read = story.counts()["topics"]["clicks"]["read"]
         eventually(
             lambda: story.counts()["topics"]["clicks"]["read"] > read + 500,
@@ -220,10 +200,10 @@ def stop_a_broker(story):
         )
         equal(
             1,
-            len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())),
+            len(world.admin("consume", "clicks", "newcomers", "1")),
             "the number of records that a new group reads",
         )
-        world.dohle("unfence", CLUSTER, "0", namespace=NAMESPACE)
+        world.dohle("unfence", CLUSTER, "0")
         story.settle(5)
     watch.check_always_ready()
 
@@ -258,7 +238,7 @@ def every_record_was_read(story):
         "the lag is exact",
         deadlines.METRICS_AGREE,
     )
-    story.world.note(f"{sum(count['read'] for count in counts.values())} records were produced and read")
+    print(f"{sum(count['read'] for count in counts.values())} records were produced and read")
 
 
 def lag_was_right_throughout(story):
@@ -287,7 +267,7 @@ def lag_was_right_throughout(story):
                     f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of "
                     f"{min_lag} to {max_lag}"
                 )
-    story.world.note(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
+    print(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
     equal([], wrong[:10], "samples with a wrong lag")
     # No lag is published for a group while its coordinator moves to another broker.
     check(missing <= len(samples) / 10, f"a group was missing from {missing} of {len(samples)} samples")
@@ -296,14 +276,15 @@ def lag_was_right_throughout(story):
 def events_were_few(story):
     events = [
         f"{e['reason']}: {e['note']}"
-        for e in story.world.api.list("events", NAMESPACE)
+        for e in story.world.objects("Event")
         if e.get("reportingController", "").startswith("dohle.dev/")
     ]
-    story.world.note(f"the operator emitted {len(events)} events")
+    print(f"the operator emitted {len(events)} events")
     check(len(events) <= MAX_EVENTS, "too many events:\n" + "\n".join(events))
 
 
 def test_lifecycle_quickstart_under_load(world):
+    world.name = CLUSTER
     story = Story(world)
     try:
         for chapter in (
@@ -319,4 +300,3 @@ def test_lifecycle_quickstart_under_load(world):
             final_check(story)
     finally:
         story.stop()
-        world.leave(NAMESPACE)

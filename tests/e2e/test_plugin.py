@@ -5,15 +5,18 @@ import json
 import pytest
 
 from e2e import deadlines
-from e2e.world import NAMESPACE, VERSION
+from e2e.world import VERSION
 from harness.scenario import check, contains, equal, eventually
 
-pytestmark = pytest.mark.usefixtures("quickstart")
+
+@pytest.fixture(scope="module")
+def world(quickstart):
+    return quickstart
 
 
 def test_plugin_shows_status_plan_and_logs(world):
     """The commands status, plan and logs show the state of the Cluster."""
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
+    world.ready("Cluster", "quickstart")
     # The plan is not empty until the operator has annotated the claims, a few seconds after the first start.
     eventually(
         lambda: world.dohle("plan", "quickstart") == "Plan: nothing to do\n",
@@ -22,7 +25,7 @@ def test_plugin_shows_status_plan_and_logs(world):
     )
     status_text = " ".join(world.dohle("status", "quickstart").split())
     for words in (
-        f"Cluster {NAMESPACE}/quickstart Phase Ready",
+        f"Cluster {world.namespace}/quickstart Phase Ready",
         "Brokers 1 of 1 ready, 1 desired",
         "Partitions 0 offline, 0 under-replicated",
         f"Version {VERSION}, image localhost/dohle-broker:{VERSION}",
@@ -71,11 +74,11 @@ def test_plugin_report_contains_all_objects(world):
 def test_plugin_refuses_a_wrong_command(world):
     """A wrong command fails with an explanation and the proper exit code."""
     for words, code, expected_error in (
-        (("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
+        (("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {world.namespace}"),
         (("reboot", "quickstart"), 2, "unknown command 'reboot'"),
         (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER"),
     ):
-        exit_code, _, err = world.kubectl("dohle", *words, "-n", NAMESPACE, check=False)
+        exit_code, _, err = world.kubectl("dohle", *words, check=False)
         equal(code, exit_code, f"the exit code of `kubectl dohle {' '.join(words)}`")
         contains(err, expected_error, f"the error of `kubectl dohle {' '.join(words)}`")
 
@@ -91,4 +94,4 @@ def test_plugin_rolls_the_brokers(world):
         world.broker_ready(unlike=pod)["metadata"]["uid"] != pod["metadata"]["uid"],
         "the Pod was not recreated",
     )
-    world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
+    world.ready("Cluster", "quickstart")

@@ -2,15 +2,10 @@
 listeners.
 """
 
-import json
-
-import pytest
-
 from e2e import deadlines
-from e2e.world import cluster, condition, incarnation, pod_ready
+from e2e.world import incarnation, pod_ready
 from harness.scenario import check, equal, eventually
-
-pytestmark = pytest.mark.usefixtures("operator")
+from harness.world import condition
 
 NAME = PLACE = "tailored"
 RESERVED, ROW = "example.com/reserved", "example.com/row"
@@ -75,17 +70,15 @@ def _is_scheduled(world, node):
     node that its affinity names.
     """
     world.until(
-        "pods",
+        "Pod",
         f"{NAME}-broker-0",
-        lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
+        lambda p: "topology spread" in condition(p, "PodScheduled").get("message", ""),
         "the spread constraint prevents the Pod from being scheduled",
-        deadlines.CHANGE_SEEN,
-        PLACE,
     )
     for other in world.lab.nodes:
         world.kubectl("label", "node", other, "--overwrite", f"{ROW}=a")
-    world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
-    pod = world.broker_pod(NAME, 0, PLACE)
+    world.ready("Cluster", NAME)
+    pod = world.broker_pod()
     equal(
         (node, 1000),
         (pod["spec"]["nodeName"], pod["spec"]["priority"]),
@@ -103,7 +96,7 @@ def _is_scheduled(world, node):
             _spec(node)["podTemplate"][probe].items() <= container[probe].items(),
             f"the {probe} is {container[probe]}",
         )
-    for resource in (pod, *world.api.list("services", PLACE)):
+    for resource in (pod, *world.objects("Service")):
         metadata = resource["metadata"]
         check(
             LABELS.items() <= metadata["labels"].items()
@@ -115,16 +108,10 @@ def _is_scheduled(world, node):
 
 def _advertises(world, pod):
     def advertised(listener):
-        return json.loads(world.kcat(world.bootstrap(listener, NAME, PLACE), "-L", "-J"))["brokers"][0][
-            "name"
-        ]
+        return world.metadata(address=world.address(listener))["brokers"][0]["name"]
 
-    equal(
-        str(NODE_PORT),
-        world.bootstrap("external", NAME, PLACE).rpartition(":")[2],
-        "the node port of the bootstrap Service",
-    )
-    own_port = world.api.get("services", f"{NAME}-external-0", PLACE)["spec"]["ports"][0]["nodePort"]
+    equal(str(NODE_PORT), world.bootstrap.rpartition(":")[2], "the node port of the bootstrap Service")
+    own_port = world.get("Service", f"{NAME}-external-0")["spec"]["ports"][0]["nodePort"]
     equal(
         f"{pod['status']['hostIP']}:{own_port}",
         advertised("external"),
@@ -144,7 +131,7 @@ def _is_probed(world, pod):
     """
 
     def current():
-        return world.broker_pod(NAME, 0, PLACE)
+        return world.broker_pod()
 
     world.signal(pod, "broker", "SIGSTOP")
     unready = eventually(
@@ -153,7 +140,7 @@ def _is_probed(world, pod):
         deadlines.CHANGE_SEEN,
     )
     equal(incarnation(pod), incarnation(unready), "the container when it became unready")
-    back = world.broker_ready(NAME, 0, PLACE, unlike=pod)
+    back = world.broker_ready(unlike=pod)
     equal(
         pod["metadata"]["uid"],
         back["metadata"]["uid"],
@@ -167,21 +154,18 @@ def _is_probed(world, pod):
 
 
 def test_cluster_pod_settings_reach_the_pod(world):
+    world.name = NAME
     node = world.lab.nodes[:2][-1]
-    world.namespace(PLACE)
     world.kubectl("taint", "node", node, "--overwrite", f"{RESERVED}=yes:NoSchedule")
     try:
         world.apply(
-            [
-                {
-                    "apiVersion": "scheduling.k8s.io/v1",
-                    "kind": "PriorityClass",
-                    "metadata": {"name": NAME},
-                    "value": 1000,
-                },
-                cluster(NAME, **_spec(node)),
-            ],
-            PLACE,
+            {
+                "apiVersion": "scheduling.k8s.io/v1",
+                "kind": "PriorityClass",
+                "metadata": {"name": NAME},
+                "value": 1000,
+            },
+            world.cluster(NAME, **_spec(node)),
         )
         pod = _is_scheduled(world, node)
         _advertises(world, pod)
@@ -190,4 +174,3 @@ def test_cluster_pod_settings_reach_the_pod(world):
         world.kubectl("taint", "node", node, f"{RESERVED}-")
         world.kubectl("label", "nodes", "--all", f"{ROW}-")
         world.kubectl("delete", "priorityclass", NAME, "--ignore-not-found")
-    world.leave(PLACE)

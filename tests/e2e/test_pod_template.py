@@ -5,38 +5,27 @@ import urllib.request
 import pytest
 
 from e2e import deadlines
-from e2e.examples import (
-    BUSYBOX,
-    NAME,
-    degraded,
-    example,
-    node_pods,
-    node_port_address,
-    pod_uids,
-    process_directory,
-    round_trip,
-    user_of,
-)
-from e2e.world import cluster, condition, pod_ready, topic
+from e2e.examples import BUSYBOX, NAME, degraded, example, process_directory, round_trip, user_of
+from e2e.world import pod_ready
 from harness.scenario import check, equal, eventually
+from harness.world import condition, topic
 
-pytestmark = [pytest.mark.story, pytest.mark.usefixtures("operator")]
+pytestmark = pytest.mark.story
 
-GUIDE, PLACE, TOPIC = "customize-pods", "customized", "orders"
+GUIDE, TOPIC = "customize-pods", "orders"
 
 
 def _set_containers(world, *containers):
-    world.patch("cluster", NAME, {"podTemplate": {"spec": {"containers": list(containers)}}}, PLACE)
+    world.patch("Cluster", NAME, {"podTemplate": {"spec": {"containers": list(containers)}}})
 
 
 def test_template_adds_containers(world):
-    world.namespace(PLACE)
-    secret, main = world.objects(example(GUIDE, "Add containers, volumes and environment variables"))
-    main["spec"]["listeners"] = cluster(NAME)["spec"]["listeners"]
-    world.apply([secret, main, topic(TOPIC, NAME, partitions=3)], PLACE)
-    world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
-    world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
-    for name, pod in node_pods(world, PLACE).items():
+    secret, main = world.parse(example(GUIDE, "Add containers, volumes and environment variables"))
+    main["spec"]["listeners"] = world.cluster(NAME)["spec"]["listeners"]
+    world.apply(secret, main, topic(TOPIC, NAME, partitions=3))
+    world.ready("Cluster", NAME)
+    world.ready("Topic", TOPIC)
+    for name, pod in world.pods().items():
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
             f"http://{pod['status']['podIP']}:8080"
         ) as page:
@@ -51,17 +40,17 @@ def test_template_adds_containers(world):
             "the file in the broker's mount",
         )
         equal(65532, user_of(world, pod), "the default user")
-    address = node_port_address(world, PLACE)
-    world.kcat(address, "-P", "-t", "automatic", stdin="x\n")
+    address = world.bootstrap
+    world.kcat("-P", "-t", "automatic", stdin="x\n", address=address)
     check(
-        "with 7 partitions" in world.kcat(address, "-L", "-t", "automatic"),
+        "with 7 partitions" in world.kcat("-L", "-t", "automatic", address=address)[1],
         "the variable from the Secret had no effect",
     )
     round_trip(world, address, TOPIC, range(3))
 
 
 def test_template_mistakes_restart_nothing(world):
-    before = pod_uids(world, PLACE)
+    before = world.pod_uids()
     sidecar = {"name": "agent", "image": BUSYBOX}
     for container, reason, text in (
         ({"name": "broker", "command": ["sh"]}, "InvalidSpec", "containers[0].command cannot be set"),
@@ -78,19 +67,19 @@ def test_template_mistakes_restart_nothing(world):
         ({**sidecar, "volumeMounts": [{"name": "absent", "mountPath": "/a"}]}, "StepFailed", "absent"),
     ):
         _set_containers(world, container)
-        degraded(world, PLACE, reason, text)
-        equal(before, pod_uids(world, PLACE), f"the Pods after the mistake {container}")
-        check(all(map(pod_ready, node_pods(world, PLACE).values())), "a Pod is not ready")
+        degraded(world, reason, text)
+        equal(before, world.pod_uids(), f"the Pods after the mistake {container}")
+        check(all(map(pod_ready, world.pods().values())), "a Pod is not ready")
 
 
 def test_template_crashing_sidecar_impairs_one_broker(world):
     """The sidecar crashes only after its Pod has become ready, so readiness alone would not stop
     the restart.
     """
-    before = pod_uids(world, PLACE)
+    before = world.pod_uids()
 
     def restarted():
-        return [name for name, uid in before.items() if pod_uids(world, PLACE).get(name) != uid]
+        return [name for name, uid in before.items() if world.pod_uids().get(name) != uid]
 
     _set_containers(
         world,
@@ -100,35 +89,27 @@ def test_template_crashing_sidecar_impairs_one_broker(world):
             "command": ["sh", "-c", "trap exit TERM; timeout 20 tail -f /dev/null & wait; exit 3"],
         },
     )
-    world.until(
-        "clusters",
-        NAME,
-        lambda c: "must first stay ready for 30 s" in str(c["status"].get("plan")),
-        "the trial has begun",
-        deadlines.ROLLED,
-        PLACE,
+    world.cluster_until(
+        lambda c: "must first stay ready for 30 s" in str(c["status"].get("plan")), "the trial has begun"
     )
-    degraded(world, PLACE, "SidecarCrashLooping", "container agent in Pod")
+    degraded(world, "SidecarCrashLooping", "container agent in Pod")
     (impaired,) = restarted()
     eventually(
-        lambda: any(
-            c["restartCount"] >= 2 for c in node_pods(world, PLACE)[impaired]["status"]["containerStatuses"]
-        ),
+        lambda: any(c["restartCount"] >= 2 for c in world.pods()[impaired]["status"]["containerStatuses"]),
         "the sidecar restarts again",
         deadlines.POD_BACK,
     )
-    degraded(world, PLACE, "RollHalted", "keeps restarting")
+    degraded(world, "RollHalted", "keeps restarting")
     equal([impaired], restarted(), "the brokers that were restarted")
-    equal("True", condition(world.api.get("clusters", NAME, PLACE), "Ready")["status"], "the condition Ready")
+    equal("True", condition(world.get("Cluster", NAME), "Ready")["status"], "the condition Ready")
 
-    world.patch("cluster", NAME, {"podTemplate": {"trialSeconds": 5, "spec": {"containers": None}}}, PLACE)
+    world.patch("Cluster", NAME, {"podTemplate": {"trialSeconds": 5, "spec": {"containers": None}}})
     eventually(lambda: len(restarted()) > 1, "the restart continues", deadlines.ROLLED)
     equal(
         ["broker"],
-        [c["name"] for c in node_pods(world, PLACE)[impaired]["spec"]["containers"]],
+        [c["name"] for c in world.pods()[impaired]["spec"]["containers"]],
         "the containers of the impaired broker",
     )
-    world.ready("clusters", NAME, deadlines.ROLLED, PLACE)
+    world.ready("Cluster", NAME, deadlines.ROLLED)
     equal(3, len(restarted()), "the number of brokers with the corrected template")
-    equal(6, round_trip(world, node_port_address(world, PLACE), TOPIC, range(3)), "the number of records")
-    world.leave(PLACE)
+    equal(6, round_trip(world, world.bootstrap, TOPIC, range(3)), "the number of records")

@@ -7,34 +7,26 @@ import json
 import pytest
 
 from e2e import deadlines
-from e2e.examples import (
-    NAME,
-    as_cluster,
-    degraded,
-    example,
-    merge,
-    node_pods,
-    node_port_address,
-    pod_uids,
-    round_trip,
-    user_of,
-)
+from e2e.examples import NAME, as_cluster, degraded, example, merge, round_trip, user_of
 from e2e.user_id_webhook import USER_ID, assigned_user_ids
-from e2e.world import CHART, OPERATOR_NAMESPACE, RELEASE, ROOT, cluster, topic
+from e2e.world import CHART, CLUSTER_CHART, HELM_WAIT, OPERATOR_NAMESPACE, RELEASE
 from harness.scenario import check, contains, equal, eventually
-
-pytestmark = pytest.mark.usefixtures("operator")
+from harness.world import topic
 
 GUIDE, TOPIC = "customize-pods", "orders"
-HELM_WAIT = ("--wait", "--timeout", f"{deadlines.HELM}s")
 
 
-def _volumes_of_root(world, namespace, count):
+@pytest.fixture
+def world(fresh_world):
+    return fresh_world
+
+
+def _volumes_of_root(world, count):
     """Creates volumes that only root may write to, and returns the name of their StorageClass.
 
     The lab's own volumes are writable for everyone and ignore fsGroup, so they would prove nothing.
     """
-    volumes = []
+    volumes, namespace = [], world.namespace
     for i in range(count):
         directory = world.lab.state / f"{namespace}-volume-{i}"
         directory.mkdir(mode=0o755)
@@ -57,48 +49,43 @@ def _volumes_of_root(world, namespace, count):
                 },
             }
         )
-    world.apply(volumes, namespace)
+    world.apply(*volumes)
     return namespace
 
 
-def _users(world, namespace):
-    return {name: user_of(world, pod) for name, pod in node_pods(world, namespace).items()}
+def _users(world):
+    return {name: user_of(world, pod) for name, pod in world.pods().items()}
 
 
 def test_user_ids_of_the_template(world):
     """Brokers keep their records when their user changes, and the controllers have their own user."""
-    place = "chosen-ids"
-    world.namespace(place)
-    storage_class = _volumes_of_root(world, place, 3)
-    main = cluster(
+    storage_class = _volumes_of_root(world, 3)
+    main = world.cluster(
         NAME,
         brokers=2,
         storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
         podTemplate={"trialSeconds": 1},
     )
-    (controllers,) = world.objects(
-        as_cluster(example(GUIDE, "Give dedicated controllers their own template"))
-    )
+    (controllers,) = world.parse(as_cluster(example(GUIDE, "Give dedicated controllers their own template")))
     main["spec"]["controllers"] = {
         **controllers["spec"]["controllers"],
         "storage": {"storageClassName": storage_class},
     }
-    world.apply([main, topic(TOPIC, NAME, partitions=2)], place)
-    world.ready("clusters", NAME, deadlines.CLUSTER_READY, place)
-    world.ready("topics", TOPIC, deadlines.TOPIC_READY, place)
-    round_trip(world, node_port_address(world, place), TOPIC, range(2))
-    controller = pod_uids(world, place)["main-controller-1000"]
+    world.apply(main, topic(TOPIC, NAME, partitions=2))
+    world.ready("Cluster", NAME)
+    world.ready("Topic", TOPIC)
+    round_trip(world, world.bootstrap, TOPIC, range(2))
+    controller = world.pod_uids()["main-controller-1000"]
 
-    merge(world, place, example(GUIDE, "Choose the user id"))
-    world.ready("clusters", NAME, deadlines.ROLLED, place)
+    merge(world, example(GUIDE, "Choose the user id"))
+    world.ready("Cluster", NAME, deadlines.ROLLED)
     equal(
         {"main-broker-0": 1234, "main-broker-1": 1234, "main-controller-1000": 2000},
-        _users(world, place),
+        _users(world),
         "the users of the nodes",
     )
-    equal(controller, pod_uids(world, place)["main-controller-1000"], "the controller's Pod")
-    equal(4, round_trip(world, node_port_address(world, place), TOPIC, range(2)), "the number of records")
-    world.leave(place)
+    equal(controller, world.pod_uids()["main-controller-1000"], "the controller's Pod")
+    equal(4, round_trip(world, world.bootstrap, TOPIC, range(2)), "the number of records")
 
 
 def test_user_ids_in_the_charts(world):
@@ -117,19 +104,16 @@ def test_user_ids_in_the_charts(world):
         "the number of Pods with the chosen id",
     )
     contains(
-        rendered(ROOT / "charts/dohle-cluster", "--set", "test.podSecurityContext.runAsUser=4321"),
+        rendered(CLUSTER_CHART, "--set", "test.podSecurityContext.runAsUser=4321"),
         "runAsUser: 4321",
         "the test Pod",
     )
 
 
 def test_user_ids_of_the_platform(world):
-    place = "assigned-ids"
-    for namespace in (place, OPERATOR_NAMESPACE):
-        world.namespace(namespace)
-    storage_class = _volumes_of_root(world, place, 4)
-    values = world.directory / "assigned-ids.json"
-    spec = cluster(
+    storage_class = _volumes_of_root(world, 4)
+    values = world.scratch / "assigned-ids.json"
+    spec = world.cluster(
         NAME,
         brokers=2,
         storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
@@ -141,42 +125,26 @@ def test_user_ids_of_the_platform(world):
         "podTemplate": {"userIds": "Platform"},
     }
     values.write_text(json.dumps({"spec": spec, "topics": {TOPIC: {"partitions": 6}}}))
-    with assigned_user_ids(world, [place, OPERATOR_NAMESPACE]) as admitted:
+    with assigned_user_ids(world, [world.namespace, OPERATOR_NAMESPACE]) as admitted:
         try:
-            world.helm("install", NAME, ROOT / "charts/dohle-cluster", "-n", place, "-f", values)
-            degraded(world, place, "StepFailed", "65532 is not in the range")
-            merge(world, place, example(GUIDE, "Run on OpenShift"))
-            world.ready("clusters", NAME, deadlines.CLUSTER_READY, place)
+            world.helm("install", NAME, CLUSTER_CHART, "-f", values)
+            degraded(world, "StepFailed", "65532 is not in the range")
+            merge(world, example(GUIDE, "Run on OpenShift"))
+            world.ready("Cluster", NAME)
 
             # With the operator's own default, the Cluster needs no template.
-            world.helm(
-                "upgrade",
-                RELEASE,
-                CHART,
-                "-n",
-                OPERATOR_NAMESPACE,
-                "--reuse-values",
-                "--set",
-                "brokerUserIds=Platform",
-                *HELM_WAIT,
-            )
+            world.upgrade_operator("--reuse-values", "--set", "brokerUserIds=Platform")
             eventually(
                 lambda: (leader := world.leader()) and user_of(world, leader) == USER_ID,
                 "the new operator leads",
                 deadlines.TAKE_OVER,
             )
-            world.patch(
-                "cluster", NAME, {"brokers": 3, "podTemplate": {"userIds": None, "trialSeconds": 1}}, place
-            )
-            world.ready("clusters", NAME, deadlines.SCALED, place)
-            equal(
-                [USER_ID] * 4,
-                list(_users(world, place).values()),
-                "the users of the brokers and the controller",
-            )
-            round_trip(world, node_port_address(world, place), TOPIC, range(3))
+            world.patch("Cluster", NAME, {"brokers": 3, "podTemplate": {"userIds": None, "trialSeconds": 1}})
+            world.ready("Cluster", NAME, deadlines.SCALED)
+            equal([USER_ID] * 4, list(_users(world).values()), "the users of the brokers and the controller")
+            round_trip(world, world.bootstrap, TOPIC, range(3))
 
-            for release, namespace in ((RELEASE, OPERATOR_NAMESPACE), (NAME, place)):
+            for release, namespace in ((RELEASE, OPERATOR_NAMESPACE), (NAME, world.namespace)):
                 contains(
                     world.helm("test", release, "-n", namespace, *HELM_WAIT[1:]),
                     "Succeeded",
@@ -188,7 +156,4 @@ def test_user_ids_of_the_platform(world):
                 f"the webhook admitted only {admitted}",
             )
         finally:
-            world.helm(
-                "upgrade", "--install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reset-values", *HELM_WAIT
-            )
-    world.leave(place)
+            world.upgrade_operator("--install", "--reset-values")

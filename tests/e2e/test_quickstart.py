@@ -3,10 +3,10 @@
 import pytest
 
 from e2e import deadlines
-from e2e.world import NAMESPACE, VERSION, condition, is_ready, sum_of
+from e2e.world import VERSION, sum_of
+from harness.local_operator import ready
 from harness.scenario import check, contains, equal
-
-pytestmark = pytest.mark.usefixtures("quickstart")
+from harness.world import condition
 
 LABELS = {
     "app.kubernetes.io/name": "dohle",
@@ -18,19 +18,21 @@ LABELS = {
 }
 
 
+@pytest.fixture(scope="module")
+def world(quickstart):
+    return quickstart
+
+
 def test_quickstart_becomes_ready(world):
     """All resources of the sample, which the fixture has applied, become Ready."""
-    for kind, name in (("clusters", "quickstart"), ("topics", "orders"), ("topics", "clicks")):
-        world.ready(kind, name, deadlines.CLUSTER_READY)
+    for kind, name in (("Cluster", "quickstart"), ("Topic", "orders"), ("Topic", "clicks")):
+        world.ready(kind, name)
 
 
 def test_quickstart_status_describes_the_cluster(world):
-    cluster = world.until(
-        "clusters",
-        "quickstart",
-        lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
+    cluster = world.cluster_until(
+        lambda c: ready(c) and condition(c, "Progressing").get("status") == "False",
         "the Cluster is Ready and has no pending steps",
-        deadlines.CLUSTER_READY,
     )
     equal("Ready", cluster["status"]["phase"], "the phase")
     equal(
@@ -44,8 +46,8 @@ def test_quickstart_status_describes_the_cluster(world):
         "the brokers in the status",
     )
     equal(22, len(cluster["status"]["clusterId"]), "the length of the cluster id")
-    equal("False", (condition(cluster, "Degraded") or {}).get("status"), "the Degraded condition")
-    clicks = world.ready("topics", "clicks", deadlines.TOPIC_READY)
+    equal("False", condition(cluster, "Degraded").get("status"), "the Degraded condition")
+    clicks = world.ready("Topic", "clicks")
     equal(
         (6, 22),
         (clicks["status"]["partitions"], len(clicks["status"]["topicId"])),
@@ -53,14 +55,12 @@ def test_quickstart_status_describes_the_cluster(world):
     )
     world.kubectl(
         "wait",
-        "-n",
-        NAMESPACE,
         "--for=condition=Ready",
         "clusters.dohle.dev/quickstart",
         "topics.dohle.dev/orders",
         f"--timeout={deadlines.CHANGE_SEEN}s",
     )
-    table = world.kubectl("get", "-n", NAMESPACE, "clusters.dohle.dev,topics.dohle.dev")[1]
+    table = world.kubectl("get", "clusters.dohle.dev,topics.dohle.dev")[1]
     for word in ("quickstart", "orders", "clicks", "Ready".upper()):
         contains(table.upper(), word.upper(), "the output of `kubectl get`")
 
@@ -107,13 +107,15 @@ def test_quickstart_pod_is_restricted(world):
         ("poddisruptionbudgets", "quickstart"),
         ("persistentvolumeclaims", "data-quickstart-0"),
     ):
-        check(world.api.get(kind, name, NAMESPACE), f"{kind}/{name} does not exist")
+        check(world.api.get(kind, name, world.namespace), f"{kind}/{name} does not exist")
 
 
 def test_quickstart_client_in_a_pod(world):
     """A client in a Pod connects to the bootstrap Service by name, and then to the broker's own DNS name."""
     world.inside("seq 100 | kcat -b quickstart-bootstrap:9092 -t orders -P -X acks=all")
-    out = world.inside(f"kcat -b quickstart-bootstrap.{NAMESPACE}.svc:9092 -t orders -C -o beginning -e -q")
+    out = world.inside(
+        f"kcat -b quickstart-bootstrap.{world.namespace}.svc:9092 -t orders -C -o beginning -e -q"
+    )
     equal(sorted(map(str, range(1, 101))), sorted(out.split()), "the records read in a Pod")
 
 
@@ -125,7 +127,7 @@ class TestClicks:
         world.produce("clicks", [f"from outside {i}" for i in range(100)])
         equal(
             sorted(f"from outside {i}" for i in range(100)),
-            world.consume("clicks"),
+            sorted(world.consume("clicks")),
             "the records read from outside",
         )
         out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")

@@ -2,14 +2,11 @@
 
 import json
 
-import pytest
-
 from e2e import deadlines
 from e2e.examples import NAME, example
-from e2e.world import CHART, RELEASE, cluster, topic
+from e2e.world import CHART, RELEASE
 from harness.scenario import check, contains, equal, eventually
-
-pytestmark = pytest.mark.usefixtures("operator")
+from harness.world import topic
 
 PLACE = "payments"
 USERS = {"view": "victor", "edit": "alice", "admin": "adam"}
@@ -17,8 +14,8 @@ USERS = {"view": "victor", "edit": "alice", "admin": "adam"}
 
 def kinds_in_report(world, role):
     """Runs `kubectl dohle report` with a built-in role."""
-    path = world.kubeconfig_with_role(f"report-{role}", role, PLACE)
-    report = json.loads(world.dohle("report", NAME, "--kubeconfig", str(path), namespace=PLACE))
+    path = world.kubeconfig_with_role(f"report-{role}", role)
+    report = json.loads(world.dohle("report", NAME, "--kubeconfig", str(path)))
     return " ".join(thing["kind"] for thing in report["items"])
 
 
@@ -31,16 +28,14 @@ def test_roles_are_aggregated(world):
     def create(user, thing, **options):
         return allowed(user, "create", "-f", "-", stdin=json.dumps(thing), **options)
 
-    world.namespace(PLACE)
     binding = example("grant-access", "Grant a role")
     for role, user in USERS.items():
         world.apply(
-            binding.replace("name: edit}", f"name: {role}}}").replace("alice", user).replace("editors", role),
-            PLACE,
+            binding.replace("name: edit}", f"name: {role}}}").replace("alice", user).replace("editors", role)
         )
     # The Cluster is paused, because the test needs no brokers.
     eventually(
-        lambda: create("alice", cluster(NAME, paused=True)),
+        lambda: create("alice", world.cluster(NAME, paused=True)),
         "the editor may create a Cluster",
         deadlines.CHANGE_SEEN,
     )
@@ -73,7 +68,6 @@ def test_roles_are_aggregated(world):
             f"{role} may read another namespace",
         )
         contains(kinds_in_report(world, role), "Cluster", f"the kinds in the report for the role {role}")
-    world.leave(PLACE)
 
 
 def test_roles_are_optional(world):

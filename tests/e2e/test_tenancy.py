@@ -1,15 +1,11 @@
 """Tests the boundaries between tenants: NetworkPolicies, the operator's rights, and spec.bootstrapServers."""
 
-import pytest
-
 from e2e import deadlines
 from e2e.policy_enforcer import enforced
-from e2e.world import CHART, OPERATOR_NAMESPACE, client_pod, cluster, incarnation, pod_ready
+from e2e.world import CHART, OPERATOR_NAMESPACE, client_pod, incarnation, pod_ready
 from harness.scenario import check, equal, eventually
+from harness.world import topic
 
-pytestmark = pytest.mark.usefixtures("operator")
-
-PLACE = "guarded"
 PORTS = {"interbroker": 9091, "open": 9092, "controller": 9093, "shop": 9094, "metrics": 9404}
 
 
@@ -19,14 +15,14 @@ def _only(app):
 
 def _expect_ports(world, pod, *expected):
     """Waits until the Pod can connect to exactly these ports of a broker."""
-    address = world.broker_pod("main", 1, PLACE)["status"]["podIP"]
+    address = world.broker_pod(1)["status"]["podIP"]
     script = (
         "".join(f"(timeout 2 nc {address} {port} -e true && echo {name}) & " for name, port in PORTS.items())
         + "wait"
     )
 
     def matches():
-        reached = world.kubectl("exec", "-n", PLACE, pod, "--", "sh", "-c", script)[1].split()
+        reached = world.kubectl("exec", pod, "--", "sh", "-c", script)[1].split()
         equal(sorted(expected), sorted(reached), f"the ports that {pod} reaches")
         return True
 
@@ -34,27 +30,25 @@ def _expect_ports(world, pod, *expected):
 
 
 def _change(world, spec):
-    world.patch("clusters", "main", spec, PLACE)
-    world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
+    world.patch("Cluster", "main", spec)
+    world.ready("Cluster", "main")
 
 
 def test_network_policy_lets_the_cluster_work(world):
-    world.namespace(PLACE)
     world.apply(
-        [{**client_pod(), "metadata": {"name": app, "labels": {"app": app}}} for app in ("shop", "stranger")],
-        PLACE,
+        *[{**client_pod(), "metadata": {"name": app, "labels": {"app": app}}} for app in ("shop", "stranger")]
     )
     listeners = [
         {"name": "open", "port": PORTS["open"]},
         {"name": "shop", "port": PORTS["shop"], "networkPolicyPeers": _only("shop")},
     ]
     with enforced(world.api):
-        world.apply([cluster("main", brokers=3, listeners=listeners)], PLACE)
-        world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
-        world.topic("orders", "main", PLACE, replicas=3)
+        world.apply(world.cluster("main", brokers=3, listeners=listeners))
+        world.ready("Cluster", "main")
+        world.add_topic("orders", replicas=3)
         for app in ("shop", "stranger"):
-            world.until("pods", app, pod_ready, "Ready", deadlines.POD_BACK, PLACE)
-        brokers = [incarnation(world.broker_pod("main", n, PLACE)) for n in range(3)]
+            world.until("Pod", app, pod_ready, "Ready")
+        brokers = [incarnation(world.broker_pod(n)) for n in range(3)]
         _expect_ports(world, "stranger", "open", "metrics")
         _expect_ports(world, "shop", "open", "metrics", "shop")
 
@@ -64,73 +58,43 @@ def test_network_policy_lets_the_cluster_work(world):
 
         # The operator's policy must not undo an administrator's policy, and the operator must still get in.
         world.apply(
-            [
-                {
-                    "apiVersion": "networking.k8s.io/v1",
-                    "kind": "NetworkPolicy",
-                    "metadata": {"name": "deny"},
-                    "spec": {"podSelector": {}, "policyTypes": ["Ingress"]},
-                }
-            ],
-            PLACE,
+            {
+                "apiVersion": "networking.k8s.io/v1",
+                "kind": "NetworkPolicy",
+                "metadata": {"name": "deny"},
+                "spec": {"podSelector": {}, "policyTypes": ["Ingress"]},
+            }
         )
         _expect_ports(world, "stranger")
         _expect_ports(world, "shop", "metrics", "shop")
-        world.kubectl(
-            "delete",
-            "pod",
-            "-n",
-            OPERATOR_NAMESPACE,
-            "-l",
-            "app.kubernetes.io/name=dohle-operator",
-            timeout_s=deadlines.GONE,
-        )
-        eventually(world.leader, "a new operator leads", deadlines.POD_BACK)
-        world.topic("clicks", "main", PLACE, replicas=3)
+        world.restart_operator()
+        world.add_topic("clicks", replicas=3)
         world.kubectl(
             "exec",
-            "-n",
-            PLACE,
             "shop",
             "--",
             "sh",
             "-c",
             f"echo x | kcat -b main-bootstrap:{PORTS['shop']} -P -t clicks -X acks=all",
-            timeout_s=deadlines.KCAT,
         )
 
-        world.kubectl("delete", "networkpolicy", "deny", "-n", PLACE)
+        world.kubectl("delete", "networkpolicy", "deny")
         _expect_ports(world, "stranger", "open")
         _change(world, {"networkPolicy": {"enabled": False}})
         _expect_ports(world, "stranger", *PORTS)
         equal(
-            brokers,
-            [incarnation(world.broker_pod("main", n, PLACE)) for n in range(3)],
-            "the brokers' Pods and containers",
+            brokers, [incarnation(world.broker_pod(n)) for n in range(3)], "the brokers' Pods and containers"
         )
-    world.leave(PLACE)
 
 
 def test_bootstrap_servers_need_permission(world):
-    world.namespace("intruder")
-    world.apply(
-        [
-            {
-                "apiVersion": "dohle.dev/v1alpha1",
-                "kind": "Topic",
-                "metadata": {"name": "theirs"},
-                "spec": {"bootstrapServers": "kafka.example.com:9092"},
-            }
-        ],
-        "intruder",
-    )
-    world.event("theirs", "BootstrapServersNotAllowed", "intruder")
-    world.leave("intruder")
+    world.apply(topic("theirs", bootstrapServers="kafka.example.com:9092"))
+    world.event("theirs", "BootstrapServersNotAllowed")
 
 
 def test_no_rights_in_other_namespaces(world):
     for name in ("watched", "home"):
-        world.namespace(name)
+        world.neighbor(name)
     world.helm(
         "install",
         "one",
@@ -171,5 +135,3 @@ def test_no_rights_in_other_namespaces(world):
         f"the operator has rights in its own namespace: {granted('home')}",
     )
     world.helm("uninstall", "one", "-n", "home", "--no-hooks")
-    for name in ("watched", "home"):
-        world.leave(name)

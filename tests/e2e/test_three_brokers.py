@@ -5,7 +5,6 @@ Cluster (three_brokers.py) and the clients (traffic.py). Every test or story lea
 sync.
 """
 
-import contextlib
 import json
 import time
 
@@ -15,8 +14,6 @@ from e2e import deadlines, metrics_server, three_brokers
 from e2e.three_brokers import (
     CLUSTER,
     PARTITIONS,
-    PLACE,
-    SAMPLES,
     TOPIC,
     addresses,
     ids,
@@ -27,8 +24,9 @@ from e2e.three_brokers import (
     whole,
 )
 from e2e.traffic import Traffic
-from e2e.world import VERSION, condition, pod_ready
+from e2e.world import SAMPLES, VERSION, pod_ready
 from harness.scenario import check, contains, equal, eventually
+from harness.world import condition
 
 OTHER_IMAGE, NO_IMAGE = "localhost/dohle-broker:other", "localhost/dohle-broker:none"
 STORAGE_CLASS = "local"
@@ -41,16 +39,12 @@ def load(world, all_nodes):
     """Creates the Cluster and yields its Traffic. The clients' histories are always checked at the end."""
     if len(world.lab.nodes) < 3:
         pytest.skip("The lab has fewer than three nodes.")
-    with contextlib.ExitStack() as cleanup:
-        world.namespace(PLACE)
-        cleanup.callback(world.leave, PLACE)
-        three_brokers.form(world)
-        traffic = Traffic(world, world.bootstrap("external", CLUSTER, PLACE), TOPIC, PARTITIONS)
-        cleanup.callback(traffic.kill)
-        traffic.progress("at first")
-        yield traffic
-        if not traffic.ended:
-            traffic.end()
+    three_brokers.form(world)
+    traffic = Traffic(world, TOPIC, PARTITIONS)
+    traffic.progress("at first")
+    yield traffic
+    if not traffic.ended:
+        traffic.end()
 
 
 @pytest.mark.ci
@@ -58,32 +52,24 @@ def test_three_brokers_run_in_three_racks(world, load):
     """The brokers run on three nodes in three racks, and clients inside and outside of Kubernetes
     reach them.
     """
-    world.until(
-        "clusters",
-        CLUSTER,
+    world.cluster_until(
         lambda c: (
             [(b["id"], b.get("version")) for b in c["status"]["brokers"]] == [(i, VERSION) for i in range(3)]
         ),
         f"the status lists three brokers of version {VERSION}",
-        deadlines.METRICS_AGREE,
-        PLACE,
     )
-    nodes = {str(i): world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"] for i in range(3)}
+    nodes = {str(i): world.broker_pod(i)["spec"]["nodeName"] for i in range(3)}
     equal(3, len(set(nodes.values())), f"the number of different nodes in {nodes}")
-    equal(
-        {i: f"zone-{node}" for i, node in nodes.items()},
-        world.admin("racks", bootstrap=world.bootstrap("external", CLUSTER, PLACE)),
-        "the racks",
-    )
+    equal({i: f"zone-{node}" for i, node in nodes.items()}, world.admin("racks"), "the racks")
     inside = json.loads(
-        world.inside(f"kcat -b {CLUSTER}-bootstrap.{PLACE}.svc:9092 -L -J -m {deadlines.REQUEST}")
+        world.inside(f"kcat -b {CLUSTER}-bootstrap.{world.namespace}.svc:9092 -L -J -m {deadlines.REQUEST}")
     )
     equal([0, 1, 2], ids(inside["brokers"]), "the brokers in the metadata of a client in a Pod")
     found = next(t["partitions"] for t in inside["topics"] if t["topic"] == TOPIC)
     equal([[0, 1, 2]] * PARTITIONS, [ids(p["replicas"]) for p in found], "the replicas of each partition")
     # On a loaded machine, a broker may miss its heartbeats and lose its partitions for a moment.
     eventually(
-        lambda: {p["leader"] for p in partitions(world, load.bootstrap)} == {0, 1, 2},
+        lambda: {p["leader"] for p in partitions(world, world.bootstrap)} == {0, 1, 2},
         "every broker leads a partition",
         deadlines.SCALED,
     )
@@ -93,7 +79,7 @@ def test_three_brokers_run_in_three_racks(world, load):
 
 
 def scaled_by_pods(world):
-    (autoscaler,) = world.objects((SAMPLES / "horizontal-pod-autoscaler.yaml").read_text())
+    (autoscaler,) = world.parse((SAMPLES / "horizontal-pod-autoscaler.yaml").read_text())
     # The sample's stabilization window suits production, but it is too long for a test.
     autoscaler["spec"].update(
         {"maxReplicas": 5, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}
@@ -101,16 +87,9 @@ def scaled_by_pods(world):
     with metrics_server.MetricsServer(world) as metrics:
         metrics.cpu_m = 900
         started = time.monotonic()
-        world.apply([autoscaler], PLACE)
-        world.until(
-            "clusters",
-            CLUSTER,
-            lambda c: c["spec"]["brokers"] == 5,
-            "spec.brokers is 5",
-            deadlines.CHANGE_SEEN,
-            PLACE,
-        )
-        whole(world, range(5), deadlines.SCALED)
+        world.apply(autoscaler)
+        world.cluster_until(lambda c: c["spec"]["brokers"] == 5, "spec.brokers is 5")
+        whole(world, range(5))
         equal(
             [[f"{CLUSTER}-broker-{i}" for i in range(5)]],
             eventually(
@@ -120,28 +99,26 @@ def scaled_by_pods(world):
             ),
             "the Pods that the autoscaler's selector matches",
         )
-        world.note(f"a fifth by the HorizontalPodAutoscaler: {time.monotonic() - started:.1f} s")
+        print(f"a fifth by the HorizontalPodAutoscaler: {time.monotonic() - started:.1f} s")
         metrics.cpu_m = 100
         started = time.monotonic()
-        whole(world, range(3), deadlines.SCALED)
-        world.note(f"back to three by the same: {time.monotonic() - started:.1f} s")
+        whole(world, range(3))
+        print(f"back to three by the same: {time.monotonic() - started:.1f} s")
         world.until(
-            "horizontalpodautoscalers",
+            "HorizontalPodAutoscaler",
             CLUSTER,
             lambda h: (h["status"].get("currentReplicas"), h["status"].get("desiredReplicas")) == (3, 3),
             "3 of 3",
-            deadlines.CHANGE_SEEN,
-            PLACE,
         )
-        world.kubectl("delete", f"horizontalpodautoscaler/{CLUSTER}", "-n", PLACE)
+        world.kubectl("delete", f"horizontalpodautoscaler/{CLUSTER}")
 
 
 @pytest.fixture(scope="class")
 def three_brokers_afterwards(world, load):
     """Scales the Cluster back to three brokers if the story ends before its last step."""
     yield
-    world.patch("cluster", CLUSTER, {"autoscaling": None, "balance": None, "brokers": 3}, PLACE)
-    whole(world, range(3), deadlines.SCALED)
+    world.patch("Cluster", CLUSTER, {"autoscaling": None, "balance": None, "brokers": 3})
+    whole(world, range(3))
     in_sync(world)
 
 
@@ -158,14 +135,12 @@ class TestScaling:
             "targetBytesPerSecondPerBroker": "1k",
             "scaleOutStabilizationSeconds": 5,
         }
-        world.patch("cluster", CLUSTER, {"autoscaling": autoscaling}, PLACE)
+        world.patch("Cluster", CLUSTER, {"autoscaling": autoscaling})
         contains(
-            world.event(CLUSTER, "ScaledOut", PLACE, deadlines.SCALED)["note"],
-            "Scaled from 3 to 4 brokers",
-            "the event",
+            world.event(CLUSTER, "ScaledOut", deadlines.SCALED), "Scaled from 3 to 4 brokers", "the event"
         )
         decided = time.monotonic() - started
-        whole(world, range(4), deadlines.SCALED)
+        whole(world, range(4))
         took = time.monotonic() - started
         eventually(
             lambda: any(
@@ -176,11 +151,11 @@ class TestScaling:
             "broker 3 gets replicas",
             deadlines.SCALED,
         )
-        world.note(
+        print(
             f"a fourth broker: asked for after {decided:.1f} s, Ready after {took:.1f} s, the first "
             f"replicas on it after {time.monotonic() - started:.1f} s"
         )
-        world.patch("cluster", CLUSTER, {"autoscaling": None}, PLACE)
+        world.patch("Cluster", CLUSTER, {"autoscaling": None})
         load.progress("with four brokers")
 
     def test_three_brokers_scale_to_five_and_back(self, world, load):
@@ -198,27 +173,10 @@ def grow_volumes(world):
     its claim.
     """
     for i in range(3):
-        claim = world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)
+        claim = world.get("PersistentVolumeClaim", f"data-{CLUSTER}-{i}")
         capacity = {"capacity": {"storage": claim["spec"]["resources"]["requests"]["storage"]}}
-        world.kubectl(
-            "patch",
-            "persistentvolume",
-            claim["spec"]["volumeName"],
-            "--type=merge",
-            "-p",
-            json.dumps({"spec": capacity}),
-        )
-        world.kubectl(
-            "patch",
-            "persistentvolumeclaim",
-            claim["metadata"]["name"],
-            "-n",
-            PLACE,
-            "--subresource=status",
-            "--type=merge",
-            "-p",
-            json.dumps({"status": capacity}),
-        )
+        world.patch("PersistentVolume", claim["spec"]["volumeName"], capacity)
+        world.patch_status("PersistentVolumeClaim", claim["metadata"]["name"], capacity)
 
 
 def test_three_brokers_volumes_grown(world, load):
@@ -235,45 +193,35 @@ def test_three_brokers_volumes_grown(world, load):
 
     allow(False)
     try:
-        world.patch("cluster", CLUSTER, {"storage": {"volumes": [{"name": "data", "size": LARGER}]}}, PLACE)
-        world.until(
-            "clusters",
-            CLUSTER,
+        world.patch("Cluster", CLUSTER, {"storage": {"volumes": [{"name": "data", "size": LARGER}]}})
+        world.cluster_until(
             lambda c: (
                 "has allowVolumeExpansion: true. Set that field"
-                in (condition(c, "Degraded") or {}).get("message", "")
+                in condition(c, "Degraded").get("message", "")
             ),
             "the status names the missing setting",
-            deadlines.CHANGE_SEEN,
-            PLACE,
         )
     finally:
         allow(True)
     for i in range(3):
         world.until(
-            "persistentvolumeclaims",
+            "PersistentVolumeClaim",
             f"data-{CLUSTER}-{i}",
             lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
-            # The operator retries a rejected change within 30 s.
             f"the claim requests {LARGER}",
-            deadlines.POD_BACK,
-            PLACE,
         )
     eventually(
-        lambda: (
-            "the storage driver has not started the resize yet"
-            in world.dohle("plan", CLUSTER, namespace=PLACE)
-        ),
+        lambda: "the storage driver has not started the resize yet" in world.dohle("plan", CLUSTER),
         "the plan reports that it waits for the storage driver",
         deadlines.CHANGE_SEEN,
     )
     grow_volumes(world)
     eventually(
-        lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE),
+        lambda: "GrowVolume" not in world.dohle("plan", CLUSTER),
         "all volumes have grown",
         deadlines.CHANGE_SEEN,
     )
-    whole(world, range(3), deadlines.CHANGE_SEEN)
+    whole(world, range(3))
     equal(before, three_brokers.pods(world), "the UIDs of the Pods")
     load.progress("with larger volumes")
 
@@ -282,37 +230,24 @@ def test_three_brokers_volumes_grown(world, load):
 
 
 def upgrade(world):
-    return world.api.get("clusters", CLUSTER, PLACE)["status"]["upgrade"]
+    return world.get("Cluster", CLUSTER)["status"]["upgrade"]
 
 
 def take_canary_records(world, max_bytes):
     """Sets the maximum record size of the canary topic, and returns True."""
-    return world.admin(
-        "configure",
-        "__dohle_canary",
-        "max.message.bytes",
-        str(max_bytes),
-        bootstrap=world.bootstrap("external", CLUSTER, PLACE),
-    )
+    return world.admin("configure", "__dohle_canary", "max.message.bytes", str(max_bytes))
 
 
 def halted(world, reason, words, ready=0):
     def is_halted(thing):
-        degraded = condition(thing, "Degraded") or {}
+        degraded = condition(thing, "Degraded")
         return (
             degraded.get("reason") == reason
             and words in degraded["message"]
             and thing["status"].get("readyReplicas", 0) >= ready
         )
 
-    world.until(
-        "clusters",
-        CLUSTER,
-        is_halted,
-        f"the Cluster is Degraded with the reason {reason}",
-        deadlines.ROLLED,
-        PLACE,
-    )
+    world.cluster_until(is_halted, f"the Cluster is Degraded with the reason {reason}")
 
 
 def levels_approved(world):
@@ -328,17 +263,13 @@ def levels_approved(world):
         "the feature levels were raised before the approval",
     )
     contains(
-        world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE),
+        world.dohle("approve", CLUSTER, status["plan"]),
         f"approved plan {status['plan']}",
         "the output of `kubectl dohle approve`",
     )
-    world.until(
-        "clusters",
-        CLUSTER,
+    world.cluster_until(
         lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest_level,
         f"metadata.version {highest_level}",
-        deadlines.CHANGE_SEEN,
-        PLACE,
     )
     equal(pods, three_brokers.pods(world), "the UIDs of the Pods")
 
@@ -356,17 +287,16 @@ class TestUpgrade:
             world.lab.ctr(node, "images", "tag", "--force", image, OTHER_IMAGE)
         started = time.monotonic()
         world.patch(
-            "cluster",
+            "Cluster",
             CLUSTER,
             {
                 "image": OTHER_IMAGE,
                 "config": {"queued.max.requests": "400"},
                 "resources": {"requests": {"memory": "48Mi"}},
             },
-            PLACE,
         )
-        whole(world, range(3), deadlines.ROLLED)
-        world.note(f"all restarted, in sync: {time.monotonic() - started:.1f} s")
+        whole(world, range(3))
+        print(f"all restarted, in sync: {time.monotonic() - started:.1f} s")
         after = three_brokers.pods(world)
         check(
             not set(before) & set(after),
@@ -374,7 +304,7 @@ class TestUpgrade:
         )
         equal(OTHER_IMAGE, upgrade(world)["image"], "the image that all brokers run")
         eventually(
-            lambda: "the soak period lasts until" in world.dohle("plan", CLUSTER, namespace=PLACE),
+            lambda: "the soak period lasts until" in world.dohle("plan", CLUSTER),
             "the plan shows the soak period",
             deadlines.CHANGE_SEEN,
         )
@@ -386,7 +316,7 @@ class TestUpgrade:
         The rollback halts for as long as the canary fails. Afterwards, an approval raises the feature levels.
         """
         before, first = three_brokers.pods(world), upgrade(world)["images"][0]["image"]
-        world.patch("cluster", CLUSTER, {"image": NO_IMAGE}, PLACE)
+        world.patch("Cluster", CLUSTER, {"image": NO_IMAGE})
         eventually(lambda: take_canary_records(world, 1), "the canary topic exists", deadlines.CHANGE_SEEN)
         halted(world, "ImageUnavailable", "cannot be pulled")
         load.progress("while the image is missing")
@@ -395,14 +325,14 @@ class TestUpgrade:
             len(set(before) & set(three_brokers.pods(world))),
             "the number of brokers that were not restarted",
         )
-        logs = world.dohle("logs", CLUSTER, namespace=PLACE)
+        logs = world.dohle("logs", CLUSTER)
         equal(
             2,
             len({line.split("]")[0] for line in logs.splitlines() if line.startswith("[pod/")}),
             "the number of brokers that have logs",
         )
 
-        world.patch("cluster", CLUSTER, {"image": first}, PLACE)
+        world.patch("Cluster", CLUSTER, {"image": first})
         # The last restarted broker may still be starting.
         halted(world, "RollHalted", "the canary (a test write and read) has failed", ready=3)
         check(
@@ -412,16 +342,11 @@ class TestUpgrade:
         load.progress("while the canary is silent")
         started = time.monotonic()
         take_canary_records(world, 1 << 20)
-        world.until(
-            "clusters",
-            CLUSTER,
-            lambda c: c["status"]["upgrade"]["image"] == first,
-            "all brokers run the first image",
-            deadlines.ROLLED,
-            PLACE,
+        world.cluster_until(
+            lambda c: c["status"]["upgrade"]["image"] == first, "all brokers run the first image"
         )
-        whole(world, range(3), deadlines.ROLLED)
-        world.note(
+        whole(world, range(3))
+        print(
             "from the canary's first note to all in sync with the first image: "
             f"{time.monotonic() - started:.1f} s"
         )
@@ -440,28 +365,18 @@ def test_three_brokers_hibernate_and_wake(world, load):
 
     def kept():
         claims = [
-            world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)["metadata"]["uid"]
-            for i in range(3)
+            world.get("PersistentVolumeClaim", f"data-{CLUSTER}-{i}")["metadata"]["uid"] for i in range(3)
         ]
-        return claims, world.api.get("clusters", CLUSTER, PLACE)["status"]["clusterId"]
+        return claims, world.get("Cluster", CLUSTER)["status"]["clusterId"]
 
     before, started = kept(), time.monotonic()
-    world.dohle("hibernate", CLUSTER, namespace=PLACE)
-    world.until(
-        "clusters",
-        CLUSTER,
-        lambda c: c["status"]["phase"] == "Hibernated",
-        "Hibernated",
-        deadlines.ROLLED,
-        PLACE,
-    )
+    world.dohle("hibernate", CLUSTER)
+    world.cluster_until(lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
     asleep = time.monotonic()
-    equal(
-        [], world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}"), "the Pods during hibernation"
-    )
-    world.dohle("wake", CLUSTER, namespace=PLACE)
-    whole(world, range(3), deadlines.CLUSTER_READY)
-    world.note(f"asleep after {asleep - started:.1f} s, awake after {time.monotonic() - asleep:.1f} s")
+    equal([], list(world.pods()), "the Pods during hibernation")
+    world.dohle("wake", CLUSTER)
+    whole(world, range(3))
+    print(f"asleep after {asleep - started:.1f} s, awake after {time.monotonic() - asleep:.1f} s")
     in_sync(world)
     equal(before, kept(), "the claims and the cluster id")
     # A member has to rejoin its group if its session expired before it reconnected.
@@ -473,13 +388,11 @@ def test_three_brokers_hibernate_and_wake(world, load):
 
 def test_three_brokers_survive_a_kill(world, load):
     """The clients keep working when a broker's process is killed with SIGKILL."""
-    pod, survivors = world.broker_pod(CLUSTER, 0, PLACE), addresses(world, without=0)
+    pod, survivors = world.broker_pod(), addresses(world, without=0)
     began = time.monotonic()
     world.signal(pod, "broker")
-    world.note(
-        f"a broker killed with -9: all partitions led after {led_again(world, began, survivors):.2f} s"
-    )
-    back = world.broker_ready(CLUSTER, 0, PLACE, unlike=pod)
+    print(f"a broker killed with -9: all partitions led after {led_again(world, began, survivors):.2f} s")
+    back = world.broker_ready(unlike=pod)
     equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the UID of the Pod whose container was killed")
     in_sync(world)
     load.progress("through kill -9")
@@ -490,16 +403,14 @@ def test_three_brokers_deleted_by_force(world, load):
 
     Its replacement has the same name and volume.
     """
-    pod, survivors = world.broker_pod(CLUSTER, 1, PLACE), addresses(world, without=1)
+    pod, survivors = world.broker_pod(1), addresses(world, without=1)
     began = time.monotonic()
-    world.kubectl(
-        "delete", "pod", pod["metadata"]["name"], "-n", PLACE, "--force", "--grace-period=0", "--wait=false"
-    )
-    world.note(
+    world.kubectl("delete", "pod", pod["metadata"]["name"], "--force", "--grace-period=0", "--wait=false")
+    print(
         f"a Pod deleted by force: all partitions led after {led_again(world, began, survivors):.2f} s, of "
         "kubectl"
     )
-    back = world.broker_ready(CLUSTER, 1, PLACE, unlike=pod)
+    back = world.broker_ready(1, unlike=pod)
     check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
     in_sync(world)
     load.progress("through a Pod deleted by force")
@@ -511,17 +422,14 @@ def test_three_brokers_node_lost(world, load):
     Its broker is recreated on another node with a new volume.
     """
     # The brokers run on three different nodes, so the last of them is a spare node without shared Pods.
-    node, broker = max((world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"], i) for i in range(3))
+    node, broker = max((world.broker_pod(i)["spec"]["nodeName"], i) for i in range(3))
     claim = f"data-{CLUSTER}-{broker}"
-    lost = (
-        world.broker_pod(CLUSTER, broker, PLACE),
-        world.api.get("persistentvolumeclaims", claim, PLACE)["metadata"]["uid"],
-    )
+    lost = (world.broker_pod(broker), world.get("PersistentVolumeClaim", claim)["metadata"]["uid"])
     survivors = addresses(world, without=broker)
     began = time.monotonic()
     world.lab.cut_off(node)
     try:
-        world.note(f"a node cut off: all partitions led after {led_again(world, began, survivors):.2f} s")
+        print(f"a node cut off: all partitions led after {led_again(world, began, survivors):.2f} s")
         # A group's coordinator may have been on that node. A member is removed from the group if its session
         # expires before it finds the new coordinator.
         load.progress("through a node that is cut off", forgiven={"UNKNOWN_MEMBER_ID"})
@@ -529,24 +437,21 @@ def test_three_brokers_node_lost(world, load):
         world.kubectl("taint", "node", node, TAINT)
         started = time.monotonic()
         world.until(
-            "persistentvolumeclaims",
+            "PersistentVolumeClaim",
             claim,
             lambda c: c["metadata"]["uid"] != lost[1],
             "another volume",
             deadlines.NODE_LOST,
-            PLACE,
         )
-        back = world.broker_ready(CLUSTER, broker, PLACE, unlike=lost[0], timeout_s=deadlines.NODE_LOST)
+        back = world.broker_ready(broker, unlike=lost[0])
         check(back["spec"]["nodeName"] != node, f"the broker is still on the lost node {node}")
-        contains(world.event(CLUSTER, "ReplaceClaim", PLACE)["note"], claim, "the event")
+        contains(world.event(CLUSTER, "ReplaceClaim"), claim, "the event")
         in_sync(world)
-        world.note(
-            f"its broker on another node, from the taint to in sync: {time.monotonic() - started:.1f} s"
-        )
+        print(f"its broker on another node, from the taint to in sync: {time.monotonic() - started:.1f} s")
     finally:
         world.lab.power_on(node)
         world.kubectl("taint", "node", node, TAINT + "-", check=False)
-    world.until("nodes", node, pod_ready, "Ready", deadlines.POD_BACK, None)
+    world.until("Node", node, pod_ready, "Ready")
     load.progress("through a node that is lost")
 
 

@@ -2,15 +2,12 @@
 
 import pytest
 
-from e2e import deadlines
-from e2e.three_brokers import SAMPLES
-from e2e.world import LAB_HOST, condition
+from e2e.world import EXTERNAL, LAB_HOST, SAMPLES
 from harness.object_stores import Minio, minio_program
-from harness.scenario import contains, equal
+from harness.scenario import contains
+from harness.world import condition, secret
 
-pytestmark = pytest.mark.usefixtures("operator")
-
-PLACE, NAME, PARTITIONS = "tiering", "tiered", 6
+NAME, PARTITIONS = "tiered", 6
 SEGMENT_BYTES = 65536
 RECORDS = [f"{number:01000}" for number in range(12000)]
 TOTAL_BYTES = sum(map(len, RECORDS))
@@ -24,29 +21,19 @@ def store(world, tmp_path):
         yield started
 
 
-def _until(world, predicate, what):
-    world.until("clusters", NAME, predicate, what, deadlines.SCALED, PLACE)
-
-
 def _create(world, store):
-    cluster, events = world.objects((SAMPLES / "tiered-storage.yaml").read_text())
+    cluster, events = world.parse((SAMPLES / "tiered-storage.yaml").read_text())
     spec = cluster["spec"]
     spec["objectStorage"] |= {"url": store.url, "endpoint": store.endpoint}
-    spec["listeners"] = [{"name": "internal"}, {"name": "external", "port": 9094, "type": "NodePort"}]
+    spec["listeners"] = [{"name": "internal"}, EXTERNAL]
     spec["config"] = {"dohle.object.storage.segment.bytes": SEGMENT_BYTES, "offsets.topic.num.partitions": 2}
-    keys = {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": "store"},
-        "stringData": store.credentials,
-    }
-    world.namespace(PLACE)
-    world.apply([keys, cluster], PLACE)
-    world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
-    world.apply([events], PLACE)
-    world.ready("topics", "events", deadlines.TOPIC_READY, PLACE)
-    world.topic("history", NAME, PLACE, partitions=PARTITIONS, replicas=3)
-    _until(world, lambda c: condition(c, "ObjectStorageReady")["status"] == "True", "the store works")
+    world.name = NAME
+    world.apply(secret("store", store.credentials), cluster)
+    world.ready("Cluster", NAME)
+    world.apply(events)
+    world.ready("Topic", "events")
+    world.add_topic("history", partitions=PARTITIONS, replicas=3)
+    world.cluster_until(lambda c: condition(c, "ObjectStorageReady")["status"] == "True", "the store works")
 
 
 def _is_uploaded(cluster):
@@ -56,14 +43,8 @@ def _is_uploaded(cluster):
 
 def test_tiering_sample_uploads_its_records(world, store):
     _create(world, store)
-    address = world.bootstrap("external", NAME, PLACE)
     for partition in range(PARTITIONS):
-        lines = "\n".join(RECORDS[partition::PARTITIONS])
-        world.kcat(
-            address, "-P", "-t", "history", "-p", str(partition), "-X", "batch.size=16384", stdin=lines
-        )
-    _until(world, _is_uploaded, "the records are uploaded")
-    contains(world.dohle("status", NAME, namespace=PLACE), "MiB remote", "the status")
-    read = world.kcat(address, "-C", "-t", "history", "-o", "beginning", "-e", "-q")
-    equal(RECORDS, sorted(read.splitlines()), "the records")
-    world.leave(PLACE)
+        world.produce("history", RECORDS[partition::PARTITIONS], "-p", partition, "-X", "batch.size=16384")
+    world.cluster_until(_is_uploaded, "the records are uploaded")
+    contains(world.dohle("status", NAME), "MiB remote", "the status")
+    world.await_records("history", RECORDS)

@@ -7,13 +7,13 @@ import shutil
 import pytest
 
 from e2e import deadlines
-from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation
+from e2e.world import CHART, HELM_WAIT, OPERATOR_NAMESPACE, RELEASE, ROOT, incarnation
 from harness.process import run
 from harness.scenario import check, equal, eventually
 
-pytestmark = [pytest.mark.story, pytest.mark.usefixtures("quickstart")]
+pytestmark = pytest.mark.story
 
-# Another module restores the quickstart's Topics. They then adopt their topics, and need no finalizer.
+# Another module may restore the quickstart's Topics. They then adopt their topics, and need no finalizer.
 OWN_TOPIC = "after-the-lease"
 EVERYTHING = (
     "deployments",
@@ -30,12 +30,18 @@ EVERYTHING = (
 )
 
 
+@pytest.fixture(scope="module")
+def world(quickstart):
+    return quickstart
+
+
 def test_chart_upgraded_over_a_lease(world):
     """A Helm upgrade neither fails on nor takes over a Lease that the operator has created.
 
     Such a Lease exists in releases from before the chart included one.
     """
-    world.scale_operator(2)
+    world.upgrade_operator("--reuse-values", "--set", "replicas=2")
+    world.await_operators(2)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
 
     def own():
@@ -48,41 +54,20 @@ def test_chart_upgraded_over_a_lease(world):
 
     eventually(own, "the operator has created its own Lease", deadlines.TAKE_OVER)
     for turn in ("first", "second"):
-        world.helm(
-            "upgrade",
-            RELEASE,
-            CHART,
-            "-n",
-            OPERATOR_NAMESPACE,
-            "--reuse-values",
-            "--wait",
-            "--timeout",
-            f"{deadlines.HELM}s",
-        )
+        world.upgrade_operator("--reuse-values")
         eventually(own, f"the operator still owns the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
-    world.topic(OWN_TOPIC)
+    world.add_topic(OWN_TOPIC)
     # Let Helm create the Lease again, so that uninstalling the release removes it.
-    world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
-    eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
+    world.scale_operator(0)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
-    world.helm(
-        "upgrade",
-        RELEASE,
-        CHART,
-        "-n",
-        OPERATOR_NAMESPACE,
-        "--reuse-values",
-        "--wait",
-        "--timeout",
-        f"{deadlines.HELM}s",
-    )
+    world.upgrade_operator("--reuse-values")
     check(not own(), "Helm did not create the Lease")
     eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 
 def test_chart_upgrade_restarts_no_broker(world):
     """An upgrade of the chart replaces the operator's Pods and the CRDs, and restarts no broker."""
-    later = world.directory / "later-chart"
+    later = world.scratch / "later-chart"
     shutil.copytree(CHART, later)
     for crd in (later / "files/crds").iterdir():
         crd.write_text(
@@ -93,23 +78,11 @@ def test_chart_upgrade_restarts_no_broker(world):
     metadata = later / "Chart.yaml"
     metadata.write_text(re.sub(r"\nversion: .*", "\nversion: 99.0.0", metadata.read_text()))
     broker, operators = world.broker_pod(), world.operator_pods()
-    world.helm(
-        "upgrade",
-        RELEASE,
-        later,
-        "-n",
-        OPERATOR_NAMESPACE,
-        "--reuse-values",
-        "--set",
-        "podAnnotations.later=yes",
-        "--wait",
-        "--timeout",
-        f"{deadlines.HELM}s",
-    )
+    world.upgrade_operator("--reuse-values", "--set", "podAnnotations.later=yes", chart=later)
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         equal(
             "true",
-            world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"),
+            world.get("CustomResourceDefinition", crd)["metadata"]["labels"].get("later"),
             f"the label that the upgrade adds to {crd}",
         )
     eventually(
@@ -120,7 +93,7 @@ def test_chart_upgrade_restarts_no_broker(world):
         "the operator's Pods are replaced",
         deadlines.POD_BACK,
     )
-    world.topic("after-the-upgrade")
+    world.add_topic("after-the-upgrade")
     equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's Pod and container")
 
 
@@ -130,7 +103,6 @@ def _finalized_topics(world):
 
 def _create_tenant(world, name):
     """Creates a namespace with a Topic of the same name, whose records are in the quickstart's cluster."""
-    world.namespace(name)
     world.kubectl(
         "patch",
         "-n",
@@ -148,21 +120,9 @@ def _create_tenant(world, name):
             ]
         ),
     )
-    world.kubectl(
-        "rollout", "status", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", timeout_s=deadlines.POD_BACK
-    )
-    world.apply(
-        [
-            {
-                "apiVersion": "dohle.dev/v1alpha1",
-                "kind": "Topic",
-                "metadata": {"name": name},
-                "spec": {"bootstrapServers": f"quickstart-bootstrap.{NAMESPACE}.svc:9092"},
-            }
-        ],
-        name,
-    )
-    world.ready("topics", name, deadlines.TOPIC_READY, name)
+    world.kubectl("rollout", "status", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator")
+    tenant = world.at(name).create()
+    tenant.add_topic(name, bootstrapServers=f"quickstart-bootstrap.{world.namespace}.svc:9092")
     check(name in _finalized_topics(world), "the Topic has no finalizer")
     world.produce(name, ["kept"])
 
@@ -170,17 +130,17 @@ def _create_tenant(world, name):
 def _delete_tenant(world, name):
     """Deletes the namespace while no operator runs. It must disappear, and the records must stay."""
     equal([], _finalized_topics(world), "Topics with a finalizer")
-    world.kubectl("delete", "namespace", name, f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
+    world.kubectl("delete", "namespace", name)
     equal(["kept"], world.consume(name), "the records of the deleted namespace's topic")
 
 
 def test_chart_uninstalled_leaves_clusters_serving(world):
     """The operator is removed, the clusters keep serving, and namespaces with Topics can be deleted."""
     _create_tenant(world, "helm-tenant")
-    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
+    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
     _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
-    check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster was deleted with the chart")
+    check(world.get("Cluster", "quickstart"), "the Cluster was deleted with the chart")
     ours = [
         f"{kind}/{o['metadata']['name']}"
         for kind in EVERYTHING
@@ -200,10 +160,8 @@ def test_chart_uninstalled_in_one_namespace(world):
         "-n",
         OPERATOR_NAMESPACE,
         "--set",
-        f"watch.namespaced=true,watch.namespace={NAMESPACE}",
-        "--wait",
-        "--timeout",
-        f"{deadlines.HELM}s",
+        f"watch.namespaced=true,watch.namespace={world.namespace}",
+        *HELM_WAIT,
     )
     eventually(
         lambda: OWN_TOPIC in _finalized_topics(world),
@@ -218,7 +176,7 @@ def test_chart_uninstalled_in_one_namespace(world):
         code != 0 and "--replicas=0" in err,
         f"Helm did not refuse to change the Lease of a running operator: {err}",
     )
-    world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
+    world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
     equal([], _finalized_topics(world), "Topics with a finalizer")
     check("still served" in world.consume("orders"), "the records were deleted")
 
@@ -233,7 +191,7 @@ def test_chart_uninstalled_and_manifests_too(world):
         deadlines.POD_BACK,
     )
     _create_tenant(world, "manifests-tenant")
-    world.kubectl("delete", "-k", operator, timeout_s=deadlines.GONE)
+    world.kubectl("delete", "-k", operator)
     world.kubectl("apply", "-f", uninstall)
     world.kubectl(
         "wait",
@@ -242,9 +200,8 @@ def test_chart_uninstalled_and_manifests_too(world):
         "--for=condition=Complete",
         "job/dohle-operator-uninstall",
         f"--timeout={deadlines.HELM}s",
-        timeout_s=deadlines.HELM + 10,
     )
-    world.kubectl("delete", "-f", uninstall, timeout_s=deadlines.GONE)
+    world.kubectl("delete", "-f", uninstall)
     _delete_tenant(world, "manifests-tenant")
 
 
@@ -254,36 +211,14 @@ def test_chart_installed_again_adopts_the_cluster(world):
     After everything is deleted, only the claim remains.
     """
     before = world.broker_pod()
-    world.helm(
-        "install",
-        RELEASE,
-        CHART,
-        "-n",
-        OPERATOR_NAMESPACE,
-        "--create-namespace",
-        "--wait",
-        "--timeout",
-        f"{deadlines.HELM}s",
-    )
-    world.topic("after-the-return")
+    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", *HELM_WAIT)
+    world.add_topic("after-the-return")
     equal(incarnation(before), incarnation(world.broker_pod()), "the broker's Pod and container")
     for kind in ("topics", "clusters"):
-        world.kubectl(
-            "delete",
-            f"{kind}.dohle.dev",
-            "--all",
-            "-A",
-            f"--timeout={deadlines.GONE}s",
-            timeout_s=deadlines.GONE + 10,
-        )
-    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
+        world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A")
+    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
     world.kubectl(
-        "delete",
-        "customresourcedefinition",
-        "clusters.dohle.dev",
-        "topics.dohle.dev",
-        "users.dohle.dev",
-        timeout_s=deadlines.GONE,
+        "delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"
     )
 
     def left():

@@ -4,16 +4,14 @@ The Cluster is manifests/samples/three-brokers.yaml on three nodes, each of whic
 provides the load.
 """
 
-import json
 import time
 
 from e2e import deadlines
-from e2e.world import ROOT, is_ready
+from e2e.world import EXTERNAL, SAMPLES
+from harness.local_operator import ready
 from harness.scenario import eventually
 
 CLUSTER, TOPIC, PARTITIONS = "three-brokers", "ledger", 6
-PLACE = "replicated"  # The namespace of the Cluster.
-SAMPLES = ROOT / "manifests/samples"
 ZONE = "topology.kubernetes.io/zone"
 KEEPS_S = 10  # The time in seconds after which the operator replaces a lost volume.
 
@@ -22,7 +20,7 @@ KEEPS_S = 10  # The time in seconds after which the operator replaces a lost vol
 
 
 def metadata(world, address):
-    return json.loads(world.kcat(address, "-L", "-J", "-m", "2"))
+    return world.metadata("-m", "2", address=address)
 
 
 def partitions(world, address, topic=TOPIC):
@@ -35,7 +33,7 @@ def ids(replicas):
 
 def addresses(world, without=None):
     """Returns {broker id: address} for the brokers' Pods, except for the broker `without`."""
-    pods = world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
+    pods = world.pods().values()
     found = {int(p["metadata"]["labels"]["dohle.dev/broker-id"]): p["status"].get("podIP") for p in pods}
     return {broker: f"{ip}:9092" for broker, ip in found.items() if ip and broker != without}
 
@@ -58,21 +56,17 @@ def led_again(world, began, survivors):
     return time.monotonic() - began
 
 
-def whole(world, brokers, timeout_s):
+def whole(world, brokers):
     """Waits until the Cluster is Ready with exactly these brokers, and all replicas are in sync."""
     wanted = list(brokers)
-    world.until(
-        "clusters",
-        CLUSTER,
+    world.cluster_until(
         lambda c: (
-            is_ready(c)
+            ready(c)
             and [b["id"] for b in c["status"]["brokers"]] == wanted
             and not c["status"].get("underReplicatedPartitions")
             and not c["status"].get("offlinePartitions")
         ),
         f"the Cluster is Ready with brokers {wanted}, and all replicas are in sync",
-        timeout_s,
-        PLACE,
     )
 
 
@@ -87,7 +81,7 @@ def in_sync(world):
         deadlines.POD_BACK,
         interval_s=0.2,
     )
-    whole(world, range(3), deadlines.POD_BACK)
+    whole(world, range(3))
 
 
 # --- The Cluster
@@ -95,8 +89,9 @@ def in_sync(world):
 
 def form(world):
     """Creates the Cluster and its Topic, and waits until all replicas are in sync."""
-    cluster, topic = world.objects((SAMPLES / "three-brokers.yaml").read_text())
-    cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "NodePort"})
+    world.name = CLUSTER
+    cluster, topic = world.parse((SAMPLES / "three-brokers.yaml").read_text())
+    cluster["spec"]["listeners"].append(EXTERNAL)
     cluster["spec"].update(
         {
             "rack": {"topologyKey": ZONE},
@@ -107,15 +102,15 @@ def form(world):
         }
     )
     started = time.monotonic()
-    world.apply([cluster], PLACE)
-    world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)
+    world.apply(cluster)
+    world.ready("Cluster", CLUSTER)
     # Create the topic only now, because a broker that is still fenced would lead none of its partitions.
-    world.apply([topic], PLACE)
-    world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
-    world.note(f"three brokers, from apply to Ready with a topic: {time.monotonic() - started:.1f} s")
+    world.apply(topic)
+    world.ready("Topic", TOPIC)
+    print(f"three brokers, from apply to Ready with a topic: {time.monotonic() - started:.1f} s")
     in_sync(world)
 
 
 def pods(world):
     """Returns the UIDs of the three brokers' Pods, in the order of the broker ids."""
-    return [world.broker_pod(CLUSTER, i, PLACE)["metadata"]["uid"] for i in range(3)]
+    return [world.broker_pod(i)["metadata"]["uid"] for i in range(3)]

@@ -74,7 +74,7 @@ def assigned_user_ids(world, namespaces):
 
     Yields a list that receives the names of the admitted Pods.
     """
-    key, certificate = world.directory / "webhook.key", world.directory / "webhook.crt"
+    key, certificate = world.scratch / "webhook.key", world.scratch / "webhook.crt"
     run(
         [
             "openssl",
@@ -101,42 +101,36 @@ def assigned_user_ids(world, namespaces):
         server.socket, server.admitted = tls.wrap_socket(server.socket, server_side=True), []
         threading.Thread(target=server.serve_forever, daemon=True).start()
         world.apply(
-            [
-                {
-                    "apiVersion": "admissionregistration.k8s.io/v1",
-                    "kind": "MutatingWebhookConfiguration",
-                    "metadata": {"name": NAME},
-                    "webhooks": [
-                        {
-                            "name": NAME,
-                            "admissionReviewVersions": ["v1"],
-                            "sideEffects": "None",
-                            "timeoutSeconds": 30,
-                            "clientConfig": {
-                                "url": f"https://127.0.0.1:{server.server_port}",
-                                "caBundle": base64.b64encode(certificate.read_bytes()).decode(),
-                            },
-                            "namespaceSelector": {
-                                "matchExpressions": [
-                                    {
-                                        "key": "kubernetes.io/metadata.name",
-                                        "operator": "In",
-                                        "values": namespaces,
-                                    }
-                                ]
-                            },
-                            "rules": [
-                                {
-                                    "operations": ["CREATE"],
-                                    "apiGroups": [""],
-                                    "apiVersions": ["v1"],
-                                    "resources": ["pods"],
-                                }
-                            ],
-                        }
-                    ],
-                }
-            ]
+            {
+                "apiVersion": "admissionregistration.k8s.io/v1",
+                "kind": "MutatingWebhookConfiguration",
+                "metadata": {"name": NAME},
+                "webhooks": [
+                    {
+                        "name": NAME,
+                        "admissionReviewVersions": ["v1"],
+                        "sideEffects": "None",
+                        "timeoutSeconds": 30,
+                        "clientConfig": {
+                            "url": f"https://127.0.0.1:{server.server_port}",
+                            "caBundle": base64.b64encode(certificate.read_bytes()).decode(),
+                        },
+                        "namespaceSelector": {
+                            "matchExpressions": [
+                                {"key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces}
+                            ]
+                        },
+                        "rules": [
+                            {
+                                "operations": ["CREATE"],
+                                "apiGroups": [""],
+                                "apiVersions": ["v1"],
+                                "resources": ["pods"],
+                            }
+                        ],
+                    }
+                ],
+            }
         )
         try:
             yield server.admitted

@@ -1,39 +1,38 @@
-"""Gives the tests access to a lab: its API, kubectl, helm, and Kafka clients inside and outside of
-Kubernetes.
-"""
+"""Provides KubernetesWorld, which is one namespace of a lab together with kubectl, Helm and the operator."""
 
+import base64
 import contextlib
 import ctypes
 import http.client
 import json
 import os
-import pathlib
 import re
-import socket
 
 import pytest
 
 from e2e import deadlines
-from e2e.api import Api
+from e2e.api import Api, plural
 from e2e.kube import lab as labs
 from harness import packages
-from harness.local_operator import ready as is_ready
-from harness.process import Child, Failure, run
+from harness.local_operator import ready
+from harness.process import Failure, run
 from harness.scenario import check, equal, eventually
+from harness.world import World, condition
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-HERE = pathlib.Path(__file__).resolve().parent
-CHART = ROOT / "charts/dohle"
+ROOT = packages.ROOT
+HERE = ROOT / "tests/e2e"
+CHART, CLUSTER_CHART = ROOT / "charts/dohle", ROOT / "charts/dohle-cluster"
+SAMPLES = ROOT / "manifests/samples"
 PLUGIN = ROOT / "build/bin/kubectl-dohle"
 LAB_HOST = "10.245.0.254"  # The Pods reach the lab's network namespace at this address (see kube/up.sh).
 OPERATOR_NAMESPACE = "dohle-system"
-NAMESPACE = "shop"  # The namespace of the quickstart, which most scenarios share.
 RELEASE = "dohle"
 OPERATOR = "dohle-operator"  # The name of the operator's Deployment.
-OPERATOR_SELECTOR = "app.kubernetes.io%2Fname%3Ddohle-operator"
+OPERATOR_SELECTOR = "app.kubernetes.io/name=dohle-operator"
+HELM_WAIT = ("--wait", "--timeout", f"{deadlines.HELM}s")
 CLIENT_IMAGE = "localhost/dohle-e2e/client:1"
+EXTERNAL = {"name": "external", "port": 9094, "type": "NodePort"}
 VERSION = re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
-
 _CLONE_NEWNET = 0x40000000
 
 
@@ -58,51 +57,31 @@ def _in_network(path):
             enter(original)
 
 
-class World:
-    """Provides the operations of the tests on one lab. Errors and timeouts raise Failure."""
+class KubernetesWorld(World):
+    """Acts in one namespace, which is also the default of kubectl and Helm.
 
-    def __init__(self, lab, directory):
-        self.lab = lab
-        self.directory = directory  # The directory for temporary files and the logs of the clients.
-        self.api = None
-        self.python = None  # The Python interpreter that has the Kafka clients.
-        self._client_pod_made = False
-        self._outer_network = None
+    It must be used within connected(), or come from at() of a World that is.
+    """
 
-    def note(self, text):
-        """Prints a measurement. pytest shows it if the test fails, or with the option -s."""
-        print(text, flush=True)
+    soon_s, long_s = deadlines.POD_BACK, deadlines.ROLLED
 
-    def describe_failure(self):
-        """Returns the objects and the operator's latest log lines, for the report of a failed test."""
-        text = f"The logs of the clients and of Kubernetes are kept in {self.directory}.\n"
-        if self.api is not None and self.api.is_up():
-            for arguments in (
-                ["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
-                [
-                    "logs",
-                    "-n",
-                    OPERATOR_NAMESPACE,
-                    "-l",
-                    "app.kubernetes.io/name=dohle-operator",
-                    "--tail=20",
-                    "--prefix",
-                ],
-            ):
-                text += "".join(self.kubectl(*arguments, check=False)[1:])
-        return text
+    def __init__(self, lab, scratch, namespace="default"):
+        super().__init__(scratch)
+        self.lab, self.namespace = lab, namespace
+        self.listener = "external"  # The listener of `bootstrap`.
+        self.api = self._outer_network = None
 
-    # --- The lab
+    # --- The lab and its namespaces
 
     @contextlib.contextmanager
-    def started(self, nodes, archives):
+    def connected(self, nodes, archives):
         """Starts the lab unless it is running, and imports the image archives.
 
         Within the context, the calling thread and everything that it starts are in the lab's network. They
         can reach the addresses of nodes and Pods, but no package registry.
         """
-        self.python = packages.python_venv(ROOT / "tests/interop/clients/python/requirements.txt")
-        images = [*archives, client_image()]
+        check(self.python, "the Kafka clients must be installed before the registries are out of reach")
+        images = [*archives, labs.image_with(packages.command("kcat", "kcat"), CLIENT_IMAGE)]
         if self.lab.is_up():
             for archive in images:
                 self.lab.import_image(archive)
@@ -116,17 +95,57 @@ class World:
             # kubectl finds its plugins on the PATH.
             environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
             for name in ("KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME"):
-                environment.setenv(name, str(self.directory))
+                environment.setenv(name, str(self.scratch))
             self.api = Api(self.lab.state / "pki")
             self.cordon_spare_nodes()
-            try:
-                yield
-            finally:
-                self.api = None
+            yield self
 
     def outer_network(self):
         """Returns a context in which the calling thread can reach the package registries again."""
         return _in_network(self._outer_network)
+
+    def at(self, namespace):
+        """Returns the World of another namespace, which need not exist."""
+        other = KubernetesWorld(self.lab, self.scratch.parent / namespace, namespace)
+        other.scratch.mkdir(exist_ok=True)
+        other.api, other._outer_network = self.api, self._outer_network
+        return other
+
+    def create(self):
+        """Creates the namespace unless it exists, and returns once Pods can be created in it."""
+        eventually(
+            lambda: (
+                not (self.get("Namespace", self.namespace) or {}).get("metadata", {}).get("deletionTimestamp")
+            ),
+            f"the earlier namespace {self.namespace} is deleted",
+            deadlines.GONE,
+        )
+        metadata = {"name": self.namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
+        self.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
+        self.until("ServiceAccount", "default", bool, "it exists")
+        return self
+
+    def neighbor(self, namespace):
+        """Creates another namespace, which is deleted together with this one, and returns its World."""
+        return self.cleanup.enter_context(contextlib.closing(self.at(namespace).create()))
+
+    def close(self):
+        """Also deletes the namespace, without waiting for it."""
+        self.cleanup.close()
+        self.kubectl("delete", "namespace", self.namespace, "--wait=false", "--ignore-not-found")
+
+    def describe_failure(self):
+        """Returns the objects and the latest log lines, for the report of a failed test."""
+        text = f"The logs of the clients and of Kubernetes are kept in {self.scratch.parent}.\n"
+        for words in (
+            ["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
+            ["logs", "-n", OPERATOR_NAMESPACE, "-l", OPERATOR_SELECTOR, "--tail=20", "--prefix"],
+            ["dohle", "status", self.name],
+            ["logs", "-l", f"dohle.dev/cluster={self.name}", "--tail=15", "--prefix", "--ignore-errors"],
+        ):
+            if self.api.is_up():
+                text += "".join(self.kubectl(*words, check=False)[1:])
+        return text
 
     def cordon_spare_nodes(self):
         """Keeps new Pods on the first two nodes, so that stopping another node harms no shared Pod."""
@@ -134,67 +153,76 @@ class World:
             self.kubectl("cordon", *spare)
 
     def uncordon_all_nodes(self):
-        """Returns once every node accepts Pods.
-
-        Kubernetes removes the taint of a cordoned node asynchronously.
-        """
+        """Returns once every node accepts Pods, because Kubernetes removes the taints asynchronously."""
         self.kubectl("uncordon", *self.lab.nodes)
         eventually(
-            lambda: not any(node["spec"].get("taints") for node in self.api.list("nodes")),
+            lambda: not any(node["spec"].get("taints") for node in self.objects("Node")),
             "no node has a taint",
             deadlines.CHANGE_SEEN,
         )
 
     # --- kubectl and Helm
 
-    def kubectl(self, *arguments, **options):
-        return run(["kubectl", *arguments], **options)
+    def _run(self, command, timeout_s, **options):
+        kubeconfig = self.scratch / "namespace.kubeconfig"
+        if not kubeconfig.exists():
+            text = self.lab.kubeconfig.read_text()
+            kubeconfig.write_text(text.replace(" context: {", f" context: {{namespace: {self.namespace}, "))
+        return run(command, timeout_s, env={**os.environ, "KUBECONFIG": str(kubeconfig)}, **options)
 
-    def dohle(self, *words, namespace=NAMESPACE):
+    def kubectl(self, *words, **options):
+        """Returns the exit code, the standard output and the standard error of kubectl."""
+        return self._run(["kubectl", *words], self.long_s, **options)
+
+    def dohle(self, *words):
         """Runs `kubectl dohle` and returns its standard output."""
-        return self.kubectl("dohle", *words, "-n", namespace)[1]
+        return self.kubectl("dohle", *words, "-n", self.namespace)[1]
 
-    def kubeconfig_with_role(self, account, role, namespace):
+    def helm(self, *words):
+        return self._run(["helm", *words], deadlines.HELM + 10)[1]
+
+    def kubeconfig_with_role(self, account, role):
         """Creates a ServiceAccount with a ClusterRole, and returns the path of a kubeconfig with its token.
 
         The plugin needs a token, because it does not support --as.
         """
-        create = ["create", "-n", namespace]
-        self.kubectl(*create, "serviceaccount", account)
-        subject = f"--serviceaccount={namespace}:{account}"
-        self.kubectl(*create, "rolebinding", account, f"--clusterrole={role}", subject)
+        self.kubectl("create", "serviceaccount", account)
+        subject = f"--serviceaccount={self.namespace}:{account}"
+        self.kubectl("create", "rolebinding", account, f"--clusterrole={role}", subject)
         config = json.loads(self.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
-        config["users"][0]["user"] = {"token": self.kubectl(*create, "token", account)[1].strip()}
-        config["contexts"][0]["context"]["namespace"] = namespace
-        path = self.directory / f"{account}.kubeconfig"
+        config["users"][0]["user"] = {"token": self.kubectl("create", "token", account)[1].strip()}
+        path = self.scratch / f"{account}.kubeconfig"
         path.write_text(json.dumps(config))
         return path
 
-    def helm(self, *arguments, **options):
-        return run(["helm", *arguments], timeout_s=deadlines.HELM + 10, **options)[1]
+    # --- Objects
 
-    def apply(self, objects, namespace=NAMESPACE, check=True):
-        """Applies a list of dictionaries or a YAML text, and returns (exit code, output of kubectl)."""
+    def cluster(self, name="main", **spec):
+        return {
+            "apiVersion": "dohle.dev/v1alpha1",
+            "kind": "Cluster",
+            "metadata": {"name": name},
+            "spec": {
+                "brokers": 1,
+                "storage": {"volumes": [{"name": "data", "size": "1Gi"}]},
+                "listeners": [{"name": "internal", "port": 9092, "type": "Internal"}, EXTERNAL],
+                # The samples keep the default, which waits for the clients after each restart.
+                "roll": {"clientReconnectSeconds": 0},
+                **spec,
+            },
+        }
+
+    def apply(self, *things, check=True):
+        """Also accepts YAML texts. Returns the exit code and the output of kubectl."""
         # The objects are separate documents, because kubectl validates a List on the client. For that it
         # requests the whole OpenAPI document, which a loaded API server may not produce within kubectl's
         # timeout.
-        text = (
-            objects if isinstance(objects, str) else "".join(f"---\n{json.dumps(item)}\n" for item in objects)
-        )
-        code, out, err = self.kubectl(
-            "apply",
-            "--server-side",
-            "--field-manager=e2e",
-            "-n",
-            namespace,
-            "-f",
-            "-",
-            stdin=text,
-            check=check,
-        )
+        text = "".join(f"---\n{thing if isinstance(thing, str) else json.dumps(thing)}\n" for thing in things)
+        words = ["apply", "--server-side", "--field-manager=e2e", "-f", "-"]
+        code, out, err = self.kubectl(*words, stdin=text, check=check)
         return code, out + err
 
-    def objects(self, yaml):
+    def parse(self, yaml):
         """Parses a YAML text and returns its objects as dictionaries, with their namespaces removed."""
         _, text, _ = self.kubectl(
             "create", "--dry-run=client", "--validate=false", "-o", "json", "-f", "-", stdin=yaml
@@ -209,115 +237,62 @@ class World:
             thing["metadata"].pop("namespace", None)
         return found
 
-    def patch(self, kind, name, spec, namespace=NAMESPACE, check=True):
-        """Merges `spec` into the spec of a Cluster or Topic, and returns (exit code, output of kubectl)."""
-        code, out, err = self.kubectl(
-            "patch",
-            f"{kind}.dohle.dev",
-            name,
-            "-n",
-            namespace,
-            "--type=merge",
-            "-p",
-            json.dumps({"spec": spec}),
-            check=check,
-        )
+    def patch(self, kind, name, spec, check=True):
+        """Merges `spec` into the spec of an object. Returns the exit code and the output of kubectl."""
+        words = ["patch", plural(kind), name, "--type=merge", "-p", json.dumps({"spec": spec})]
+        code, out, err = self.kubectl(*words, check=check)
         return code, out + err
 
-    def delete(self, kind, name, namespace=NAMESPACE, wait=True):
-        self.kubectl(
-            "delete",
-            kind if "." in kind or kind in ("pod", "pvc", "service", "namespace") else f"{kind}.dohle.dev",
-            name,
-            "-n",
-            namespace,
-            f"--wait={str(wait).lower()}",
-            f"--timeout={deadlines.GONE}s",
-            timeout_s=deadlines.GONE + 10,
-        )
+    def patch_status(self, kind, name, status):
+        """Acts as the controller that owns the status of an object."""
+        patch = json.dumps({"status": status})
+        self.kubectl("patch", plural(kind), name, "--subresource=status", "--type=merge", "-p", patch)
 
-    def namespace(self, name):
-        """Creates a namespace unless it exists, and returns once Pods can be created in it."""
-        eventually(
-            lambda: not (self.api.get("namespaces", name) or {}).get("metadata", {}).get("deletionTimestamp"),
-            f"the earlier namespace {name} is deleted",
-            deadlines.GONE,
-        )
-        self.apply(
-            [
-                {
-                    "apiVersion": "v1",
-                    "kind": "Namespace",
-                    "metadata": {
-                        "name": name,
-                        "labels": {"pod-security.kubernetes.io/enforce": "restricted"},
-                    },
-                }
-            ]
-        )
-        eventually(
-            lambda: self.api.get("serviceaccounts", "default", name),
-            f"the namespace {name} has a service account",
-            deadlines.CHANGE_SEEN,
-        )
+    def remove(self, kind, name, wait=True):
+        self.kubectl("delete", plural(kind), name, f"--wait={str(wait).lower()}")
 
-    def leave(self, namespace):
-        """Deletes a namespace that no scenario needs any more, without waiting for it."""
-        self.delete("namespace", namespace, namespace, wait=False)
+    def objects(self, kind, selector=""):
+        return self.api.list(plural(kind), self.namespace, selector)
 
-    # --- Waiting
+    def get(self, kind, name):
+        return self.api.get(plural(kind), name, self.namespace)
 
-    def until(self, kind, name, predicate, what, timeout_s, namespace=NAMESPACE):
-        """Waits until the object exists and satisfies `predicate`, and returns the object."""
-        last = None
+    def secret(self, name):
+        found = self.get("Secret", name)
+        return found and {key: base64.b64decode(value) for key, value in found.get("data", {}).items()}
 
-        def matching_object():
-            nonlocal last
-            last = self.api.get(kind, name, namespace)
-            return last if last is not None and predicate(last) else None
+    # --- The brokers
 
-        try:
-            return eventually(matching_object, f"{kind}/{name}: {what}", timeout_s)
-        except Failure as failure:
-            status = None if last is None else json.dumps(last.get("status"), indent=1)
-            raise Failure(f"{failure}\nstatus of {kind}/{name}: {status}") from None
+    def healthy(self):
+        """Waits until all requested brokers are ready and in sync, and the operator has nothing to do."""
 
-    def ready(self, kind, name, timeout_s, namespace=NAMESPACE):
-        """Returns the object once the operator has finished applying its present spec."""
-        return self.until(kind, name, is_ready, "Ready", timeout_s, namespace)
+        def settled(found):
+            status = found.get("status", {})
+            return (
+                ready(found)
+                and status.get("replicas") == status.get("readyReplicas") == found["spec"]["brokers"]
+                and not status.get("underReplicatedPartitions")
+                and not status.get("offlinePartitions")
+            )
 
-    def gone(self, kind, name, namespace=NAMESPACE, timeout_s=deadlines.GONE):
-        eventually(
-            lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is deleted", timeout_s
-        )
+        return self.cluster_until(settled, "the Cluster is Ready, and all brokers are in sync")
 
-    def event(self, about, reason_part, namespace=NAMESPACE, timeout_s=deadlines.CHANGE_SEEN):
-        """Waits for an operator event about an object, and returns it.
+    def pods(self):
+        """Returns the Pods of the brokers and controllers by name."""
+        return {pod["metadata"]["name"]: pod for pod in self.objects("Pod", f"dohle.dev/cluster={self.name}")}
 
-        `about` is the object's name. The event's reason must contain `reason_part`.
-        """
+    def pod_uids(self):
+        return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
 
-        def matching_events():
-            return [
-                e
-                for e in self.api.list("events", namespace)
-                if e["regarding"].get("name") == about
-                and reason_part.lower() in e["reason"].lower()
-                and e.get("reportingController", "").startswith("dohle.dev/")
-            ]
-
-        return eventually(matching_events, f"an event {reason_part} is recorded for {about}", timeout_s)[0]
-
-    # --- The broker
-
-    def broker_pod(self, cluster="quickstart", broker=0, namespace=NAMESPACE):
-        pod = self.api.get("pods", f"{cluster}-broker-{broker}", namespace)
-        check(pod, f"broker {broker} of {cluster} has no Pod")
+    def broker_pod(self, broker=0):
+        pod = self.get("Pod", f"{self.name}-broker-{broker}")
+        check(pod, f"broker {broker} of {self.name} has no Pod")
         return pod
 
-    def broker_ready(
-        self, cluster="quickstart", broker=0, namespace=NAMESPACE, unlike=None, timeout_s=deadlines.POD_BACK
-    ):
+    def incarnation(self, broker=0):
+        return incarnation(self.broker_pod(broker))
+
+    def broker_ready(self, broker=0, unlike=None):
         """Waits until the broker's Pod is Ready, and returns it.
 
         If `unlike` is an earlier state of the Pod, then the Pod or its container must have been replaced
@@ -325,11 +300,9 @@ class World:
         """
 
         def other(pod):
-            if not pod_ready(pod):
-                return False
-            return unlike is None or incarnation(pod) != incarnation(unlike)
+            return pod_ready(pod) and (unlike is None or incarnation(pod) != incarnation(unlike))
 
-        return self.until("pods", f"{cluster}-broker-{broker}", other, "Ready", timeout_s, namespace)
+        return self.until("Pod", f"{self.name}-broker-{broker}", other, "Ready", self.long_s)
 
     def signal(self, pod, name, signal_name="SIGKILL"):
         """Sends a signal to the main process of the Pod's container `name`, through the node's containerd."""
@@ -354,40 +327,31 @@ class World:
 
     # --- The operator
 
+    def upgrade_operator(self, *options, chart=CHART):
+        self.helm("upgrade", RELEASE, chart, "-n", OPERATOR_NAMESPACE, *options, *HELM_WAIT)
+
     def scale_operator(self, replicas):
-        """Upgrades the release to this number of replicas, and waits until exactly these are ready."""
-        self.helm(
-            "upgrade",
-            RELEASE,
-            CHART,
-            "-n",
-            OPERATOR_NAMESPACE,
-            "--reuse-values",
-            "--set",
-            f"replicas={replicas}",
-            "--wait",
-            "--timeout",
-            f"{deadlines.HELM}s",
-        )
+        self.kubectl("scale", "-n", OPERATOR_NAMESPACE, f"deployment/{OPERATOR}", f"--replicas={replicas}")
+        self.await_operators(replicas)
+
+    def await_operators(self, replicas):
+        """Waits for exactly these ready replicas. A terminating Pod counts, because it may hold the Lease."""
         eventually(
-            lambda: [pod_ready(pod) for pod in self.operator_pods()] == [True] * replicas,
-            f"{replicas} replicas of the operator are ready",
+            lambda: (
+                [*map(pod_ready, self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR))]
+                == [True] * replicas
+            ),
+            f"the operator has {replicas} ready replicas",
             deadlines.POD_BACK,
         )
 
+    def restart_operator(self):
+        self.kubectl("delete", "pod", "-n", OPERATOR_NAMESPACE, "-l", OPERATOR_SELECTOR)
+        eventually(self.leader, "a new operator leads", deadlines.POD_BACK)
+
     def operator_pods(self):
-        return [
-            p
-            for p in self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
-            if not p["metadata"].get("deletionTimestamp")
-        ]
-
-    def no_operator_left(self):
-        """Returns whether the operator has no Pods.
-
-        A terminating Pod counts, because it may still hold the Lease.
-        """
-        return not self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
+        pods = self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
+        return [pod for pod in pods if not pod["metadata"].get("deletionTimestamp")]
 
     def leader(self):
         """Returns the Pod that holds the operator's Lease, or None."""
@@ -400,125 +364,20 @@ class World:
 
     # --- Kafka clients
 
-    def inside(self, script, stdin=None):
-        """Runs a shell script in a Pod of NAMESPACE that has kcat, and returns its output."""
-        if not self._client_pod_made:
-            self.namespace(NAMESPACE)
-            self.apply([client_pod()])
-            self.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK)
-            self._client_pod_made = True
-        return self.kubectl(
-            "exec",
-            "-i",
-            "-n",
-            NAMESPACE,
-            "client",
-            "--",
-            "sh",
-            "-c",
-            script,
-            stdin=stdin or "",
-            timeout_s=deadlines.KCAT,
-        )[1]
+    @property
+    def bootstrap(self):
+        return self.address(self.listener)
 
-    def bootstrap(self, listener, cluster="quickstart", namespace=NAMESPACE):
-        """Returns the listener's host:port from the Cluster's status, once that address accepts connections.
+    def kcat(self, *words, **options):
+        # With -E, a consumer tolerates a refused connection from a broker that has just started.
+        return super().kcat(*(["-E"] if "-C" in words else []), *words, **options)
 
-        This does not work for the internal listener, whose name only Pods can resolve.
-        """
-        for status in self.api.get("clusters", cluster, namespace)["status"].get("listeners", []):
-            if status["name"] == listener and status.get("bootstrap"):
-                # kube-proxy learns slightly later that a Pod is Ready, and kcat gives up after one refused
-                # connection.
-                eventually(
-                    lambda: reachable(status["bootstrap"]),
-                    f"{status['bootstrap']} accepts connections",
-                    deadlines.CHANGE_SEEN,
-                )
-                return status["bootstrap"]
-        raise Failure(f"the status of Cluster {cluster} has no address for the listener {listener}")
-
-    def kcat(self, address, *arguments, stdin=None):
-        """Runs kcat outside of Kubernetes and returns its output.
-
-        A consumer gets the option -E, so that it tolerates a refused connection from a broker that has just
-        started.
-        """
-        patient = ["-E"] if "-C" in arguments else []
-        return run(
-            [packages.command("kcat", "kcat"), "-b", address, *patient, *arguments],
-            stdin=stdin,
-            timeout_s=deadlines.KCAT,
-        )[1]
-
-    def outside(self, *arguments, stdin=None):
-        """Runs kcat against the node port of the quickstart, and returns its output."""
-        return self.kcat(self.bootstrap("external"), *arguments, stdin=stdin)
-
-    def produce(self, topic, values, *arguments):
-        self.outside("-P", "-t", topic, "-X", "acks=all", *arguments, stdin="".join(f"{v}\n" for v in values))
-
-    def consume(self, topic):
-        """Returns the sorted values of all records of a topic."""
-        return sorted(self.outside("-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines())
-
-    def partitions(self, topic):
-        """Returns the number of partitions that the broker reports, or 0 if the topic does not exist."""
-        topics = json.loads(self.outside("-L", "-J"))["topics"]
-        return next((len(t["partitions"]) for t in topics if t["topic"] == topic), 0)
-
-    def admin(self, *arguments, bootstrap=None):
-        """Runs clients/admin.py and returns its parsed result. The default address is the quickstart's."""
-        return json.loads(
-            run(
-                [self.python, HERE / "clients/admin.py", bootstrap or self.bootstrap("external"), *arguments],
-                timeout_s=deadlines.KCAT,
-            )[1]
-        )
-
-    def producer(self, topic):
-        """Starts a producer and returns its Child.
-
-        It prints each acknowledged value until it receives a line.
-        """
-        return Child(
-            [self.python, HERE / "clients/admin.py", self.bootstrap("external"), "keep-producing", topic],
-            self.directory / f"producer-{topic}.log",
-        )
-
-    def topic(self, name, cluster="quickstart", namespace=NAMESPACE, **spec):
-        """Applies a Topic and waits until it is Ready."""
-        self.apply([topic(name, cluster, **spec)], namespace)
-        return self.ready("topics", name, deadlines.TOPIC_READY, namespace)
-
-
-# --- Objects
-
-
-def topic(name, cluster="quickstart", **spec):
-    return {
-        "apiVersion": "dohle.dev/v1alpha1",
-        "kind": "Topic",
-        "metadata": {"name": name},
-        "spec": {"cluster": cluster, **spec},
-    }
-
-
-def cluster(name, **spec):
-    return {
-        "apiVersion": "dohle.dev/v1alpha1",
-        "kind": "Cluster",
-        "metadata": {"name": name},
-        "spec": {
-            "brokers": 1,
-            "storage": {"volumes": [{"name": "data", "size": "1Gi"}]},
-            "listeners": [
-                {"name": "internal", "port": 9092, "type": "Internal"},
-                {"name": "external", "port": 9094, "type": "NodePort"},
-            ],
-            **spec,
-        },
-    }
+    def inside(self, script, stdin=""):
+        """Runs a shell script in a Pod that has kcat, and returns its output."""
+        if not self.get("Pod", "client"):
+            self.apply(client_pod())
+        self.until("Pod", "client", pod_ready, "Ready")
+        return self.kubectl("exec", "-i", "client", "--", "sh", "-c", script, stdin=stdin)[1]
 
 
 def client_pod():
@@ -553,30 +412,8 @@ def client_pod():
     }
 
 
-def client_image():
-    """Returns the archive of an image with kcat and a shell, which is built from this machine's files."""
-    return labs.image_with(packages.command("kcat", "kcat"), CLIENT_IMAGE)
-
-
-def reachable(address):
-    host, port = address.rsplit(":", 1)
-    try:
-        socket.create_connection((host, int(port)), timeout=5).close()
-        return True
-    except OSError:
-        return False
-
-
-# --- Reading conditions and metrics
-
-
-def condition(thing, kind):
-    return next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == kind), None)
-
-
 def pod_ready(pod):
-    ready = condition(pod, "Ready")
-    return ready is not None and ready["status"] == "True" and not pod["metadata"].get("deletionTimestamp")
+    return condition(pod).get("status") == "True" and not pod["metadata"].get("deletionTimestamp")
 
 
 def incarnation(pod):

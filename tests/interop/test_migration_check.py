@@ -144,11 +144,7 @@ def test_commands_resolve_feature_levels_and_old_records(testbed):
         kafka_tools.produce(topic, ["key:new"])
 
         report = migrate_check(apache.bootstrap, "--config", properties)
-        _expect(
-            report,
-            "metadata.version has level 31",
-            "records below offset 2",
-        )
+        _expect(report, "metadata.version has level 31", "records below offset 2")
         _resolve(kafka_tools, report.problems)
         await_no_problem(apache.bootstrap, "--config", properties)
         _take_over(testbed, apache)

@@ -30,14 +30,7 @@ class ConsumedTopic:
             consumer.kill()
 
     def start(self, group, mode="subscribe", protocol="classic"):
-        argv = [
-            self.world.python,
-            CLIENTS / "default_consumer.py",
-            self.bootstrap,
-            self.name,
-            group,
-            mode,
-        ]
+        argv = [self.world.python, CLIENTS / "default_consumer.py", self.bootstrap, self.name, group, mode]
         self._members[group].append(
             Child(
                 argv,

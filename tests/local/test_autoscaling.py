@@ -136,15 +136,7 @@ class TestLag:
         )
         load = _load(world, "lagging", 150)
         readers = Child(
-            [
-                world.python,
-                CLIENTS / "readers.py",
-                world.bootstrap,
-                "lagging",
-                "slow",
-                2,
-                25,
-            ],
+            [world.python, CLIENTS / "readers.py", world.bootstrap, "lagging", "slow", 2, 25],
             world.scratch / "readers.err",
         )
         try:

@@ -76,11 +76,7 @@ def _scale_healthily(world, brokers, **spec):
 def test_availability_one_broker_is_at_risk(world):
     world.produce("orders", range(10))
     for group in GROUPS:
-        equal(
-            10,
-            len(world.admin("consume", "orders", group, "10")),
-            "the number of records before scaling",
-        )
+        equal(10, len(world.admin("consume", "orders", group, "10")), "the number of records before scaling")
     _at_risk(world, [OFFSETS, "orders"])
 
 
@@ -153,11 +149,7 @@ def test_availability_scale_in_lowers_internal_topics(world):
     equal({(0,)}, {tuple(p) for p in replicas_of(world, OFFSETS)}, f"the replicas of {OFFSETS}")
     equal("1", world.admin("effective", "orders", "min.insync.replicas"), "min.insync.replicas")
     world.produce("orders", ["last"])
-    equal(
-        ["last"],
-        world.admin("consume", "orders", GROUPS[0], "1"),
-        "the record after the committed offset",
-    )
+    equal(["last"], world.admin("consume", "orders", GROUPS[0], "1"), "the record after the committed offset")
 
 
 def test_availability_waking_with_more_brokers_raises_the_minimum(world):

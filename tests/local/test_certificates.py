@@ -7,40 +7,17 @@ import time
 
 import pytest
 
-from harness import packages
 from harness.broker import free_port
 from harness.certificates import Authority, replace_file
-from harness.rotation import PARTITIONS, TOPIC, USER, Rotation, secure_listener
+from harness.rotation import Rotation
 from harness.scenario import check, equal, eventually
-from harness.world import CLIENTS, secret, topic
+from harness.world import secret, topic
 from local.world import LONG, SOON
 
 pytestmark = pytest.mark.story
 
 
 class LocalRotation(Rotation):
-    def __init__(self, world):
-        super().__init__(packages.python_venv(CLIENTS / "requirements.txt"), world.scratch)
-        self.world, self.port, self.annotations = world, free_port(), {}
-
-    def cluster(self):
-        return self.world.get("Cluster", "main")
-
-    def secret(self, name):
-        return self.world.secret(name)
-
-    def processes(self):
-        return [self.world.broker_pid(broker=broker) for broker in range(3)]
-
-    def bootstrap(self):
-        return f"localhost:{self.port}"
-
-    def edit(self, annotations, spec=None, **certificates):
-        self.annotations.update(annotations)
-        self.world.base_spec["certificates"].update(certificates)
-        self.world.base_spec.update(spec or {})
-        return self.world.edit(self.annotations)
-
     def check_serving(self, name, brokers=3):
         """Checks that the operator reaches the brokers, and that all of them replicate a client's record."""
         self.world.write(
@@ -64,12 +41,9 @@ class LocalRotation(Rotation):
 
 @pytest.fixture(scope="module")
 def rotation(module_world):
-    rotation = LocalRotation(module_world)
-    listeners = [{"name": "internal", "port": module_world.port}, secure_listener(rotation.port, "Internal")]
-    module_world.write("user.yaml", USER)
-    module_world.up(topic(TOPIC, partitions=PARTITIONS), brokers=3, listeners=listeners, certificates={})
-    module_world.ready("User", "shop")
-    return rotation
+    return LocalRotation(module_world).up(
+        {"name": "internal", "port": module_world.port}, free_port(), "Internal"
+    )
 
 
 def test_ready_brokers_name_their_addresses(rotation):
@@ -80,14 +54,14 @@ def test_ready_brokers_name_their_addresses(rotation):
     )
     equal(
         ["cluster-ca", "clients-ca", "nodes", "listeners"],
-        [c["name"] for c in rotation.cluster()["status"]["certificates"]],
+        [c["name"] for c in rotation.world.get("Cluster", "main")["status"]["certificates"]],
         "the status",
     )
     check(
         rotation.world.metric("dohle_cluster_certificate_expiry_timestamp_seconds", certificate="nodes"),
         "the expiry has no metric",
     )
-    nodes = rotation.cluster()["status"]["certificates"][2]
+    nodes = rotation.world.get("Cluster", "main")["status"]["certificates"][2]
     equal(
         ("main-node-certs", "Valid"),
         (nodes["secretName"], nodes["phase"]),
@@ -105,13 +79,13 @@ def test_replacement_under_load_disturbs_no_client(rotation):
 
 
 def test_hung_broker_delays_a_replacement(rotation):
-    world, before = rotation.world, rotation.secret("main-node-certs")["node.pem"]
+    world, before = rotation.world, rotation.world.secret("main-node-certs")["node.pem"]
     world.signal_broker(signal.SIGSTOP, broker=2)
     try:
         rotation.edit({"dohle.dev/replace-cluster-ca": "2"})
         rotation.await_message("main-broker-2")
         check(
-            before == rotation.secret("main-node-certs")["node.pem"],
+            before == rotation.world.secret("main-node-certs")["node.pem"],
             "the new authority signs before every node trusts it",
         )
     finally:
@@ -121,7 +95,7 @@ def test_hung_broker_delays_a_replacement(rotation):
 
 
 def test_own_authority_and_new_broker(rotation):
-    authority = Authority(rotation.directory / "own")
+    authority = Authority(rotation.world.scratch / "own")
     rotation.edit({}, clusterCa={"secretName": "own"})
     rotation.await_message("Secret own does not exist")
     rotation.world.write(
@@ -129,7 +103,7 @@ def test_own_authority_and_new_broker(rotation):
         secret("own", {"tls.crt": authority.certificate.read_bytes(), "tls.key": authority.key.read_bytes()}),
     )
     eventually(
-        lambda: rotation.secret("shop")["ca.crt"] == authority.certificate.read_bytes(),
+        lambda: rotation.world.secret("shop")["ca.crt"] == authority.certificate.read_bytes(),
         "clients trust only the new authority",
         LONG,
     )
@@ -150,8 +124,8 @@ def test_expiry_during_hibernation_is_repaired(rotation):
     world.cluster_until(lambda c: c["status"]["phase"] == "Hibernated", "Hibernated")
     world.stop()
     pem = replace_file(
-        rotation.directory / "authorities.pem",
-        *(text for key, text in rotation.secret("main-authorities").items() if key.endswith(".crt")),
+        rotation.world.scratch / "authorities.pem",
+        *(text for key, text in rotation.world.secret("main-authorities").items() if key.endswith(".crt")),
     )
     context = ssl.create_default_context(cafile=pem)
     expiry_s = max(ssl.cert_time_to_seconds(found["notAfter"]) for found in context.get_ca_certs())
@@ -167,7 +141,7 @@ def test_own_certificate_of_a_listener(rotation):
     """The brokers load a renewed Secret in cert-manager's layout, and keep their certificate if it is
     damaged.
     """
-    world, site = rotation.world, Authority(rotation.directory / "site")
+    world, site = rotation.world, Authority(rotation.world.scratch / "site")
     hosts = ["DNS:localhost", *(f"IP:{pod['status']['podIP']}" for pod in world.objects("Pod"))]
 
     def write(certificate, key):

@@ -132,15 +132,7 @@ def _check_growth(world, broker):
         # If partitions are added without the operator, both brokers leave the start offset to
         # auto.offset.reset.
         growing.stop("stopped")
-        run(
-            [
-                world.python,
-                "-c",
-                _ADD_THIRD_PARTITION,
-                broker.bootstrap,
-                growing.name,
-            ]
-        )
+        run([world.python, "-c", _ADD_THIRD_PARTITION, broker.bootstrap, growing.name])
         unannounced = growing.produce([2])
         growing.start("stopped")
         growing.await_positions("stopped", 3)

@@ -6,10 +6,9 @@ import shutil
 import pytest
 
 from harness.scenario import contains, equal, eventually
-from harness.users import user
+from harness.users import SecuredClients, user
 from harness.world import condition, topic
 from local.operations import await_scaled, uid_of
-from local.test_users import LocalSite
 from local.world import LONG
 
 RECORDS = range(100)
@@ -125,7 +124,7 @@ def test_swapped_volumes_are_reported_and_kept(world):
 
 
 def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
-    site, names = LocalSite(world, None, [world.port], None), ("stays", "goes", "replaced")
+    clients, names = SecuredClients(world), ("stays", "goes", "replaced")
     spec = {
         "brokers": 3,
         "listeners": [
@@ -138,26 +137,26 @@ def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
             }
         ],
     }
-    site.apply(*(user(name, "tls") for name in names))
+    world.apply(*(user(name, "tls") for name in names))
     world.up(topic("public"), **spec)
-    logins = {name: site.ready(name) and site.login("tls", name) for name in names}
+    logins = {name: clients.ready(name) and clients.login("tls", name) for name in names}
     world.delete("cluster.yaml")
     eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
     for name in ("goes", "replaced"):
-        site.delete(name)
+        world.remove("User", name)
         world.gone("Secret", name)
-    site.apply(user("replaced", "tls"))
+    world.apply(user("replaced", "tls"))
     world.write("cluster.yaml", world.cluster(deletion="Delete", **spec))
-    site.ready("replaced")
-    site.await_result("ok", logins["stays"], "produce", "public")
+    clients.ready("replaced")
+    clients.await_result("ok", logins["stays"], "produce", "public")
     for name in ("goes", "replaced"):
-        site.await_result("refused", logins[name], "produce", "public")
+        clients.await_result("refused", logins[name], "produce", "public")
     contains(world.event("main", "UsersSuspended"), "goes", "the event")
 
     contains(world.degraded("UsersSuspended"), "create it and delete it again", "the advice")
-    site.apply(user("goes", "tls"))
-    site.ready("goes")
-    site.delete("goes")
+    world.apply(user("goes", "tls"))
+    clients.ready("goes")
+    world.remove("User", "goes")
     world.degraded("Healthy")
     world.delete("cluster.yaml")
     world.gone("Secret", "main-authorities")

@@ -246,10 +246,7 @@ def test_tokens_decide_the_access(setup):
 
     def sees_orders(subject, **claims):
         token = setup.provider.keys[0].sign(oauth.claims("unused", account=subject, **claims))
-        code, out, _ = run(
-            [setup.world.python, "-c", LIST_WITH_TOKEN, properties, token],
-            check=False,
-        )
+        code, out, _ = run([setup.world.python, "-c", LIST_WITH_TOKEN, properties, token], check=False)
         return "orders" in out.split() if code == 0 else None
 
     eventually(lambda: sees_orders("admin"), "a super user with a token sees the topic", LONG)

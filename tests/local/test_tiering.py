@@ -64,9 +64,7 @@ def test_tiering_is_enabled_on_a_running_cluster(world, store):
         return status.get("uploadBacklogBytes") == 0 and 0.9 * stored < status["remoteBytes"] <= stored
 
     equal(
-        store.url,
-        world.cluster_until(agrees, "the sizes agree")["status"]["objectStorage"]["url"],
-        "the URL",
+        store.url, world.cluster_until(agrees, "the sizes agree")["status"]["objectStorage"]["url"], "the URL"
     )
 
 

@@ -42,10 +42,7 @@ def world(module_world):
 
 
 def _transact(world, *transactions):
-    run(
-        [world.python, "-c", PRODUCER, world.bootstrap, *transactions],
-        timeout_s=LONG,
-    )
+    run([world.python, "-c", PRODUCER, world.bootstrap, *transactions], timeout_s=LONG)
 
 
 def test_one_broker_serves_transactions(world):

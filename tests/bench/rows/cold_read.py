@@ -93,5 +93,5 @@ BENCHMARKS = [
             ),
         ],
         uses=NODE,
-    ),
+    )
 ]

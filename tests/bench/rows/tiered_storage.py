@@ -27,10 +27,7 @@ DOHLE = servers.Dohle.binary.with_name("dohle")
 TIERED = {"remote.storage.enable": "true"}
 UNTIERED = {"segment.bytes": 64 * MIB}  # It rolls as often as a tiered topic.
 REMOTE_ONLY = {**TIERED, "local.retention.ms": 1000}
-PROMPT_RETENTION = {
-    "log.initial.task.delay.ms": "0",
-    "log.retention.check.interval.ms": "2000",
-}
+PROMPT_RETENTION = {"log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "2000"}
 OBJECT_STORAGE = """  objectStorage: {{url: "{url}", endpoint: "{endpoint}", credentialsSecretName: store}}
 ---
 apiVersion: v1

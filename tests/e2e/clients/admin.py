@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Performs the client operations that kcat lacks.
 
-The usage is `admin.py BOOTSTRAP COMMAND ARGUMENT...`. All commands except keep-producing print JSON.
+The usage is `admin.py BOOTSTRAP COMMAND ARGUMENT...`. All commands print JSON.
 
   describe TOPIC              Prints the settings that are set on the topic itself.
   effective TOPIC KEY         Prints the value that applies to the topic, wherever it is set.
@@ -9,15 +9,12 @@ The usage is `admin.py BOOTSTRAP COMMAND ARGUMENT...`. All commands except keep-
   delete TOPIC                Deletes the topic.
   racks                       Prints the rack of each broker.
   consume TOPIC GROUP COUNT   Reads COUNT records in a group, commits, and prints their values.
-  keep-producing TOPIC        Produces with acks=all and prints each acknowledged value. A line or the end
-                              of standard input stops it.
 """
 
 import json
 import sys
-import threading
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 
@@ -95,34 +92,6 @@ def consume(bootstrap, topic, group, count):
     return values
 
 
-def keep_producing(bootstrap, topic):
-    stopped = threading.Event()
-    threading.Thread(target=lambda: (sys.stdin.readline(), stopped.set()), daemon=True).start()
-    producer = Producer(
-        {
-            "bootstrap.servers": bootstrap,
-            "acks": "all",
-            "enable.idempotence": True,
-            "linger.ms": 0,
-            "message.timeout.ms": 120000,
-            "reconnect.backoff.max.ms": 500,
-        }
-    )
-
-    def record_delivery(error, message):
-        if error is not None:
-            sys.exit(f"lost: {message.value()!r}: {error}")
-        print(message.value().decode(), flush=True)
-
-    number = 0
-    while not stopped.is_set():
-        producer.produce(topic, f"value {number}".encode(), on_delivery=record_delivery)
-        number += 1
-        producer.poll(0.01)
-    if producer.flush(120) != 0:
-        sys.exit("some were never acknowledged")
-
-
 def main():
     bootstrap, verb, *arguments = sys.argv[1:]
     verbs = {
@@ -133,10 +102,7 @@ def main():
         "racks": racks,
         "consume": consume,
     }
-    if verb == "keep-producing":
-        keep_producing(bootstrap, *arguments)
-    else:
-        json.dump(verbs[verb](bootstrap, *arguments), sys.stdout)
+    json.dump(verbs[verb](bootstrap, *arguments), sys.stdout)
 
 
 if __name__ == "__main__":

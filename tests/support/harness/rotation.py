@@ -3,16 +3,13 @@ Cluster share.
 """
 
 import json
-import pathlib
 import socket
 import ssl
 
-from . import history, packages
 from .certificates import Identity, replace_file
-from .process import run
 from .scenario import check, contains, equal, eventually
+from .world import condition, topic
 
-STREAM = pathlib.Path(__file__).resolve().parents[2] / "interop/clients/python/stream.py"
 TOPIC, PARTITIONS = "orders", 3
 USER = {
     "apiVersion": "dohle.dev/v1alpha1",
@@ -23,32 +20,44 @@ USER = {
 WAIT_S = 240
 
 
-def secure_listener(port, kind):
-    return {"name": "secure", "port": port, "type": kind, "tls": {}, "authentication": {"type": "TLS"}}
-
-
-def certificates_condition(cluster):
-    return next(
-        (c for c in cluster["status"]["conditions"] if c["type"] == "CertificatesReady"), {"message": ""}
-    )
-
-
 class Rotation:
-    """Changes the certificates of the Cluster `main`, which has three brokers, secure_listener(), USER and
-    TOPIC.
+    """Changes the certificates of a World's Cluster, which has three brokers and the listener `secure`."""
 
-    A subclass provides cluster(), secret(name), processes(), bootstrap() and edit(annotations,
-    **certificates).
-    """
+    def __init__(self, world):
+        self.world = world
+        self._annotations, self._copies = {}, 0
 
-    def __init__(self, python, directory):
-        self.python, self.directory = python, directory
-        self._copies = 0
+    def up(self, plain_listener, port, listener_type):
+        """Creates the Cluster, USER and TOPIC. The last two arguments describe the listener `secure`."""
+        secure = {
+            "name": "secure",
+            "port": port,
+            "type": listener_type,
+            "tls": {},
+            "authentication": {"type": "TLS"},
+        }
+        self.world.apply(USER)
+        self.world.up(topic(TOPIC, partitions=PARTITIONS), brokers=3, listeners=[plain_listener, secure])
+        self.world.ready("User", "shop")
+        return self
+
+    def edit(self, annotations, spec=None, **certificates):
+        """Adds annotations, fields of the spec and fields of spec.certificates to those of earlier calls."""
+        self._annotations.update(annotations)
+        self.world.base_spec.setdefault("certificates", {}).update(certificates)
+        self.world.base_spec.update(spec or {})
+        self.world.edit(self._annotations)
+
+    def processes(self):
+        return [self.world.incarnation(broker) for broker in range(3)]
+
+    def _condition(self):
+        return condition(self.world.get("Cluster", self.world.name), "CertificatesReady")
 
     def credentials(self):
         """Returns a copy of the User's present files, as a client keeps them."""
         self._copies += 1
-        files, stem = self.secret("shop"), self.directory / f"client-{self._copies}"
+        files, stem = self.world.secret("shop"), self.world.scratch / f"client-{self._copies}"
         identity = Identity(stem, replace_file(stem.with_suffix(".ca"), files["ca.crt"]))
         replace_file(
             identity.pem,
@@ -57,13 +66,12 @@ class Rotation:
         )
         return identity
 
-    def kcat(self, identity, *words, **options):
+    def _kcat_words(self, identity):
         settings = [word for key, value in identity.librdkafka().items() for word in ("-X", f"{key}={value}")]
-        return run(
-            [packages.command("kcat", "kcat"), "-b", self.bootstrap(), "-m", 20, *settings, *words],
-            timeout_s=WAIT_S,
-            **options,
-        )[1]
+        return ["-b", self.world.address("secure"), *settings]
+
+    def kcat(self, identity, *words, **options):
+        return self.world.kcat(*self._kcat_words(identity), *words, **options)[1]
 
     def brokers(self, identity):
         return [
@@ -93,9 +101,7 @@ class Rotation:
 
     def await_message(self, text):
         def shown():
-            contains(
-                certificates_condition(self.cluster())["message"], text, "the condition CertificatesReady"
-            )
+            contains(self._condition().get("message", ""), text, "the condition CertificatesReady")
             return True
 
         eventually(shown, f"the status says: {text}", WAIT_S)
@@ -108,36 +114,12 @@ class Rotation:
         first = self.credentials()
         brokers, processes = self.brokers(first), self.processes()
         properties = " ".join(f"{key}={value}" for key, value in first.librdkafka().items())
-        stream = history.Stream(
-            ["env", f"CLIENT_PROPERTIES={properties}", self.python, STREAM],
-            self.bootstrap(),
-            TOPIC,
-            PARTITIONS,
-            "shop",
-            self.directory / "stream.log",
-            group="readers",
-        )
-        try:
-            for step in (self._renew, self._replace_cluster_ca, self._replace_clients_ca):
-                stream.await_progress(f"before {step.__name__}", WAIT_S)
-                step(brokers)
-            stream.await_progress("at the end", WAIT_S)
-            stream.drain(WAIT_S)
-            logs = {partition: [] for partition in range(PARTITIONS)}
-            for line in self.kcat(
-                self.credentials(), "-C", "-t", TOPIC, "-e", "-q", "-f", "%p %o %s\n"
-            ).splitlines():
-                partition, offset, value = line.split(" ")
-                logs[int(partition)].append((int(offset), value))
-            eventually(
-                lambda: len(stream.positions_read()) >= sum(map(len, logs.values())),
-                "the group reads to the end",
-                WAIT_S,
-            )
-            stream.end()
-        finally:
-            stream.kill()
-        history.check_history([stream], logs)
+        variables, address = [f"CLIENT_PROPERTIES={properties}"], self.world.address("secure")
+        stream = self.world.start_stream("shop", TOPIC, PARTITIONS, variables, address)
+        for step in (self._renew, self._replace_cluster_ca, self._replace_clients_ca):
+            stream.await_progress(f"before {step.__name__}", WAIT_S)
+            step(brokers)
+        self.world.finish_streams(stream, kcat_words=self._kcat_words(self.credentials()))
         equal([], stream.errors(), "the errors of the clients")
         equal(processes, self.processes(), "the processes of the brokers")
 
@@ -189,6 +171,6 @@ class Rotation:
             assert all(self.presented(client, brokers)), (
                 "an updated client cannot connect during the replacement"
             )
-            return certificates_condition(self.cluster()).get("reason") == "Valid"
+            return self._condition().get("reason") == "Valid"
 
         eventually(finished, "the replacement finishes", WAIT_S)

@@ -61,19 +61,24 @@ def secured_spec(ports, listener_type, jwks_url):
     }
 
 
-class Site:
-    """Runs clients against the Cluster `main`, which has secured_spec(), the User `admin` and the topic
-    `public`.
+class SecuredClients:
+    """Runs clients against a World whose Cluster has listeners of secured_spec(). `key` signs the tokens.
 
-    A subclass provides apply(*objects), delete(name), ready(name), secret(name) and bootstrap(listener).
+    The checks also need the User `admin` and the topic `public`.
     """
 
-    def __init__(self, python, directory, key):
-        self.python, self.directory, self.key = python, directory, key
+    def __init__(self, world, key=None):
+        self.world, self.key = world, key
+
+    def ready(self, name):
+        return self.world.ready("User", name, self.world.long_s)
+
+    def secret(self, name):
+        return eventually(lambda: self.world.secret(name), f"the Secret {name} exists", self.world.soon_s)
 
     def login(self, kind, name, password=None):
         """Returns a client configuration. It holds a copy of the credentials, so it outlives their Secret."""
-        config = {"bootstrap.servers": self.bootstrap(kind), "security.protocol": "SASL_SSL"}
+        config = {"bootstrap.servers": self.world.address(kind), "security.protocol": "SASL_SSL"}
         if kind == "tls":
             secret = self.secret(name)
             return {
@@ -94,7 +99,7 @@ class Site:
         }
 
     def client(self, config, *words):
-        return json.loads(run([self.python, CLIENT, json.dumps(config), *words], timeout_s=60)[1])
+        return json.loads(run([self.world.python, CLIENT, json.dumps(config), *words], timeout_s=60)[1])
 
     def admin(self, *words):
         return self.client(self.login("scram", "admin"), *words)
@@ -124,18 +129,18 @@ class Site:
         """
         name = f"leaver-{kind}"
         manifest = user(name, kind, acl("private", "Write"))
-        self.apply(manifest)
+        self.world.apply(manifest)
         username = self.ready(name)["status"]["username"]
         old = self.login(kind, name)
         self.await_result("ok", old, "produce", "public")
         holder = Child(
-            [self.python, CLIENT, json.dumps(old), "hold", "public", PARTITIONS],
-            self.directory / f"{name}.log",
+            [self.world.python, CLIENT, json.dumps(old), "hold", "public", PARTITIONS],
+            self.world.scratch / f"{name}.log",
         )
         try:
             holder.wait_for(lambda lines: "open" in lines, "the consumer has read all partitions", 60)
             equal(["open"], holder.lines, "the consumer's output before the deletion")
-            self.delete(name)
+            self.world.remove("User", name)
             deleted = time.monotonic()
             holder.wait_for(
                 lambda lines: "closed" in lines, "the brokers close all sessions", REVOKED_WITHIN_S
@@ -146,7 +151,7 @@ class Site:
         equal("refused", self.client(old, "produce", "public"), "a login of the deleted User")
         self.await_acls(username, [])
 
-        self.apply(manifest)
+        self.world.apply(manifest)
         self.ready(name)
         eventually(
             lambda: self.client(self.login(kind, name), "produce", "public") == "ok",
@@ -164,7 +169,7 @@ class Site:
         """Checks that a password and an ACL that no User declares survive `disturb()` and the repair of a
         declared one.
         """
-        self.apply(user("declared", "scram", acl("private", "Read")))
+        self.world.apply(user("declared", "scram", acl("private", "Read")))
         self.ready("declared")
         self.admin("set-password", "legacy", "by-hand")
         self.admin("allow", "legacy", "private")
