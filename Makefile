@@ -177,7 +177,7 @@ containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; 
 	@$(SCENARIOS) tests/containers -- --times $(ARGS)
 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
-	@$(SCENARIOS) tests/e2e -- --times $(ARGS)
+	@$(SCENARIOS) tests/e2e -- --times -n $$(($(JOBS) < 4 ? $(JOBS) + 1 : 4)) $(ARGS)
 
 install-tests:  ## Tests the packages, the images and the README's commands in minimal Debian systems; needs root
 	@tests/run tests/install -- --ignore=install/test_arm64.py $(ARGS)

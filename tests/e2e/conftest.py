@@ -1,8 +1,12 @@
-"""Defines the fixtures of the end-to-end suite. The first test starts a Kubernetes for all tests.
+"""Defines the fixtures of the end-to-end suite.
+
+Many tests restart the operator, stop a node or delete a CRD, so each pytest-xdist worker starts its own
+Kubernetes and runs one module at a time in it. A worker takes the slow modules first, and the others in
+alphabetical order. test_cluster_crd_deleted.py must run before the first use of the quickstart, and
+test_uninstall.py must run last, because it removes the operator.
 
 A module gets its own namespace from `world`. It can override that fixture with `fresh_world`, which is a
-namespace for each test, or with `quickstart`. The modules run in alphabetical order. test_uninstall.py must
-run last, because it removes the operator.
+namespace for each test, or with `quickstart`.
 """
 
 import contextlib
@@ -23,12 +27,13 @@ _NUMBERS = itertools.count(1)
 
 
 @pytest.fixture(scope="package")
-def kubernetes(request):
+def kubernetes(request, worker_id):
     """Yields the World of the default namespace. The tests run inside the lab's network namespace."""
     for path in (*IMAGES, PLUGIN):
         check(path.exists(), f"{path.relative_to(ROOT)} does not exist. Run `make e2e`, which builds it.")
     config = request.config
-    lab, keep = Lab(config.getoption("lab_name")), config.getoption("keep_lab")
+    worker = "" if worker_id == "master" else f"-{worker_id}"
+    lab, keep = Lab(config.getoption("lab_name") + worker), config.getoption("keep_lab")
     directory = packages.temporary_directory("e2e")
     (directory / "default").mkdir()
     earlier_failures, passed = request.session.testsfailed, False

@@ -1,7 +1,20 @@
-"""Defines the command-line options of the end-to-end suite.
+"""Defines the command-line options of the end-to-end suite, and how its modules are given to workers.
 
 pytest.ini loads this module as a plugin, because pytest parses the command line before it finds conftest.py.
 """
+
+from xdist.scheduler import LoadScopeScheduling
+
+
+class _WholeModules(LoadScopeScheduling):
+    """Keeps the classes of an end-to-end module in one worker, because they share the module's Cluster."""
+
+    def _split_scope(self, nodeid):
+        return nodeid.partition("::")[0] if nodeid.startswith("e2e/") else super()._split_scope(nodeid)
+
+
+def pytest_xdist_make_scheduler(config, log):
+    return _WholeModules(config, log) if config.getvalue("dist") == "loadscope" else None
 
 
 def pytest_addoption(parser):

@@ -34,6 +34,9 @@ LARGER = "12Gi"
 TAINT = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
 
 
+pytestmark = pytest.mark.slow
+
+
 @pytest.fixture(scope="module")
 def load(world, all_nodes):
     """Creates the Cluster and yields its Traffic. The clients' histories are always checked at the end."""

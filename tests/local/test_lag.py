@@ -34,6 +34,9 @@ RATE_WINDOW_S, STATUS_WITHIN_S = 15, 10
 UNITS = {"B": 1, "KiB": 1024, "MiB": 1024**2}
 
 
+pytestmark = pytest.mark.slow
+
+
 class Terminal:
     """Provides a pseudo-terminal on which the operator shows its live table."""
 

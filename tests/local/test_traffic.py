@@ -8,6 +8,8 @@ import json
 import signal
 import time
 
+import pytest
+
 from harness.process import Child
 from harness.scenario import check, equal, eventually
 from harness.world import CLIENTS, topic
@@ -21,6 +23,9 @@ QUIET_S = 55
 # The weights of both lists can be divided evenly among the brokers.
 WEIGHTS_FOR_THREE = [10, 6, 5, 4, 4, 3, 2, 1, 1, 0, 0, 0]
 WEIGHTS_FOR_FIVE = [10, 8, 6, 5, 5, 4, 3, 3, 2, 2, 1, 1, 0, 0, 0]
+
+
+pytestmark = pytest.mark.slow
 
 
 def _places(world, name):

@@ -92,6 +92,8 @@ def pytest_collection_modifyitems(config, items):
         elif story in stories:
             selected.add(item)
     items[:] = [item for item in collected if item in selected]
+    # A slow module that started last would keep one worker busy long after the others.
+    items.sort(key=lambda item: (item.nodeid.partition("/")[0], not item.get_closest_marker("slow")))
     config.hook.pytest_deselected(
         items=[item for item in collected if item not in named and item not in selected]
     )
