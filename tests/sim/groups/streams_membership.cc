@@ -70,8 +70,11 @@ class StreamsMembership final : public Membership {
     auto& subtopology = request.topology.emplace().subtopologies.emplace_back();
     subtopology.subtopology_id = "0";
     subtopology.source_topics.push_back(kafka::Text::Copy(topic_));
-    subtopology.state_changelog_topics.emplace_back().name =
-        kafka::Text::Copy(workload.group + "-store-changelog");
+    auto& changelog = subtopology.state_changelog_topics.emplace_back();
+    changelog.name = kafka::Text::Copy(workload.group + "-store-changelog");
+    auto& policy = changelog.topic_configs.emplace_back();
+    policy.key = "cleanup.policy";
+    policy.value = "compact";
     return request;
   }
 
