@@ -1,4 +1,4 @@
-// The checks of permissions that the handlers of all kinds of group have in common. The functions must be called on
+// The checks that the handlers of all kinds of group have in common. The functions must be called on
 // the executor of the request, and their arguments must outlive the results.
 #pragma once
 
@@ -9,12 +9,15 @@
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/state/request_origin.h"
+#include "broker/metadata/publisher.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/group_partition.h"
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::server {
 
@@ -58,6 +61,21 @@ inline env::Task<kafka::ErrorCode> AuthorizeSubscription(RequestContext& context
     if (refusal != kafka::ErrorCode::kNone) co_return refusal;
   }
   co_return kafka::ErrorCode::kNone;
+}
+
+// Makes a member join again if the coordinator may have lost its group, which needs a change of the leader.
+// GROUP_ID_NOT_FOUND is fatal for clients, so the loss would otherwise stop the application until it is restarted.
+template <typename Request, typename Response>
+void RejoinIfGroupWasLost(const metadata::MetadataCache& cache, const Request& heartbeat,
+                          Response* response) {
+  if (response->error_code != Code(kafka::ErrorCode::kGroupIdNotFound) || heartbeat.member_epoch <= 0) return;
+  const metadata::ImagePtr image = cache.Current();
+  const metadata::TopicImage* topic = image->topics.Find(kafka::kConsumerOffsetsTopic);
+  if (topic == nullptr || topic->partition_count() == 0) return;
+  const metadata::PartitionRegistration* partition =
+      topic->Partition(kafka::PartitionForGroup(heartbeat.group_id.view(), topic->partition_count()));
+  if (partition != nullptr && partition->leader_epoch > LeaderEpoch(0))
+    response->error_code = Code(kafka::ErrorCode::kUnknownMemberId);
 }
 
 // Serves a request that describes consumer, share or streams groups. Unless `enabled` is true, each group gets

@@ -267,7 +267,10 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> HandleConsumerGroupHeartbeat(
   const coordinator::TopicFilter may_describe =
       NamesAllowing(context, AclOperation::kDescribe, kafka::AclResourceType::kTopic, Audit::kIfAllowed);
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  co_return co_await groups.ConsumerGroupHeartbeat(origin, request, context.api_version, may_describe);
+  kafka::ConsumerGroupHeartbeatResponse response =
+      co_await groups.ConsumerGroupHeartbeat(origin, request, context.api_version, may_describe);
+  RejoinIfGroupWasLost(metadata, request, &response);
+  co_return response;
 }
 
 // Returns whether the client may describe every topic in the current and the target assignment of `member`.

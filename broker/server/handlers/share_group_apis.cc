@@ -54,7 +54,9 @@ env::Task<kafka::ShareGroupHeartbeatResponse> HandleShareGroupHeartbeat(
     refusal = co_await AuthorizeSubscription(context, *request.subscribed_topic_names);
   if (refusal != ErrorCode::kNone) co_return kafka::ShareGroupHeartbeatResponse{.error_code = Code(refusal)};
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  co_return co_await groups.share_requests().Heartbeat(origin, request);
+  kafka::ShareGroupHeartbeatResponse response = co_await groups.share_requests().Heartbeat(origin, request);
+  RejoinIfGroupWasLost(metadata, request, &response);
+  co_return response;
 }
 
 // Serves ShareGroupDescribe (key 77), which returns the state and the members of share groups.
