@@ -81,6 +81,7 @@ Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
     table_.Set(id, std::nullopt, kLoaded);
     return DataLossError("transactional id {}: {}", ShortId(id), Message(state.status()));
   }
+  state->loaded = true;
   table_.Set(id, *std::move(state), kLoaded);
   return OkStatus();
 }

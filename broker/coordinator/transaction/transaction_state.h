@@ -71,6 +71,10 @@ struct TransactionState {
   // The time at which this process has started the transaction. Records do not store this field.
   env::MonotonicTime started_at;
   PartitionSet partitions;
+  // Records store neither of these fields. The first is true if the id was loaded from the log, whose end may have been
+  // lost. The second is true if that has turned out to be so while the transaction was ongoing.
+  bool loaded = false;
+  bool has_lost_epochs = false;
 
   // Returns whether the outcome is decided, but the markers may not all be written.
   bool is_prepared() const {

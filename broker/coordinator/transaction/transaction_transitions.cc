@@ -175,10 +175,31 @@ Transition DecideEndWithNextEpoch(const TransactionState& state, ProducerIdAndEp
   return Prepare(state, commit, /*bump_epoch=*/true, context);
 }
 
+// Returns whether `producer` has an epoch that only a lost record can have granted.
+bool RevealsLostEpochs(const TransactionState& state, ProducerIdAndEpoch producer) {
+  return state.loaded && producer.id == state.producer_id && producer.epoch > state.epoch &&
+         producer.epoch <= kLastProducerEpoch;
+}
+
+// Ensures that no epoch is granted twice. The partitions remember the batches of the lost epochs, so they would take
+// new batches for duplicates of those, and a new commit would include the records of a lost transaction.
+Transition GiveUpEpochs(const TransactionState& state, int64_t now_ms) {
+  DOHLE_CHECK(!state.is_prepared());
+  TransactionState next = Successor(state, state.status, now_ms);
+  next.has_lost_epochs = next.is_open();
+  if (!next.is_open()) RetireProducerId(next);
+  return {{.error = ErrorCode::kProducerFenced}, std::move(next)};
+}
+
 }  // namespace
 
 Transition DecideRequest(const TransactionState* state, const TransactionRequest& request,
                          const TransitionContext& context) {
+  // A request waits for a prepared transaction, and is then decided again.
+  if (state != nullptr && !state->is_prepared() && !state->has_lost_epochs &&
+      RevealsLostEpochs(*state, request.producer)) {
+    return GiveUpEpochs(*state, context.now_ms);
+  }
   if (const auto* init = std::get_if<InitOperation>(&request.operation))
     return DecideInit(state, request.producer, *init, context);
   if (state == nullptr) return Refuse(ErrorCode::kInvalidProducerIdMapping);
@@ -209,7 +230,10 @@ TransactionState CompleteTransaction(const TransactionState& state, int64_t now_
   if (state.next_producer_id != kNoProducerId) {
     next.producer_id = std::exchange(next.next_producer_id, kNoProducerId);
     next.epoch = 0;
+  } else if (state.has_lost_epochs) {
+    RetireProducerId(next);
   }
+  next.has_lost_epochs = false;
   return next;
 }
 

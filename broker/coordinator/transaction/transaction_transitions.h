@@ -9,6 +9,7 @@
 // - At the end of the epochs, InitProducerId treats retries and old epochs as it does at any other epoch,
 //   instead of returning UNKNOWN_SERVER_ERROR.
 // - A producer can neither obtain nor use the epoch 32767, whatever state was loaded from the log.
+// - A producer id is retired if a request shows that the log has lost some of its epochs.
 #pragma once
 
 #include <cstdint>
