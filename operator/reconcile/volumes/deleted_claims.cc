@@ -118,7 +118,9 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
   const bool broken = HasBrokenVolume(input, id);
   if (broken && IsDispensable(input, id)) return std::nullopt;
   const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
-  return PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
+  Json patch = PolicyPatch("Retain", owner, PolicyOf(volume->second));
+  if (!claim.host.empty()) patch["metadata"]["annotations"][std::string(kHostAnnotation)] = claim.host;
+  return PatchVolume(volume->second, std::move(patch), "RetainVolume",
                      fmt::format("claim {} was deleted while it is in use", claim.name));
 }
 
@@ -191,6 +193,14 @@ void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
   spec["resources"]["requests"]["storage"] = FindString(*latest->body, "spec.capacity.storage");
 }
 
+// Passes the Node of a retained volume on to its new claim. If that Node is lost, no Pod will ever reveal it again.
+void InheritHost(const StorageState& storage, const Claim& claim, DesiredObject* desired) {
+  const OwnedObject* volume = RetainedVolumeOf(storage, claim);
+  if (volume == nullptr || claim.provisioned_for_host) return;
+  const std::string host(volume->meta.Annotation(kHostAnnotation));
+  if (!host.empty()) desired->body["metadata"]["annotations"][std::string(kHostAnnotation)] = host;
+}
+
 // Reattaches or releases a retained volume once its claim has a successor.
 void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedSteps* steps) {
   const Claim* claim = input.nodes.FindClaim(FindString(*volume.body, "spec.claimRef.name"));
@@ -242,9 +252,12 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
       steps.push_back(FinishDeletion(input, *claim, *desired));
   }
   for (DesiredObject& object : *desired) {
-    if (object.resource == k8s::kPersistentVolumeClaims &&
-        input.nodes.FindClaim(KeyOf(object).name.name) == nullptr)
+    if (object.resource != k8s::kPersistentVolumeClaims) continue;
+    if (const Claim* claim = input.nodes.FindClaim(KeyOf(object).name.name)) {
+      InheritHost(input.storage, *claim, &object);
+    } else {
       ChooseVolume(input, &object);
+    }
   }
   for (const OwnedObject& volume : input.storage.retained) SettleVolume(input, volume, &steps);
   return steps;
