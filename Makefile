@@ -118,6 +118,7 @@ test-all:  ## Runs the SUITES that have not passed on this commit, and prints al
 # Installs and builds everything that the SUITES need. They then run with PREBUILT=1, and build nothing themselves.
 IF_SUITE = $(if $(filter $(1),$(SUITES)),$(2))
 test-programs: deps-test-all $(call IF_SUITE,chaos,deps-chaos) $(call IF_SUITE,containers,deps-image deps-podman) $(call IF_SUITE,e2e,deps-e2e) test-tools
+	@cd tests/support && python3 -B -m harness.java
 	@$(call IF_SUITE,e2e,$(MAKE) -s image PRESET=release)
 
 test-tools: deps-test-all build

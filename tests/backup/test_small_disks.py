@@ -4,11 +4,11 @@ import contextlib
 
 from backup.backup_cluster import BackupCluster, backup_to, restore_from
 from chaos.faults import SmallDisk
-from harness import packages
+from harness import java
 from harness.object_stores import Directory
 from harness.process import run
 from harness.scenario import equal, eventually
-from interop import jvm
+from interop import tools
 
 RECORDS, RECORD_BYTES, SEGMENT_BYTES = 6000, 20_000, 4 << 20
 
@@ -16,12 +16,7 @@ RECORDS, RECORD_BYTES, SEGMENT_BYTES = 6000, 20_000, 4 << 20
 def consumer_arguments(cluster, reset):
     """Returns the arguments for a JVM that prints the next ten keys of its group, and commits its offset."""
     return [
-        *(
-            *jvm.OPTIONS,
-            "-cp",
-            f"{packages.kafka_jars()}/*",
-            "org.apache.kafka.tools.consumer.ConsoleConsumer",
-        ),
+        *(*java.with_kafka()[1:], tools.CONSOLE_CONSUMER),
         *("--bootstrap-server", cluster.bootstrap, "--topic", "large", "--group", "readers"),
         *("--max-messages", "10", "--command-property", f"auto.offset.reset={reset}"),
         *("--formatter-property", "print.key=true", "--formatter-property", "print.value=false"),

@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from harness import packages
 from harness.broker import free_port
 from harness.cluster import BOTH, DOHLE, Cluster
+from harness.java import with_kafka
 from harness.lag_ledger import by_labels, scrape
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
@@ -252,16 +252,7 @@ def test_a_change_during_the_question_is_noticed(cluster, dohle, client, topic, 
 def test_exports_are_interchangeable_with_the_java_tool(cluster, dohle, topic, group, unique, tmp_path):
     file, theirs, ours = tmp_path / "offsets.csv", unique("group"), unique("group")
     file.write_text(dohle("group", "export", group, "--plain"))
-    java = [
-        "java",
-        "-cp",
-        f"{packages.kafka_jars()}/*",
-        tools.GROUP,
-        "--bootstrap-server",
-        cluster.bootstrap,
-        "--timeout",
-        "60000",
-    ]
+    java = [*with_kafka(), tools.GROUP, "--bootstrap-server", cluster.bootstrap, "--timeout", "60000"]
     exported = run(
         [*java, "--group", theirs, "--reset-offsets", "--from-file", file, "--execute", "--export"]
     )[1]

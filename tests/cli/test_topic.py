@@ -15,6 +15,7 @@ from harness import certificates, kerberos, log_files, packages, sasl
 from harness.broker import Dohle, free_port
 from harness.cluster import BOTH, Cluster
 from harness.guide_commands import console_commands
+from harness.java import with_kafka
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import DOHLE, Tool
@@ -157,23 +158,9 @@ def test_keys_go_where_the_java_client_puts_them(cluster, dohle, new_topic):
     ours, theirs = new_topic(7), new_topic(7)
     text = lines([":empty", *(f"{n}{'é' * (n % 9)}:value" for n in range(200))])
     dohle("topic", "produce", ours, "--key-separator", ":", stdin=text)
-    run(
-        [
-            "java",
-            "-cp",
-            f"{packages.kafka_jars()}/*",
-            tools.CONSOLE_PRODUCER,
-            "--bootstrap-server",
-            cluster.bootstrap,
-            "--topic",
-            theirs,
-            "--reader-property",
-            "parse.key=true",
-            "--reader-property",
-            "key.separator=:",
-        ],
-        stdin=text,
-    )
+    reader = ["--reader-property", "parse.key=true", "--reader-property", "key.separator=:"]
+    target = ["--bootstrap-server", cluster.bootstrap, "--topic", theirs]
+    run([*with_kafka(), tools.CONSOLE_PRODUCER, *target, *reader], stdin=text)
     equal(
         *(sorted(kcat(cluster, topic, "-f", r"%k=%p\n").split()) for topic in (theirs, ours)),
         "the partitions",

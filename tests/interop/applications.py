@@ -3,19 +3,14 @@
 import collections
 import contextlib
 
-from harness import packages
+from harness import java, packages
 from harness.process import Child
 from harness.scenario import check, equal, eventually
 from interop import drivers, jvm, tools, transactions
 
 _TIMEOUT_S = 300
 LOGGER = "org.slf4j:slf4j-simple:1.7.36"
-JAVA = [
-    "java",
-    *jvm.OPTIONS,
-    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-    "-Dorg.slf4j.simpleLogger.showDateTime=true",
-]
+LOGGING = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true"]
 
 
 class Instances:
@@ -110,13 +105,16 @@ class WordCountAndJoin(Instances):
     def command(directory):
         """Returns the command without its arguments, and compiles the application on first use."""
         artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", LOGGER]
-        jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
-        classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
+        jars = packages.maven_jars("kafka-streams", artifacts)
+        classes = packages.javac("interop-streams", f"{jars}/*", (jvm.SOURCES / "streams").glob("*.java"))
         # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
-        return [*JAVA, f"-Djava.io.tmpdir={directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin"]
+        return [
+            *java.with_jars(jars, classes, options=[*LOGGING, f"-Djava.io.tmpdir={directory}"]),
+            "WordCountAndJoin",
+        ]
 
     def __init__(self, ground, protocol):
-        java = self.command(ground.directory)
+        command = self.command(ground.directory)
         self._ground = ground
         topics = [ground.topic(name, 2) for name in ("left", "right", "counts", "joined")]
         self.left, right, self._counts, self._joined = topics
@@ -127,7 +125,7 @@ class WordCountAndJoin(Instances):
             )
         bootstrap = ground.cluster.bootstrap
         super().__init__(
-            ground, lambda i: [*java, bootstrap, ground.directory / f"state-{i}", *topics, protocol]
+            ground, lambda i: [*command, bootstrap, ground.directory / f"state-{i}", *topics, protocol]
         )
         self._stack = contextlib.ExitStack()
         self._load = self._stack.enter_context(

@@ -2,15 +2,9 @@
 
 import pathlib
 
-from harness import packages
+from harness import java, packages
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "java"
-OPTIONS = [
-    "-Xmx400m",
-    "-XX:+UseSerialGC",
-    "-XX:TieredStopAtLevel=1",
-    "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-]
 
 
 def sources(version):
@@ -23,12 +17,10 @@ def command(main_class, version=packages.KAFKA_VERSION, options=()):
 
     Compiles it on first use.
     """
-    jars = f"{packages.java_clients(version)}/*"
-    classes = packages.javac(f"interop-v{version[0]}", jars, sources(version))
+    jars = packages.java_clients(version)
+    classes = packages.javac(f"interop-v{version[0]}", f"{jars}/*", sources(version))
+    if version == packages.KAFKA_VERSION:
+        return [*java.with_kafka(classes, options=options), main_class]
     # The OAuth login needs these optional dependencies of the client.
-    optional = [
-        str(jar)
-        for pattern in ("jose4j-*", "jackson-*")
-        for jar in sorted(pathlib.Path(packages.kafka_jars()).glob(pattern))
-    ]
-    return ["java", *OPTIONS, *options, "-cp", ":".join([str(classes), jars, *optional]), main_class]
+    optional = [jar for name in ("jose4j-*", "jackson-*") for jar in sorted(packages.kafka_jars().glob(name))]
+    return [*java.with_jars(jars, classes, *optional, options=options), main_class]

@@ -11,14 +11,14 @@ import urllib.request
 
 import pytest
 
-from harness import packages
+from harness import java, packages
 from harness.broker import free_port
 from harness.process import Failure
 from harness.scenario import equal
 from interop import drivers, transactions
 from interop.applications import (
-    JAVA,
     LOGGER,
+    LOGGING,
     Instances,
     WordCountAndJoin,
     await_committed_output,
@@ -162,9 +162,7 @@ def test_kafka_connect_copies_each_line_once(testbed):
 
         def command(i):
             return [
-                *JAVA,
-                "-cp",
-                f"{jars}/*",
+                *java.with_jars(jars, options=LOGGING),
                 "org.apache.kafka.connect.cli.ConnectDistributed",
                 _worker_properties(ground, ports[i]),
             ]

@@ -7,11 +7,10 @@ import re
 
 import pytest
 
-from harness import packages, wire
+from harness import java, packages, wire
 from harness.process import Child, Failure, run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
-from interop import jvm
 
 EXAMPLES = packages.ROOT / "examples"
 PROGRAMS = sorted([*EXAMPLES.glob("java/*.java"), *EXAMPLES.glob("python/*.py")])
@@ -41,15 +40,15 @@ def _examples(role):
 def _command(program, java_version, broker, topic):
     if program.suffix == ".py":
         return [packages.python_venv(EXAMPLES / "python/requirements.txt"), program, broker.bootstrap, topic]
-    jars = f"{packages.java_clients(java_version)}/*"
+    jars = packages.java_clients(java_version)
     # The older client has no share consumer.
     sources = [
         path
         for path in EXAMPLES.glob("java/*.java")
         if path != WORKER or java_version == packages.KAFKA_VERSION
     ]
-    classes = packages.javac("examples", jars, sources)
-    return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{jars}", program.stem, broker.bootstrap, topic]
+    classes = packages.javac("examples", f"{jars}/*", sources)
+    return [*java.with_jars(jars, classes), program.stem, broker.bootstrap, topic]
 
 
 def _kcat(broker, topic, *arguments, stdin=None):

@@ -13,6 +13,7 @@ import pytest
 from harness import oauth, packages, sasl, wire
 from harness.broker import answers
 from harness.certificates import Authority, replace_file, secure_broker
+from harness.java import with_kafka
 from harness.process import Failure, run
 from harness.scenario import check, equal
 from interop import jvm
@@ -29,19 +30,7 @@ def _compare(directory, kind, trusted, texts, accepts):
     jars = f"{packages.kafka_jars()}/*"
     classes = packages.javac("interop-validation", jars, (jvm.SOURCES / "validation").glob("*.java"))
     files = [replace_file(directory / f"case-{i}", text.encode()) for i, text in enumerate(texts.values())]
-    output = run(
-        [
-            "java",
-            "-XX:TieredStopAtLevel=1",
-            SYSTEM_PROPERTY,
-            "-cp",
-            f"{classes}:{jars}",
-            "Verdicts",
-            kind,
-            trusted,
-            *files,
-        ]
-    )[1]
+    output = run([*with_kafka(classes, options=[SYSTEM_PROPERTY]), "Verdicts", kind, trusted, *files])[1]
     java = dict(
         zip(
             texts,

@@ -9,9 +9,10 @@ import pytest
 from harness import acls, kerberos, packages
 from harness.broker import free_port
 from harness.cluster import APACHE, BOTH, BROKER
+from harness.java import with_kafka
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from interop import jvm, tools
+from interop import tools
 from interop.test_sasl import SaslGround, _await_reauthentications, _total
 
 LISTENERS = ("client", "internal", "controller")
@@ -141,7 +142,7 @@ def test_java_client_logs_in(ground):
         "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n"
         f"sasl.jaas.config={kerberos.jaas(ground.alice, 'Alice_Smith')}\n"
     )
-    java = ["java", *jvm.OPTIONS, ground.java_options, "-cp", f"{packages.kafka_jars()}/*"]
+    java = with_kafka(options=[ground.java_options])
     words = ["--bootstrap-server", ground.bootstrap, "--command-config", path, "--topic", topic]
     run([*java, tools.CONSOLE_PRODUCER, *words], stdin="java\n")
     read = run([*java, tools.CONSOLE_CONSUMER, *words, "--from-beginning", "--max-messages", 4])[1]

@@ -5,9 +5,11 @@ Strimzi".
 import re
 
 from harness import packages
+from harness.java import with_jars
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
 from interop import drivers
+from interop.applications import LOGGING
 from interop.ground import Ground
 
 GUIDE = packages.ROOT / "docs/how-to/coming-from-strimzi.md"
@@ -71,13 +73,7 @@ def test_mirror_maker_copies_records_and_offsets(testbed):
         )
         mirror = Child(
             [
-                "java",
-                "-Xmx256m",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-                "-cp",
-                f"{jars}/*",
+                *with_jars(jars, options=["-Xmx256m", *LOGGING]),
                 "org.apache.kafka.connect.mirror.MirrorMaker",
                 path,
             ],

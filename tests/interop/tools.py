@@ -2,7 +2,7 @@
 
 import json
 
-from harness import packages
+from harness import java, packages
 from harness.process import PATIENCE, Child, Failure
 from harness.process import run as run_process
 from harness.scenario import check, contains, eventually
@@ -43,7 +43,7 @@ class Tools:
     def _command(self, main_class):
         jars = f"{packages.kafka_jars()}/*"
         classes = packages.javac("interop-tools", jars, (jvm.SOURCES / "tools").glob("*.java"))
-        return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{jars}", main_class]
+        return [*java.with_kafka(classes), main_class]
 
     def _runner(self):
         if self._child is None:

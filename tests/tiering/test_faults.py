@@ -4,34 +4,19 @@ import shutil
 
 import pytest
 
-from harness import packages
+from harness import java
 from harness.object_stores import Directory, Minio
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from interop import jvm
+from interop import tools
 from tiering.tiered_cluster import LAST_TIERED, LOCAL_START, PROMPT, START, TieredCluster
 
 
 def java_consumer(topic):
     """Returns a command that prints the numbers of all records, and fails instead of resetting its offset."""
     return [
-        *(
-            "java",
-            *jvm.OPTIONS,
-            "-cp",
-            f"{packages.kafka_jars()}/*",
-            "org.apache.kafka.tools.consumer.ConsoleConsumer",
-        ),
-        *(
-            "--bootstrap-server",
-            topic.cluster.bootstrap,
-            "--topic",
-            topic.name,
-            "--partition",
-            0,
-            "--offset",
-            0,
-        ),
+        *(*java.with_kafka(), tools.CONSOLE_CONSUMER, "--bootstrap-server", topic.cluster.bootstrap),
+        *("--topic", topic.name, "--partition", 0, "--offset", 0),
         *("--max-messages", topic.count, "--command-property", "auto.offset.reset=none"),
         *("--formatter-property", "print.key=true", "--formatter-property", "print.value=false"),
     ]

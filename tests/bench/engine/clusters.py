@@ -34,8 +34,8 @@ DEFAULTS = dict.fromkeys(
 class _Apache(brokers.Apache):
     """Runs Apache Kafka with the JVM options of its own start script."""
 
-    def _java(self, *options):
-        return servers.java_of_apache(*options)
+    def _java(self):
+        return servers.java_of_apache()
 
 
 class _Baseline(brokers.Dohle):

@@ -11,8 +11,8 @@ from bench.engine import clusters, machine, records, servers
 from bench.engine.benchmark import CLUSTER, WITH_BARE_LOOP, Benchmark, Row
 from bench.rows.operator_loss import ThreeBrokers
 from harness import certificates, packages
+from harness.java import OPTIONS
 from harness.process import Child, Failure
-from interop import jvm
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1] / "clients"
 PARTITIONS = 48
@@ -32,7 +32,7 @@ def librdkafka():
 def java(*options):
     # The clients run without the optimizing compiler, which would compete with the brokers for a minute.
     classes = packages.javac("bench-everyday", servers.class_path(), [CLIENTS / "Everyday.java"])
-    return ["java", *jvm.OPTIONS, *options, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
+    return ["java", *OPTIONS, *options, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
 
 
 class EverydayLoad:

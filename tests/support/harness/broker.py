@@ -9,7 +9,7 @@ import struct
 import subprocess
 import time
 
-from . import packages, wire
+from . import java, packages, wire
 from .process import PATIENCE, Failure, die_with_parent, run
 
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
@@ -214,19 +214,11 @@ class Apache(Broker):
     name = "apache"
     class_path = ()  # Further entries of the class path, for plugins.
 
-    def _java(self, *options):
-        return [
-            "java",
-            f"-Xmx{self.heap}",
-            "-XX:+UseSerialGC",
-            "-XX:TieredStopAtLevel=1",
-            *options,
-            "-cp",
-            ":".join([*self.class_path, f"{packages.kafka_jars()}/*"]),
-            "-Dorg.slf4j.simpleLogger.showDateTime=true",
-            "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-            "-Dorg.slf4j.simpleLogger.log.kafka.server=info",
-        ]
+    def _java(self):
+        java.prepare_archive()
+        logging = ("showDateTime=true", "defaultLogLevel=warn", "log.kafka.server=info")
+        options = [f"-Xmx{self.heap}", *(f"-Dorg.slf4j.simpleLogger.{setting}" for setting in logging)]
+        return java.with_kafka(*self.class_path, options=options)
 
     def format(self, properties, *words):
         run([*self._java(), "kafka.tools.StorageTool", "format", *words, "-t", CLUSTER_ID, "-c", properties])

@@ -39,12 +39,17 @@ def _fetch(argv, what, env=None, cwd=None):
         raise Failure(f"{what} cannot be downloaded: {error}") from None
 
 
+def cache_directory(name, key):
+    """Returns the directory CACHE/NAME-HASH for `key`. It holds a file `complete` once it has been filled."""
+    return CACHE / f"{name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}"
+
+
 def made_once(name, key, make):
-    """Returns the directory CACHE/NAME-HASH for `key`, and calls make(directory) to fill it on first use.
+    """Returns cache_directory(name, key), and calls make(directory) to fill it on first use.
 
     A file lock makes concurrent calls from several processes safe.
     """
-    directory = CACHE / f"{name}-{hashlib.sha256(key.encode()).hexdigest()[:12]}"
+    directory = cache_directory(name, key)
     done = directory / "complete"
     with _locked(directory.name):
         if not done.exists():
