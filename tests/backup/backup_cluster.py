@@ -11,13 +11,10 @@ import collections
 import contextlib
 import json
 import os
-import re
 import time
-import urllib.request
 
 from harness import packages
 from harness.acls import AUTHORIZER
-from harness.broker import Dohle, dohle_executable, free_port
 from harness.cluster import BOTH, BROKER, CONTROLLER, DOHLE, Cluster, random_uuid
 from harness.process import run
 from harness.scenario import eventually
@@ -76,41 +73,19 @@ def now_ms():
 
 
 class BackupCluster(Cluster):
-    """Controls the nodes from 1 to `count`, which have a new cluster id. `dohle` is their Tool."""
+    """Controls the nodes from 1 to `count`, which have a new cluster id."""
 
     def __init__(self, directory, settings, count=3, dedicated_controller=False):
-        self.cluster_id = cluster_id = random_uuid()
-
-        class Program(Dohle):
-            def format(self, properties, *words):
-                run([dohle_executable(), "storage", "format", *words, "-t", cluster_id, "-c", properties])
-
-        sizes = {
-            f"{name}.replication.factor": min(count, 3)
-            for name in ("default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
-        }
-        sizes |= dict.fromkeys(
-            ("min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"),
-            min(count, 2),
-        )
         nodes = {i: (DOHLE, BOTH if i <= 3 else BROKER) for i in range(1, count + 1)}
         if dedicated_controller:
             nodes = dict.fromkeys(nodes, (DOHLE, BROKER)) | {count + 1: (DOHLE, CONTROLLER)}
-        super().__init__(directory, nodes, overrides=sizes | settings, programs={DOHLE: Program})
-        self.dohle = Tool(directory, self.bootstrap)
-        for node in self.brokers():
-            node.overrides |= {"metrics.host": "127.0.0.1", "metrics.port": free_port()}
+        super().__init__(directory, nodes, overrides=dict(settings), cluster_id=random_uuid())
 
     def __exit__(self, *_):
         try:
             self.check_alive()
         finally:
             self.close()
-
-    def close(self):
-        """Kills all nodes and clients."""
-        super().close()
-        self.dohle.close()
 
     def secure(self):
         """Adds ACLs and a listener with SCRAM before the start. `dohle` remains a super user."""
@@ -120,11 +95,8 @@ class BackupCluster(Cluster):
             "sasl.enabled.mechanisms": "SCRAM-SHA-512",
             "listener.name.users.scram-sha-512.sasl.jaas.config": f"{_SCRAM};",
         }
-        for node in self.brokers():
-            self._users_address = f"{node.host}:{free_port()}"
-            listeners = f"PLAINTEXT://{node.bootstrap},USERS://{self._users_address}"
-            controller = f",CONTROLLER://{node.controller_address}" if node.is_controller() else ""
-            node.overrides |= {"listeners": listeners + controller, "advertised.listeners": listeners}
+        node, port = self.add_listener("USERS").popitem()
+        self._users_address = f"{node.host}:{port}"
         return self
 
     def login(self, user, password):
@@ -137,20 +109,12 @@ class BackupCluster(Cluster):
         return Tool(self.directory, self._users_address, path)
 
     def topic(self, name, partitions=3, **options):
-        self.state.create_topic(name, partitions, **options)
-        self.await_whole(name)
-        return self
+        return self.create_topic(name, partitions, **options)
 
     def _client(self, function, *arguments):
         python = packages.python_venv(packages.ROOT / "tests/interop/clients/python/requirements.txt")
-        bootstrap = ",".join(node.bootstrap for node in self.brokers() if node.serves())
-        return [
-            python,
-            packages.ROOT / "tests/backup/ledger_client.py",
-            bootstrap,
-            function,
-            *map(json.dumps, arguments),
-        ]
+        script = packages.ROOT / "tests/backup/ledger_client.py"
+        return [python, script, self.serving_bootstrap, function, *map(json.dumps, arguments)]
 
     def start_client(self, function, *arguments):
         """Returns the Child that runs a function of ledger_client.py."""
@@ -167,15 +131,6 @@ class BackupCluster(Cluster):
 
     def numbers(self, topic):
         return sorted(record.number for record in self.read(topic))
-
-    def samples(self, name, label=""):
-        """Returns the values of a metric whose labels contain `label`, from all running brokers."""
-        values = []
-        for node in filter(lambda node: node.serves(), self.brokers()):
-            with urllib.request.urlopen(f"http://127.0.0.1:{node.overrides['metrics.port']}/metrics") as page:
-                found = re.findall(rf"(?m)^{name}(\{{.*\}})? (\S+)$", page.read().decode())
-            values += [float(value) for labels, value in found if label in labels]
-        return values
 
     def await_point(self, partial=False, timeout_s=60):
         """Waits for a point that covers all earlier writes, and returns a time in ms that selects it."""

@@ -1,11 +1,9 @@
 """Provides the cluster into which the chaos tests and the soak test inject faults."""
 
-import itertools
 import random
 import time
 
 from chaos import faults
-from harness.cluster import BOTH
 from harness.network import Namespaces
 from harness.scenario import equal, eventually
 from interop.ground import Ground
@@ -93,8 +91,3 @@ class ChaosGround(Ground):
             lambda: self.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical"
         )
         self.check_metadata_logs()
-
-
-def combined_nodes(kinds, count):
-    """Describes `count` nodes with both roles, which take their kinds from `kinds` in turn."""
-    return {i + 1: (kind, BOTH) for i, kind in zip(range(count), itertools.cycle(kinds))}

@@ -11,9 +11,9 @@ import time
 import pytest
 
 from chaos import faults
-from chaos.ground import ChaosGround, combined_nodes
+from chaos.ground import ChaosGround
 from chaos.hostile_client import HostileClient
-from harness.cluster import APACHE, BOTH, BROKER, DOHLE
+from harness.cluster import APACHE, BOTH, BROKER, DOHLE, combined
 from harness.history import longest_gap_ms
 from harness.scenario import check, equal, eventually
 from interop.ground import RF
@@ -42,7 +42,7 @@ def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
     With `goes_on`, clients must make progress during the fault.
     """
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
-    with ChaosGround(testbed, name, combined_nodes(testbed.nodes, 3)) as ground:
+    with ChaosGround(testbed, name, combined(testbed.nodes)) as ground:
         topic = ground.topic("hurt", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
@@ -77,7 +77,7 @@ def test_full_disk_hands_over(testbed):
     # The long lag time shows that the victim also leaves the ISRs of the partitions that it follows without
     # waiting for that timeout.
     with ChaosGround(
-        testbed, "chaos-hands-over", combined_nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}
+        testbed, "chaos-hands-over", combined(), **{"replica.lag.time.max.ms": "600000"}
     ) as ground:
         topic = ground.topic("full", 3)
         ground.load(topic)
@@ -119,16 +119,16 @@ def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
 
 
 def test_three_nodes_survive_random_faults(testbed):
-    _everything(testbed, "of-3", combined_nodes(testbed.nodes, 3))
+    _everything(testbed, "of-3", combined(testbed.nodes))
 
 
 def test_five_nodes_survive_random_faults(testbed):
-    _everything(testbed, "of-5", combined_nodes(testbed.nodes, 5))
+    _everything(testbed, "of-5", combined(testbed.nodes, 5))
 
 
 def test_hostile_client_with_faults(testbed):
     """Injects random faults while a hostile client attacks all listeners."""
-    with ChaosGround(testbed, "chaos-hostile-faults", combined_nodes([DOHLE], 3)) as ground:
+    with ChaosGround(testbed, "chaos-hostile-faults", combined()) as ground:
         topic = ground.topic("attacked", 3)
         ground.load(topic)
         with HostileClient(ground.cluster, testbed.seed, ground.directory / "hostile.log") as hostile:
@@ -144,7 +144,7 @@ def test_hostile_client_and_latency(testbed):
     Calm periods and attacks alternate, so that other work on the machine affects both alike.
     """
     rounds = 5
-    with ChaosGround(testbed, "chaos-hostile-latency", combined_nodes([DOHLE], 3)) as ground:
+    with ChaosGround(testbed, "chaos-hostile-latency", combined()) as ground:
         topic = ground.topic("attacked", 3)
         # One light client leaves the processors idle, so that the test measures the brokers and not the
         # scheduler.
@@ -187,7 +187,7 @@ def _p99_ms(acks, periods):
 
 def test_both_kinds_survive_random_faults(testbed):
     """Injects random faults into a cluster of Dohle and Apache Kafka nodes."""
-    _everything(testbed, "both-kinds", combined_nodes([DOHLE, APACHE, DOHLE], 3))
+    _everything(testbed, "both-kinds", combined([DOHLE, APACHE, DOHLE]))
 
 
 def test_control_run_of_apache_kafka_survives_the_faults(testbed):
@@ -195,12 +195,6 @@ def test_control_run_of_apache_kafka_survives_the_faults(testbed):
 
     It uses two nodes to save memory.
     """
-    of_two = {name: "2" for name in ("default.replication.factor", "offsets.topic.replication.factor")}
     _everything(
-        testbed,
-        "control",
-        {1: (APACHE, BOTH), 2: (APACHE, BROKER)},
-        2,
-        **of_two,
-        **{"min.insync.replicas": "1"},
+        testbed, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **{"min.insync.replicas": "1"}
     )

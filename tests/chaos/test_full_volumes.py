@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from chaos.faults import SmallDisk
-from harness.cluster import BOTH, DOHLE, Cluster
+from harness.cluster import BOTH, DOHLE, Cluster, combined
 from harness.scenario import check, equal, eventually
 from interop.admin_endpoint import Admin
 from robustness.single_requests import DEFAULT_SETTINGS, GROUP, TOPIC, alter, batch_of, produce
@@ -22,9 +22,7 @@ RECORD_BYTES = 500_000
 @pytest.fixture
 def cluster(tmp_path):
     with contextlib.ExitStack() as cleanup:
-        cluster = Cluster(
-            tmp_path, {node_id: (DOHLE, BOTH) for node_id in (1, 2, 3)}, overrides=DEFAULT_SETTINGS
-        )
+        cluster = Cluster(tmp_path, combined(), overrides=DEFAULT_SETTINGS)
         for node in cluster.brokers():
             cleanup.callback(SmallDisk(node).close, keep=False)
         cleanup.enter_context(cluster).start()

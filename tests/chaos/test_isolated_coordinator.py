@@ -3,9 +3,9 @@ coordinator.
 """
 
 from chaos import faults
-from chaos.ground import ChaosGround, combined_nodes
+from chaos.ground import ChaosGround
 from harness import packages
-from harness.cluster import BROKER, CONTROLLER, DOHLE
+from harness.cluster import BROKER, CONTROLLER, DOHLE, combined
 from harness.process import Child, run
 from harness.scenario import equal, eventually
 from interop.ground import Ground
@@ -53,9 +53,7 @@ def _topic_with_record(ground, replicas):
 
 
 def test_consumer_leaves_an_isolated_coordinator(testbed):
-    with ChaosGround(
-        testbed, "isolated-coordinator", combined_nodes([DOHLE], 3), small_disks=False
-    ) as ground:
+    with ChaosGround(testbed, "isolated-coordinator", combined(), small_disks=False) as ground:
         coordinator = eventually(lambda: _coordinator(ground, ground.nodes[1]), "the group has a coordinator")
         ground.cluster.await_whole()
         topic = _topic_with_record(ground, [i for i in ground.nodes if i != coordinator.node_id])

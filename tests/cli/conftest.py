@@ -10,7 +10,7 @@ import itertools
 
 import pytest
 
-from harness.cluster import APACHE, BOTH, DOHLE, Cluster
+from harness.cluster import APACHE, DOHLE, Cluster, combined
 from harness.tool import Tool
 
 # The brokers store ACLs, but no ACL restricts the tests.
@@ -39,7 +39,7 @@ def shared_cluster(tmp_path_factory):
 
         @functools.cache
         def of_kind(kind):
-            nodes = dict.fromkeys((1, 2, 3), (kind, BOTH))
+            nodes = combined(kind)
             return stack.enter_context(
                 Cluster(tmp_path_factory.mktemp(kind), nodes, "dynamic", _SETTINGS)
             ).start()
@@ -87,8 +87,7 @@ def new_topic(cluster, unique):
 
     def create(partitions=3, replicas=3, **options):
         name = unique("topic")
-        cluster.state.create_topic(name, partitions, replicas, **options)
-        cluster.await_whole(name)
+        cluster.create_topic(name, partitions, replicas, **options)
         return name
 
     return create

@@ -7,7 +7,7 @@ import ssl
 import pytest
 
 from harness import acls, certificates, packages
-from harness.cluster import BOTH, DOHLE, Cluster
+from harness.cluster import BOTH, DOHLE, Cluster, combined
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
@@ -42,7 +42,7 @@ def await_healthy(dohle):
 def own(kind, tmp_path):
     """Returns a cluster that a test may configure and damage, and its Tool. The test must start it."""
     with (
-        Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), "dynamic") as cluster,
+        Cluster(tmp_path, combined(kind), "dynamic") as cluster,
         contextlib.closing(Tool(tmp_path, cluster.bootstrap)) as tool,
     ):
         yield cluster, tool

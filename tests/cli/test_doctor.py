@@ -8,7 +8,7 @@ import pytest
 from harness import sasl
 from harness.broker import Dohle, dohle_executable, free_port
 from harness.certificates import Authority
-from harness.cluster import BOTH, BROKER, DOHLE, Cluster, random_uuid
+from harness.cluster import BOTH, BROKER, DOHLE, Cluster, combined, random_uuid
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 
@@ -198,13 +198,12 @@ def test_doctor_notices_an_offline_partition_and_a_shared_address(offline, tmp_p
 
 
 def test_doctor_fails_whenever_a_default_client_does(offline, tmp_path):
-    with Cluster(tmp_path, dict.fromkeys((1, 2, 3), (DOHLE, BOTH))) as cluster:
+    with Cluster(tmp_path, combined()) as cluster:
         cluster.start()
         words = ["-b", cluster.nodes[1].bootstrap, "--timeout", "3s"]
         for name, minimum in (("strict", "2"), ("lenient", "1")):
             configs = {"min.insync.replicas": minimum}
-            cluster.state.create_topic(name, -1, assignment={0: [1, 3]}, configs=configs)
-            cluster.await_whole(name)
+            cluster.create_topic(name, -1, assignment={0: [1, 3]}, configs=configs)
         cluster.nodes[3].stop()
         for topic in (["-t", "strict"], []):
             eventually(

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from harness.broker import free_port
-from harness.cluster import BOTH, DOHLE, Cluster
+from harness.cluster import BOTH, DOHLE, Cluster, combined
 from harness.java import with_kafka
 from harness.lag_ledger import by_labels, scrape
 from harness.process import run
@@ -173,7 +173,7 @@ def test_the_lag_of_a_member_without_a_commit(dohle, client, topic, unique, kind
 
 def test_the_tool_and_the_metrics_agree_before_the_first_commit(tmp_path):
     port = free_port()
-    settings = {"metrics.port": port, "offsets.topic.replication.factor": 1, "min.insync.replicas": 1}
+    settings = {"metrics.port": port}
     with (
         Cluster(tmp_path, {1: (DOHLE, BOTH)}, overrides=settings) as cluster,
         librdkafka(cluster.start(), tmp_path) as client,
@@ -294,7 +294,7 @@ def test_deletion(cluster, dohle, client, topic, group, new_topic):
 
 def test_a_watch_follows_the_coordinator_and_shows_an_offline_partition(kind, tmp_path):
     with (
-        Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH))) as cluster,
+        Cluster(tmp_path, combined(kind)) as cluster,
         librdkafka(cluster.start(), tmp_path) as client,
     ):
         dohle = Tool(tmp_path, cluster.bootstrap)

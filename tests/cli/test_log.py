@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from harness import compression_bombs, log_files, wire
-from harness.cluster import APACHE, BOTH, DOHLE, Cluster
+from harness.cluster import APACHE, DOHLE, Cluster, combined
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
 
@@ -29,7 +29,7 @@ def volume(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("volume")
     settings = {"metadata.log.max.record.bytes.between.snapshots": 1000}
     with (
-        Cluster(directory, dict.fromkeys((1, 2, 3), (request.param, BOTH)), "dynamic", settings) as cluster,
+        Cluster(directory, combined(request.param), "dynamic", settings) as cluster,
         librdkafka(cluster.start(), directory) as client,
     ):
         node = cluster.nodes[1]
@@ -256,11 +256,10 @@ def test_a_compacted_log_is_not_damaged(offline, kind, tmp_path):
         "index.interval.bytes": "1",
     }
     with (
-        Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), overrides=settings) as cluster,
+        Cluster(tmp_path, combined(kind), overrides=settings) as cluster,
         librdkafka(cluster.start(), tmp_path) as client,
     ):
-        cluster.state.create_topic("orders", 1, 3, configs=configs)
-        cluster.await_whole("orders")
+        cluster.create_topic("orders", 1, 3, configs=configs)
         directory = cluster.nodes[1].partition_directory("orders", 0)
 
         def write_until_the_first_marker_is_gone():

@@ -5,7 +5,7 @@ tests/local/test_managed_changes.py proves that the operator writes such marks.
 
 import pytest
 
-from harness.cluster import BOTH, DOHLE, Cluster
+from harness.cluster import BOTH, DOHLE, Cluster, combined
 from harness.scenario import contains, eventually
 from harness.tool import Tool
 
@@ -41,7 +41,7 @@ def refused(dohle, line, manager="Cluster"):
 @pytest.fixture
 def own(kind, tmp_path):
     """Returns a cluster with the voters 1 to 3, the observer 4 and the stopped broker 5, and its Tool."""
-    with Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), "dynamic") as cluster:
+    with Cluster(tmp_path, combined(kind), "dynamic") as cluster:
         cluster.start()
         for node_id in (4, 5):
             cluster.add(node_id, kind, BOTH).start()

@@ -8,8 +8,7 @@ import re
 import pytest
 
 from harness import acls, packages, sasl, wire
-from harness.broker import held_port
-from harness.cluster import BOTH, Cluster
+from harness.cluster import Cluster, combined
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.tool import Tool
@@ -30,18 +29,9 @@ def secured(kind, tmp_path):
         "delegation.token.secret.key": "key",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENT:SASL_PLAINTEXT",
     }
-    with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(
-            Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), overrides=settings)
-        )
-        for node in cluster.brokers():
-            port = stack.enter_context(held_port()).getsockname()[1]
-            listeners = f"PLAINTEXT://{node.bootstrap},CLIENT://localhost:{port}"
-            node.overrides = {
-                "advertised.listeners": listeners,
-                "listeners": f"{listeners},CONTROLLER://{node.controller_address}",
-            }
-        yield cluster.start(), Tool(tmp_path, cluster.bootstrap), port
+    with Cluster(tmp_path, combined(kind), overrides=settings) as cluster:
+        _, port = cluster.add_listener("CLIENT").popitem()
+        yield cluster.start(), cluster.dohle, port
 
 
 def tool_of(user, port, directory):

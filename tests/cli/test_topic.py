@@ -13,7 +13,7 @@ import pytest
 
 from harness import certificates, kerberos, log_files, packages, sasl
 from harness.broker import Dohle, free_port
-from harness.cluster import BOTH, Cluster
+from harness.cluster import Cluster, combined
 from harness.guide_commands import console_commands
 from harness.java import with_kafka
 from harness.process import run
@@ -56,7 +56,7 @@ def timed_topic(dohle, new_topic):
 def private(kind, tmp_path):
     """Yields a cluster that a test may damage, and its Tool."""
     settings = {"auto.create.topics.enable": "true", "log.cleaner.backoff.ms": "100"}
-    with Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), overrides=settings) as cluster:
+    with Cluster(tmp_path, combined(kind), overrides=settings) as cluster:
         with contextlib.closing(Tool(tmp_path, cluster.start().bootstrap)) as tool:
             yield cluster, tool
 
@@ -397,8 +397,7 @@ def test_a_killed_leader_neither_loses_nor_duplicates(private):
     cluster, dohle = private
     heir = cluster.state.active_controller()
     leader, slow = (node for node in cluster.brokers() if node is not heir)
-    cluster.state.create_topic("t", 1, assignment={0: [leader.node_id, heir.node_id, slow.node_id]})
-    cluster.await_whole("t")
+    cluster.create_topic("t", 1, assignment={0: [leader.node_id, heir.node_id, slow.node_id]})
     reader = dohle.start("topic", "consume", "t", "--follow", "--timeout", "90s")
     writer = dohle.start("topic", "produce", "t", "--timeout", "90s")
     writer.send("before")

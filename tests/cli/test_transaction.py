@@ -6,7 +6,7 @@ import time
 import pytest
 
 from harness import acls, packages, wire
-from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, DOHLE, Cluster
+from harness.cluster import APACHE, BROKER, CONTROLLER, DOHLE, Cluster, combined
 from harness.process import run
 from harness.scenario import contains, equal, eventually
 from harness.tool import Tool
@@ -189,12 +189,11 @@ def test_a_transaction_stays_owned_when_its_coordinator_moves(cluster, dohle, cl
 def test_a_transaction_whose_coordinator_is_offline_is_not_aborted(kind, tmp_path):
     settings = {"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
     with (
-        Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH)), overrides=settings) as own,
+        Cluster(tmp_path, combined(kind), overrides=settings) as own,
         librdkafka(own.start(), tmp_path) as client,
     ):
         dohle = Tool(tmp_path, own.bootstrap)
-        own.state.create_topic("debits", 1, 3)
-        own.await_whole("debits")
+        own.create_topic("debits", 1, 3)
         client("begin", "payments", "debits")
         own.nodes[dohle.json("transaction", "describe", "payments")["coordinator"]].stop()
         for command in ("list", "abort debits -p 0 --start-offset 0 --yes"):

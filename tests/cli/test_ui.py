@@ -117,12 +117,10 @@ def test_reading_records_changes_nothing(cluster, dohle, new_topic, unique):
 
 @needs_chromium
 def test_the_browser_shows_hostile_input_as_text_and_a_lost_cluster_as_unknown(tmp_path):
-    settings = {"offsets.topic.replication.factor": "1", "min.insync.replicas": "1"}
-    with Cluster(tmp_path, {1: (DOHLE, BOTH)}, overrides=settings) as cluster, Browser() as browser:
+    with Cluster(tmp_path, {1: (DOHLE, BOTH)}) as cluster, Browser() as browser:
         cluster.start()
         dohle = Tool(tmp_path, cluster.bootstrap)
-        cluster.state.create_topic("hostile", 1, 1)
-        cluster.await_whole("hostile")
+        cluster.create_topic("hostile", 1, 1)
         produce_hostile_records(dohle, "hostile")
         dohle("topic", "consume", "hostile", "--group", MARKUP, "--count", 1)
         page = Page(dohle)

@@ -4,7 +4,7 @@ import http.client
 import re
 
 from harness.process import PATIENCE
-from harness.scenario import check, equal, eventually
+from harness.scenario import check, equal
 
 SAMPLE = re.compile(r"^([a-z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (NaN|[+-]?Inf|[-+0-9.e]+)$")
 LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"(?:,|$)')
@@ -16,14 +16,7 @@ class Admin:
     def __init__(self, broker, host="localhost"):
         self.broker = broker
         self.host = host
-        # The broker logs the port shortly after its first response on the Kafka port.
-        self.port = int(eventually(self._logged_port, "the metrics port appears in the log"))
-
-    def _logged_port(self):
-        """Returns the metrics port that the broker has logged since its last start, or None."""
-        life = self.broker.log_path.read_text().rpartition("listening on")[2]
-        found = re.findall(r"metrics and health on http://[^/]+:(\d+)/metrics", life)
-        return found[-1] if found else None
+        self.port = getattr(broker, "program", broker).metrics_port()  # It is a Node or a Broker.
 
     def ask(self, path, method="GET", timeout_s=120 * PATIENCE):
         """Sends a request and returns (status, headers, body)."""

@@ -15,7 +15,7 @@ import pytest
 from harness import acls, packages, wire
 from harness.acls import CLUSTER, CLUSTER_NAME, GROUP, TOPIC, acl, acl_filter
 from harness.broker import answers
-from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, Cluster
+from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, Cluster, combined
 from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
 from interop import tools
@@ -474,9 +474,7 @@ def test_mixed_cluster_agrees(testbed, controller_kind):
 
 def test_only_super_users_pass_before_the_acls_are_loaded(testbed):
     """Each node is started alone, so it has no quorum and cannot load the ACLs."""
-    with Cluster(
-        testbed.directory, {i: (testbed.kind, BOTH) for i in (1, 2, 3)}, overrides=OPEN_UNTIL_FIRST_ACL
-    ) as cluster:
+    with Cluster(testbed.directory, combined(testbed.kind), overrides=OPEN_UNTIL_FIRST_ACL) as cluster:
 
         def vote_error(node, **overrides):
             node.overrides = overrides

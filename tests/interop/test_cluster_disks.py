@@ -76,7 +76,7 @@ def test_one_fails_after_an_upgrade(testbed):
     The cluster starts at a level without directory assignments, which were added in 3.7-IV2.
     """
     ground, disk = _ground(testbed, 3)
-    ground.cluster.release = "3.6"
+    ground.cluster.format_options = ["--release-version", "3.6"]
     with ground:
         topic = ground.topic("older", PARTITIONS)
         ground.load(topic, PARTITIONS)

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from harness.cluster import BOTH, BROKER, CONTROLLER
+from harness.cluster import BOTH, BROKER, CONTROLLER, combined
 from harness.scenario import check, equal, eventually
 from interop.ground import Ground
 
@@ -137,7 +137,7 @@ def _has_snapshot(node):
 
 def _voters_of_both(testbed, kinds):
     snapshots = {"metadata.log.max.record.bytes.between.snapshots": "8000"}
-    nodes = {i + 1: (kind, BOTH) for i, kind in enumerate(kinds)}
+    nodes = combined(kinds, len(kinds))
     with Ground(testbed, f"voters-{'-'.join(kinds)}", nodes, **snapshots) as ground:
         topic = ground.topic("voted", 3)
         ground.load(topic)

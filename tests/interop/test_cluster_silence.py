@@ -9,13 +9,13 @@ import contextlib
 import pytest
 
 from harness import wire
-from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, DOHLE
+from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, DOHLE, combined
 from harness.scenario import check, equal
 from harness.silent_failure import await_pings, frozen, logged, place_victim, seconds_until_served
 from interop.ground import Ground
 from interop.test_sasl import SaslGround
 
-THREE = {i: (DOHLE, BOTH) for i in (1, 2, 3)}
+THREE = combined()
 
 
 def check_failover(ground, fail, leads, is_controller):

@@ -1,6 +1,6 @@
 """Replaces three Apache Kafka nodes with Dohle one at a time, under load and in place, and then reverts."""
 
-from harness.cluster import BOTH
+from harness.cluster import combined
 from harness.scenario import equal, eventually
 from interop import drivers, tools, transactions
 from interop.ground import Ground
@@ -66,7 +66,7 @@ def _replace(ground, kind, kill):
 
 
 def _take_over(testbed, name, kill):
-    with Ground(testbed, name, {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
+    with Ground(testbed, name, combined(THEIRS)) as ground:
         old = _fill(ground)
         topic = ground.topic("live", 3)
         ground.load(topic)
@@ -98,7 +98,7 @@ def test_transactions_one_by_one_and_back(testbed):
     Nodes are stopped and killed in turn. The preferred leaders are elected after each replacement, so that
     the coordinators move in both directions.
     """
-    with Ground(testbed, "takeover-transactions", {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
+    with Ground(testbed, "takeover-transactions", combined(THEIRS)) as ground:
         topic, held = ground.topic("live", 3), ground.topic("held", 3)
         steps = [(node, kind) for kind in (testbed.kind, THEIRS) for node in _replaced_nodes(ground)]
         with (

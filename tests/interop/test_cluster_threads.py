@@ -6,7 +6,7 @@ import pathlib
 import pytest
 
 from harness import packages
-from harness.cluster import BOTH, DOHLE
+from harness.cluster import combined
 from harness.process import run
 from harness.scenario import check, equal, eventually
 from interop.ground import Ground
@@ -28,7 +28,7 @@ def _turns_of_second_thread(node):
     len(os.sched_getaffinity(0)) < 2, reason="A broker with one core has only one event loop."
 )
 def test_bursts_move_the_event_loops_without_breaking_a_connection(testbed):
-    nodes = {i: (DOHLE, BOTH) for i in (1, 2, 3)}
+    nodes = combined()
     with Ground(testbed, "threads", nodes, **{"dohle.event.loops": None}) as ground:
         topic = ground.topic("steady")
         ground.stream("librdkafka", topic)

@@ -12,7 +12,6 @@ import struct
 import pytest
 
 from harness import acls, packages, sasl, wire
-from harness.broker import free_port
 from harness.certificates import Authority
 from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER
 from harness.process import run
@@ -47,17 +46,9 @@ class SaslGround(Ground):
         self.protocol = wire.Protocol()
         self.kcat_security = ["security.protocol=SASL_PLAINTEXT"]
         self.set_node_password(USERS["node"])
-        self.client_ports = {}
-        for node in self.cluster.brokers():
-            self.client_ports[node] = free_port()
-            advertised = (
-                f"PLAINTEXT://{node.bootstrap},CLIENT://{node.host}:{self.client_ports[node]},INTERNAL://"
-                f"{node.host}:{free_port()}"
-            )
-            controller = f",CONTROLLER://{node.controller_address}" if node.is_controller() else ""
-            node.overrides.update({"listeners": advertised + controller, "advertised.listeners": advertised})
-        format_words = self.cluster.format_words
-        self.cluster.format_words = lambda node: [*format_words(node), *sasl.add_scram_words(USERS)]
+        self.client_ports = self.cluster.add_listener("CLIENT")
+        self.cluster.add_listener("INTERNAL")
+        self.cluster.format_options += sasl.add_scram_words(USERS)
 
     def set_node_password(self, password):
         for listener in ("CLIENT", "INTERNAL", "CONTROLLER"):

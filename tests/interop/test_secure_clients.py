@@ -7,7 +7,6 @@ name. A client can therefore pass only if the broker has authenticated it in the
 import pytest
 
 from harness import acls, kerberos, oauth, sasl
-from harness.broker import free_port
 from harness.certificates import Authority
 from harness.sasl import MECHANISMS, PLAIN, SCRAM_256, SCRAM_512
 from harness.scenario import equal, eventually
@@ -48,18 +47,11 @@ class SecureGround(SaslGround):
         )
         self.cluster.overrides.update(sasl.listener_properties("CLIENT", {PLAIN: PASSWORD}))
         self._add_oauth_and_kerberos()
-        format_words = self.cluster.format_words
-        scram_users = [
-            word
-            for name in (SCRAM_256, SCRAM_512)
-            for word in ("--add-scram", f"{name}=[name={name},password={PASSWORD}]")
-        ]
-        self.cluster.format_words = lambda node: [*format_words(node), *scram_users]
+        for name in (SCRAM_256, SCRAM_512):
+            self.cluster.format_options += ["--add-scram", f"{name}=[name={name},password={PASSWORD}]"]
         self._client = authority.issue(CERTIFICATE)
-        self._mutual_addresses = {node: f"{node.host}:{free_port()}" for node in self.cluster.brokers()}
-        for node, address in self._mutual_addresses.items():
-            for key in ("listeners", "advertised.listeners"):
-                node.overrides[key] += f",MUTUAL://{address}"
+        ports = self.cluster.add_listener("MUTUAL")
+        self._mutual_addresses = {node: f"{node.host}:{port}" for node, port in ports.items()}
 
     def _add_oauth_and_kerberos(self):
         self._provider = oauth.Provider([oauth.Key(self.directory, "signing")])

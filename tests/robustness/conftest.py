@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from harness.cluster import BOTH, Cluster
+from harness.cluster import Cluster, combined
 from interop.conftest import testbed  # noqa: F401
 
 
@@ -17,7 +17,7 @@ def new_cluster(broker_kind, tmp_path):
     with contextlib.ExitStack() as clusters:
 
         def create(size=3, name="cluster", **options):
-            nodes = {node_id: (broker_kind, BOTH) for node_id in range(1, size + 1)}
+            nodes = combined(broker_kind, size)
             return clusters.enter_context(Cluster(tmp_path / name, nodes, **options))
 
         yield create

@@ -17,22 +17,12 @@ from harness.scenario import contains, equal, eventually
 
 _BROKER_RESOURCE, _GROUP_RESOURCE = 4, 32
 _NOT_LEADER, _INVALID_CONFIG, _INVALID_TXN_STATE, _UNKNOWN_PRODUCER_ID = 6, 40, 48, 59
-_SINGLE_NODE = dict.fromkeys(
-    (
-        "default.replication.factor",
-        "min.insync.replicas",
-        "offsets.topic.replication.factor",
-        "transaction.state.log.replication.factor",
-        "transaction.state.log.min.isr",
-    ),
-    "1",
-)
 
 
 @pytest.fixture
 def t(new_cluster):
     """Yields a Transcript for a single node that has the topic "orders"."""
-    cluster = new_cluster(1, overrides=_SINGLE_NODE).start()
+    cluster = new_cluster(1).start()
     with contextlib.closing(Transcript(wire.Protocol(), cluster.nodes[1])) as transcript:
         transcript.await_transaction_coordinator()
         transcript.topic("orders", 2)
@@ -94,9 +84,7 @@ def test_producer_restarts_after_its_marker_is_rejected(t, epoch, coordinator_ep
 @pytest.mark.quick
 def test_data_path_does_not_wait_for_a_frozen_controller(broker_kind, tmp_path):
     nodes = {1: (broker_kind, BROKER), 9: (broker_kind, CONTROLLER)}
-    with Cluster(
-        tmp_path / "cluster", nodes, overrides={**_SINGLE_NODE, "auto.create.topics.enable": "true"}
-    ) as cluster:
+    with Cluster(tmp_path / "cluster", nodes, overrides={"auto.create.topics.enable": "true"}) as cluster:
         cluster.start()
         requests = [
             ("Metadata", 12, {"topics": [{"name": "unknown"}], "allowAutoTopicCreation": True}),
@@ -149,8 +137,7 @@ def test_cordon_applies_before_the_response(new_cluster):
 
 def test_debugging_replica_lists_offsets_at_a_follower(new_cluster):
     cluster = new_cluster().start()
-    cluster.state.create_topic("orders", 1, assignment={0: [1, 2, 3]})
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1, assignment={0: [1, 2, 3]})
     records = wire.batch([wire.record(0, b"k", b"v")], int(time.time() * 1000))
     cluster.state.ask(
         cluster.nodes[1],

@@ -521,8 +521,7 @@ def test_controlled_shutdown_can_be_disabled(new_cluster):
     cluster = new_cluster(overrides={"controlled.shutdown.enable": "false"}).start()
     active = cluster.state.active_controller()
     node = next(node for node in cluster.brokers() if node is not active)
-    cluster.state.create_topic("orders", 1, assignment={0: [node.node_id, active.node_id]})
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1, assignment={0: [node.node_id, active.node_id]})
     node.stop()
     eventually(lambda: cluster.state.leader("orders") is active, "the other replica leads")
     # A BrokerRegistrationChangeRecord (type 17) stores the start of a controlled shutdown in tagged field 1.

@@ -104,12 +104,7 @@ class Coordinator:
 
 @pytest.fixture
 def coordinator(new_cluster):
-    single_replica = {
-        "default.replication.factor": "1",
-        "min.insync.replicas": "1",
-        "offsets.topic.replication.factor": "1",
-    }
-    cluster = new_cluster(1, overrides=single_replica)
+    cluster = new_cluster(1)
     if not isinstance(cluster.nodes[1].program, Dohle):
         pytest.skip("Apache Kafka does not have these limits.")
     with contextlib.ExitStack() as connections:

@@ -24,12 +24,7 @@ NEGLIGIBLE_CPU_S = 1.0
 MAX_COST_RATIO = 8
 # Clients do not accept larger responses by default.
 MAX_RESPONSE_BYTES = 100 * MB
-SINGLE_NODE = {
-    "default.replication.factor": "1",
-    "min.insync.replicas": "1",
-    "offsets.topic.replication.factor": "1",
-    "auto.create.topics.enable": "true",
-}
+AUTO_CREATE = {"auto.create.topics.enable": "true"}
 
 
 class Target:
@@ -151,7 +146,7 @@ def new_target(request, new_cluster, protocol):
 
     @contextlib.contextmanager
     def start(large=False):
-        with new_cluster(1, f"cluster-{next(numbers)}", overrides=SINGLE_NODE) as cluster:
+        with new_cluster(1, f"cluster-{next(numbers)}", overrides=AUTO_CREATE) as cluster:
             yield Target(cluster.start(), protocol, request.param, large)
         shutil.rmtree(cluster.directory)
 

@@ -10,7 +10,6 @@ import re
 import selectors
 import socket
 import struct
-import urllib.request
 
 import pytest
 
@@ -19,11 +18,6 @@ from harness.scenario import check, contains, equal, eventually
 
 MIB = 1 << 20
 MAX_RESIDENT_BYTES = 450 * MIB
-SINGLE_NODE = {
-    "default.replication.factor": "1",
-    "min.insync.replicas": "1",
-    "offsets.topic.replication.factor": "1",
-}
 
 
 @pytest.fixture(scope="module")
@@ -34,9 +28,8 @@ def protocol():
 @pytest.fixture
 def node(new_cluster):
     """Returns a running node that has the topic "orders"."""
-    cluster = new_cluster(1, overrides=SINGLE_NODE).start()
-    cluster.state.create_topic("orders", 1)
-    cluster.await_whole("orders")
+    cluster = new_cluster(1).start()
+    cluster.create_topic("orders", 1)
     yield cluster.nodes[1]
     cluster.check_alive()
 
@@ -52,25 +45,10 @@ def framed(request):
     return struct.pack(">i", len(request)) + request
 
 
-def http_port(node):
-    return int(
-        eventually(
-            lambda: re.findall(r"metrics and health on http://localhost:(\d+)", node.log_path.read_text()),
-            "the HTTP port",
-        )[-1]
-    )
-
-
-def http_get(node, path):
-    with urllib.request.urlopen(f"http://localhost:{http_port(node)}{path}", timeout=30) as response:
-        return response.read().decode()
-
-
 def metric(node, name, label=""):
     """Returns the sum of the samples of a metric whose labels contain `label`."""
-    samples = re.findall(rf"^{name}({{.*}})? (\S+)$", http_get(node, "/metrics"), re.MULTILINE)
-    check(samples, f"The broker does not publish {name}.")
-    return sum(float(value) for labels, value in samples if label in labels)
+    check(node.program.samples(name), f"The broker does not publish {name}.")
+    return sum(node.program.samples(name, label))
 
 
 def check_peak_memory(node, max_bytes=MAX_RESIDENT_BYTES):
@@ -294,7 +272,6 @@ def test_requests_behind_a_waiting_member_give_way(new_cluster, protocol, connec
     cluster = new_cluster(
         1,
         overrides={
-            **SINGLE_NODE,
             "queued.max.request.bytes": str(4 * MIB),
             "socket.request.max.bytes": str(MIB),
         },
@@ -321,16 +298,15 @@ def test_a_flood_of_connections_does_not_stop_replication(new_cluster, protocol,
     cluster.start()
     leader, follower = cluster.nodes[1], cluster.nodes[2]
     follower.stop()
-    for port in (leader.port, leader.controller_port, http_port(leader)):
+    for port in (leader.port, leader.controller_port, leader.program.metrics_port()):
         for _ in range(280):
             connect(port)
-    equal("alive\n", http_get(leader, "/healthz"), "the health probe")
+    equal("alive\n", leader.program.http_get("/healthz"), "the health probe")
 
     # The leader needs descriptors for a new log and for the connections of both followers.
     follower.start()
     cluster.await_brokers()
-    cluster.state.create_topic("orders", 1, assignment={0: [1, 2, 3]}, configs={"min.insync.replicas": 3})
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1, assignment={0: [1, 2, 3]}, configs={"min.insync.replicas": 3})
     check_produce(leader, protocol)
     cluster.check_alive()
 
@@ -342,13 +318,13 @@ def test_a_flood_of_connections_does_not_stop_replication(new_cluster, protocol,
     ids=["idle", "slow", "unread"],
 )
 def test_health_probes_succeed_whatever_other_clients_do(node, connect, request_bytes):
-    port = http_port(node)
+    port = node.program.metrics_port()
     for count in range(400):
         connect(port).sendall(request_bytes)
         if count % 40 == 39:
-            equal("alive\n", http_get(node, "/healthz"), "the liveness probe")
-            equal("ready\n", http_get(node, "/readyz"), "the readiness probe")
-    contains(http_get(node, "/metrics"), "dohle_scrape_partitions", "the metrics")
+            equal("alive\n", node.program.http_get("/healthz"), "the liveness probe")
+            equal("ready\n", node.program.http_get("/readyz"), "the readiness probe")
+    contains(node.program.http_get("/metrics"), "dohle_scrape_partitions", "the metrics")
     check_peak_memory(node, 150 * MIB)
 
 
@@ -364,7 +340,7 @@ def test_health_probes_succeed_whatever_other_clients_do(node, connect, request_
     ids=["tls", "http", "unknown_api", "malformed"],
 )
 def test_a_client_cannot_fill_the_log(node, data, cause, reason):
-    http_port(node)
+    node.program.metrics_port()
     lines_before = len(node.log_path.read_text().splitlines())
     for _ in range(300):
         with contextlib.closing(wire.Connection(node.port)) as connection:
@@ -390,5 +366,5 @@ def test_group_ids_cannot_break_the_metrics_page(node, protocol):
         }
         request = protocol.request("OffsetCommit", 2, body).replace(b"not-utf8", b"not-\xff\xfe\xc0\x80")
         eventually(lambda r=request: exchange(node, r).endswith(b"\0\0"), "the offset is committed")
-    groups = set(re.findall(r'consumergroup="([^"]*)"', http_get(node, "/metrics")))
+    groups = set(re.findall(r'consumergroup="([^"]*)"', node.program.http_get("/metrics")))
     equal({"ordinary"}, groups, "the groups on the metrics page")

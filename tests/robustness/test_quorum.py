@@ -125,8 +125,7 @@ def test_voter_catches_up_after_many_epochs(new_cluster):
 
 def test_follower_offset_beyond_the_log_end_commits_nothing(new_cluster):
     cluster = new_cluster().start()
-    cluster.state.create_topic("orders", 1, assignment={0: [1, 2]})
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1, assignment={0: [1, 2]})
     partition = {"partition": 0, "fetchOffset": 10**12, "partitionMaxBytes": 1000}
     body = {"replicaId": 2, "topics": [{"topic": "orders", "partitions": [partition]}]}
     response = cluster.state.ask(cluster.nodes[1], "Fetch", 11, body)
@@ -163,8 +162,7 @@ def test_oversized_requests_are_refused(new_cluster, ask_controller):
 def test_broker_stays_in_metadata_after_a_clean_shutdown(new_cluster):
     # The broker is listed for the session timeout. librdkafka can hang if its coordinator disappears at once.
     cluster = new_cluster(overrides={"broker.session.timeout.ms": "600000"}).start()
-    cluster.state.create_topic("orders", 3)
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 3)
     leader = cluster.state.quorum().leader
     leaving = next(node for node in cluster.nodes.values() if node.node_id != leader)
     leaving.stop()
@@ -178,8 +176,7 @@ def test_broker_stays_in_metadata_after_a_clean_shutdown(new_cluster):
 @pytest.mark.parametrize("voters", ["static", "dynamic"])
 def test_damaged_metadata_log_is_repaired_from_the_quorum(new_cluster, voters):
     cluster = new_cluster(voters=voters).start()
-    cluster.state.create_topic("orders", 3)
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 3)
     damaged = cluster.state.active_controller()
     damaged.stop()
     directory = metadata_directory(damaged)
@@ -210,8 +207,7 @@ def test_only_copy_of_a_damaged_metadata_log_is_kept(new_cluster):
 @pytest.mark.parametrize("voters", ["static", "dynamic"])
 def test_two_reformatted_voters_elect_no_leader(new_cluster, voters):
     cluster = new_cluster(voters=voters).start()
-    cluster.state.create_topic("orders", 1)
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1)
     *emptied, survivor = cluster.nodes.values()
     for node in cluster.nodes.values():
         node.kill()
@@ -268,8 +264,7 @@ def test_late_voter_stops_instead_of_following_two_older_copies(new_cluster, wit
         node.pause()
         shutil.copytree(node.data, node.directory / "older")
         node.resume()
-    cluster.state.create_topic("orders", 30)
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 30)
     survivor.stop()
     segment = min(metadata_directory(survivor).glob("*.log"))
     content = segment.read_bytes()

@@ -89,7 +89,8 @@ def new_producer_id(node):
 def test_two_disks_are_lost(new_cluster, voters):
     cluster = new_cluster(voters=voters)
     if voters == "static":
-        cluster.release = "3.9"  # This release has no eligible leader replicas.
+        # This release has no eligible leader replicas.
+        cluster.format_options = ["--release-version", "3.9"]
     *lost, survivor = start(cluster)
     records = stored(survivor)
     contains(recover(survivor, "--yes", code=1), "needs no recovery", "the refusal")

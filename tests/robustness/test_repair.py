@@ -57,8 +57,7 @@ def produce(cluster, topic, value, timestamp_ms, key=None, **fields):
 
 
 def create_topic(cluster, replicas, configs=None, topic="orders"):
-    cluster.state.create_topic(topic, 1, assignment={0: replicas}, configs=configs)
-    cluster.await_whole(topic)
+    cluster.create_topic(topic, 1, assignment={0: replicas}, configs=configs)
 
 
 def fill(cluster, count=3 * BATCHES_PER_SEGMENT, first=0):
@@ -352,9 +351,7 @@ def test_a_wrong_log_start_checkpoint_deletes_no_records(filled_cluster):
 def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(
     new_cluster, marker_epoch, aborted
 ):
-    cluster = new_cluster(
-        1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}
-    ).start()
+    cluster = new_cluster(1, overrides={"transaction.partition.verification.enable": "false"}).start()
     create_topic(cluster, [1])
     records = wire.batch([wire.record(0, None, b"undecided")], START_MS, TRANSACTIONAL, 7, 0, 0)
     write = {
@@ -387,9 +384,7 @@ def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(
 
 def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluster):
     # The test writes the transaction and its marker without a coordinator.
-    cluster = new_cluster(
-        1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}
-    ).start()
+    cluster = new_cluster(1, overrides={"transaction.partition.verification.enable": "false"}).start()
     node = cluster.nodes[1]
     create_topic(cluster, [1])
     records = wire.batch([wire.record(0, None, b"aborted")], START_MS, TRANSACTIONAL, 7, 0, 0)
@@ -477,12 +472,7 @@ def test_a_corrupt_batch_without_a_second_copy_costs_only_its_records(new_cluste
 
 
 def test_a_coordinator_loads_without_a_corrupt_batch(new_cluster):
-    overrides = {
-        "min.insync.replicas": 1,
-        "offsets.topic.num.partitions": 1,
-        "offsets.topic.replication.factor": 1,
-    }
-    cluster = new_cluster(1, overrides={**overrides, **NO_SCRUBBER}).start()
+    cluster = new_cluster(1, overrides={"offsets.topic.num.partitions": 1, **NO_SCRUBBER}).start()
     node, topic = cluster.nodes[1], "__consumer_offsets"
     create_topic(cluster, [1])
     eventually(
@@ -515,7 +505,7 @@ def test_a_coordinator_loads_without_a_corrupt_batch(new_cluster):
 
 @pytest.mark.quick
 def test_max_timestamp_after_delete_records(new_cluster):
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1}).start()
+    cluster = new_cluster(1).start()
     create_topic(cluster, [1])
     for seconds in (9, 1, 3, 2):
         produce(cluster, "orders", b"value", START_MS + 1000 * seconds)
@@ -546,7 +536,6 @@ def test_idle_producer_expires(new_cluster):
     cluster = new_cluster(
         1,
         overrides={
-            "min.insync.replicas": 1,
             "producer.id.expiration.check.interval.ms": 100,
             "log.initial.task.delay.ms": 3_600_000,
         },
@@ -594,7 +583,6 @@ def test_the_cleaner_obeys_a_changed_throttle(new_cluster):
     cluster = new_cluster(
         1,
         overrides={
-            "min.insync.replicas": 1,
             "log.cleaner.backoff.ms": 100,
             "log.cleaner.io.max.bytes.per.second": 1,
         },

@@ -224,11 +224,6 @@ def test_extreme_value_in_every_field(protocol, tmp_path, to_controller):
     Both must then restart.
     """
     settings = {
-        "min.insync.replicas": "1",
-        "default.replication.factor": "1",
-        "offsets.topic.replication.factor": "1",
-        "transaction.state.log.replication.factor": "1",
-        "transaction.state.log.min.isr": "1",
         "auto.create.topics.enable": "true",
         "metadata.log.max.record.bytes.between.snapshots": "30000",
     }

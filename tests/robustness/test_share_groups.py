@@ -10,15 +10,7 @@ from harness.broker import Dohle
 from harness.scenario import equal, eventually
 from harness.share_consumer import ShareConsumer
 
-ONE_BROKER = {
-    "default.replication.factor": "1",
-    "min.insync.replicas": "1",
-    "offsets.topic.replication.factor": "1",
-    "offsets.topic.num.partitions": "1",
-    "share.coordinator.state.topic.replication.factor": "1",
-    "share.coordinator.state.topic.min.isr": "1",
-    "share.coordinator.state.topic.num.partitions": "1",
-}
+ONE_PARTITION = {"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1"}
 
 
 class Queue:
@@ -69,7 +61,7 @@ class Queue:
 
 @pytest.fixture
 def queue(new_cluster):
-    cluster = new_cluster(1, overrides=ONE_BROKER)
+    cluster = new_cluster(1, overrides=ONE_PARTITION)
     if not isinstance(cluster.nodes[1].program, Dohle):
         pytest.skip("Apache Kafka does not reconcile these logs.")
     yield Queue(cluster.start())

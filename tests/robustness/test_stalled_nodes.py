@@ -122,8 +122,7 @@ def test_node_whose_writes_block_leaves_and_returns(cluster, role, writers):
 
 
 def test_leaders_stay_without_a_quorum(cluster):
-    cluster.state.create_topic("orders", 1, assignment={0: [4, 1]})
-    cluster.await_whole("orders")
+    cluster.create_topic("orders", 1, assignment={0: [4, 1]})
     before = cluster.state.partitions("orders")
     hanging = [cluster.nodes[2], cluster.nodes[3]]
     for node in hanging:
@@ -138,6 +137,5 @@ def test_leaders_stay_without_a_quorum(cluster):
     for node in hanging:
         node.disk.is_well()
     eventually(cluster.state.quorum, "the quorum has a leader")
-    cluster.state.create_topic("later", 1, assignment={0: [1, 2, 3, 4]})
-    cluster.await_whole("later")
+    cluster.create_topic("later", 1, assignment={0: [1, 2, 3, 4]})
     equal(before, cluster.state.partitions("orders"), "the state of the partition")

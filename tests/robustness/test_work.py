@@ -280,7 +280,6 @@ def test_automatic_creation_makes_progress_with_many_partitions(new_cluster, bro
         1,
         overrides={
             "auto.create.topics.enable": "true",
-            "default.replication.factor": "1",
             "num.partitions": None,
         },
     )
@@ -330,7 +329,7 @@ def test_description_of_large_topic_settings_fits_into_a_response(broker):
 
 
 def test_automatic_creation_is_limited_per_request(new_cluster):
-    overrides = {"auto.create.topics.enable": "true", "default.replication.factor": "1"}
+    overrides = {"auto.create.topics.enable": "true"}
     single = SingleNode(new_cluster(1, overrides=overrides).start())
     body = {"topics": [{"name": f"topic-{number}"} for number in range(1100)]}
 

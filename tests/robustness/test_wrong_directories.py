@@ -16,8 +16,7 @@ def test_controller_with_an_empty_directory(tmp_path):
     """
     with Cluster(tmp_path / "cluster", {1: (DOHLE, CONTROLLER), 2: (DOHLE, BROKER)}).start() as cluster:
         controller, broker = cluster.nodes[1], cluster.nodes[2]
-        cluster.state.create_topic("orders", 1, 1)
-        cluster.await_whole("orders")
+        cluster.create_topic("orders", 1, 1)
         eventually(broker.partition_directory("orders", 0).is_dir, "the replica has a directory")
         broker.stop()
         controller.stop()

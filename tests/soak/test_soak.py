@@ -9,9 +9,9 @@ import statistics
 import threading
 
 from chaos import faults
-from chaos.ground import ChaosGround, combined_nodes
+from chaos.ground import ChaosGround
 from chaos.hostile_client import HostileClient
-from harness.cluster import DOHLE
+from harness.cluster import DOHLE, combined
 from harness.process import Child
 from harness.scenario import check
 from interop import drivers
@@ -73,7 +73,7 @@ def test_soak_keeps_memory_flat(testbed, pytestconfig):
     seconds = pytestconfig.getoption("soak_seconds")
     settings = {"log.retention.check.interval.ms": "10000", "log.segment.delete.delay.ms": "1000"}
     with (
-        ChaosGround(testbed, "soak", combined_nodes([DOHLE], 3), small_disks=False, **settings) as ground,
+        ChaosGround(testbed, "soak", combined(), small_disks=False, **settings) as ground,
         contextlib.ExitStack() as clients,
     ):
         checked = ground.topic("checked", 3)

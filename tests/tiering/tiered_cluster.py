@@ -1,15 +1,12 @@
 """Runs three brokers with an object store, and follows the records of their topics."""
 
-import re
+import math
 import time
-import urllib.request
 
 from harness import packages
-from harness.broker import free_port
-from harness.cluster import BOTH, DOHLE, Cluster
+from harness.cluster import Cluster, combined
 from harness.process import run
 from harness.scenario import equal, eventually
-from harness.tool import Tool
 
 START, NEWEST, LOCAL_START, LAST_TIERED = -2, -3, -4, -5  # The special timestamps of ListOffsets.
 KAFKA_STORAGE_ERROR = 56
@@ -27,35 +24,20 @@ PROMPT = {
 
 
 class TieredCluster(Cluster):
-    """Controls the nodes 1, 2 and 3. `store` comes from object_stores.py, and `dohle` is their Tool."""
+    """Controls the nodes 1, 2 and 3. `store` comes from object_stores.py."""
 
     def __init__(self, directory, store, settings=PROMPT):
-        super().__init__(
-            directory, dict.fromkeys((1, 2, 3), (DOHLE, BOTH)), overrides=store.properties() | settings
-        )
-        self.store, self.dohle = store, Tool(directory, self.bootstrap)
-        for node in self.brokers():
-            node.overrides |= {"metrics.host": "127.0.0.1", "metrics.port": free_port()}
-
-    def close(self):
-        self.dohle.close()
-        super().close()
+        super().__init__(directory, combined(), overrides=store.properties() | settings)
+        self.store = store
 
     def topic(self, name, configs=None, replicas=(1, 2, 3), tiered=True):
         """Creates a topic with one partition. Unless `tiered` is true, it lacks remote.storage.enable."""
         configs = ({"remote.storage.enable": "true"} if tiered else {}) | (configs or {})
-        self.state.create_topic(name, 1, assignment={0: list(replicas)}, configs=configs)
-        self.await_whole(name)
-        return Topic(self, name)
+        return Topic(self.create_topic(name, 1, assignment={0: list(replicas)}, configs=configs), name)
 
     def metric(self, name, label=""):
         """Returns the sum of the samples whose labels contain `label`, from all running brokers."""
-        total = 0
-        for node in filter(lambda node: node.serves(), self.brokers()):
-            with urllib.request.urlopen(f"http://127.0.0.1:{node.overrides['metrics.port']}/metrics") as page:
-                samples = re.findall(rf"(?m)^{name}(\{{.*\}})? (\S+)$", page.read().decode())
-            total += sum(float(value) for labels, value in samples if label in labels and value != "NaN")
-        return total
+        return sum(value for value in self.samples(name, label) if not math.isnan(value))
 
     def await_problem(self, kind):
         eventually(
@@ -81,8 +63,7 @@ class Topic:
         """Returns a command line of numbered_client.py."""
         python = packages.python_venv(packages.ROOT / "tests/interop/clients/python/requirements.txt")
         script = packages.ROOT / "tests/tiering/numbered_client.py"
-        bootstrap = ",".join(node.bootstrap for node in self.cluster.brokers() if node.serves())
-        return [python, script, bootstrap, self.name, *map(str, words)]
+        return [python, script, self.cluster.serving_bootstrap, self.name, *map(str, words)]
 
     def produce(self, count=500):
         run(self.client("produce", self.count, self.count + count, self.origin_ms))

@@ -3,14 +3,17 @@
 import contextlib
 import os
 import random
+import re
 import signal
 import socket
 import struct
 import subprocess
 import time
+import urllib.request
 
 from . import java, packages, wire
 from .process import PATIENCE, Failure, die_with_parent, run
+from .scenario import eventually
 
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
 
@@ -90,6 +93,7 @@ class Broker:
     """
 
     name = "?"
+    cluster_id = CLUSTER_ID
     heap = "512m"  # The maximum heap size. It applies only to Apache Kafka.
 
     def __init__(self, directory, overrides=None):
@@ -221,7 +225,18 @@ class Apache(Broker):
         return java.with_kafka(*self.class_path, options=options)
 
     def format(self, properties, *words):
-        run([*self._java(), "kafka.tools.StorageTool", "format", *words, "-t", CLUSTER_ID, "-c", properties])
+        run(
+            [
+                *self._java(),
+                "kafka.tools.StorageTool",
+                "format",
+                *words,
+                "-t",
+                self.cluster_id,
+                "-c",
+                properties,
+            ]
+        )
 
     def command(self, properties):
         return [*self._java(), "kafka.Kafka", str(properties)]
@@ -244,10 +259,28 @@ class Dohle(Broker):
         super().__init__(directory, {"metrics.port": "0", "dohle.event.loops": "2", **(overrides or {})})
 
     def format(self, properties, *words):
-        run([dohle_executable(), "storage", "format", *words, "-t", CLUSTER_ID, "-c", properties])
+        run([dohle_executable(), "storage", "format", *words, "-t", self.cluster_id, "-c", properties])
 
     def command(self, properties):
         return [dohle_executable(), str(properties)]
+
+    def metrics_port(self):
+        """Returns the HTTP port, which the broker logs shortly after its first response on the Kafka port."""
+
+        def logged():
+            life = self.log_path.read_text().rpartition("listening on")[2]
+            return re.findall(r"metrics and health on http://[^/]+:(\d+)/metrics", life)
+
+        return int(eventually(logged, "the metrics port appears in the log")[-1])
+
+    def http_get(self, path):
+        with urllib.request.urlopen(f"http://localhost:{self.metrics_port()}{path}", timeout=60) as page:
+            return page.read().decode()
+
+    def samples(self, name, label=""):
+        """Returns the values of a metric whose labels contain `label`."""
+        found = re.findall(rf"(?m)^{name}(\{{.*\}})? (\S+)$", self.http_get("/metrics"))
+        return [float(value) for labels, value in found if label in labels]
 
 
 KINDS = {"apache": Apache, "dohle": Dohle}

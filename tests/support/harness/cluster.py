@@ -16,18 +16,12 @@ from .cluster_state import ClusterState
 from .network import Loopback
 from .process import Failure
 from .scenario import check, eventually
+from .tool import Tool
 
 APACHE, DOHLE = "apache", "dohle"
 BOTH, BROKER, CONTROLLER = "broker,controller", "broker", "controller"
 
 _SETTINGS = {
-    "default.replication.factor": "3",
-    "min.insync.replicas": "2",
-    "offsets.topic.replication.factor": "3",
-    "transaction.state.log.replication.factor": "3",
-    "transaction.state.log.min.isr": "2",
-    "share.coordinator.state.topic.replication.factor": "3",
-    "share.coordinator.state.topic.min.isr": "2",
     "auto.create.topics.enable": "false",
     # Preferred leaders are elected only when a scenario requests it.
     "auto.leader.rebalance.enable": "false",
@@ -37,6 +31,22 @@ _SETTINGS = {
     "broker.session.timeout.ms": None,
     "broker.heartbeat.interval.ms": None,
 }
+
+
+def _replication(broker_count):
+    """Returns the usual replication settings of production, or the closest ones for fewer brokers."""
+    copies = max(1, min(broker_count, 3))
+    topics = ("default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
+    minimums = ("min.insync.replicas", *(f"{topic}.min.isr" for topic in topics[2:]))
+    return {f"{topic}.replication.factor": copies for topic in topics} | dict.fromkeys(
+        minimums, min(copies, 2)
+    )
+
+
+def combined(kinds=DOHLE, count=3):
+    """Describes the nodes from 1 to `count` with both roles. They take a list of `kinds` in turn."""
+    kinds = [kinds] if isinstance(kinds, str) else kinds
+    return {i + 1: (kinds[i % len(kinds)], BOTH) for i in range(count)}
 
 
 def random_uuid():
@@ -66,6 +76,7 @@ class Node:
         self._formatted = False
         self._running = False  # True if the test has started the node and has not stopped it since.
         self.overrides = {}  # The properties that apply only to this node.
+        self.further_ports = {}  # Maps the name of each listener of Cluster.add_listener() to its port.
         self.become(kind)
 
     def become(self, kind):
@@ -76,6 +87,7 @@ class Node:
         self.program = self.cluster.programs[kind](self.directory)
         self.program.port, self.program.controller_port = self.port, self.controller_port
         self.program.prefix, self.program.environment = self._prefix, self.environment
+        self.program.cluster_id = self.cluster.cluster_id
         return self
 
     @property
@@ -121,18 +133,20 @@ class Node:
         return self.alive() and not self.paused and not self.apart
 
     def write_properties(self):
-        listeners = [f"{self.cluster.listener}://{self.bootstrap}"] if self.is_broker() else []
-        listeners += [f"CONTROLLER://{self.controller_address}"] if self.is_controller() else []
+        ports = {self.cluster.listener: self.port, **self.further_ports} if self.is_broker() else {}
+        advertised = [f"{name}://{self.host}:{port}" for name, port in ports.items()]
+        controller = [f"CONTROLLER://{self.controller_address}"] if self.is_controller() else []
         self.program.overrides.update(
             {
                 **_SETTINGS,
+                **self.cluster.replication,
                 # One node has a single event loop, which is the default on two cores. The others have two.
                 **({"dohle.event.loops": "1"} if self.node_id == 2 and self.kind == DOHLE else {}),
                 **self.cluster.quorum_properties(),
                 "process.roles": self.roles,
                 "node.id": str(self.node_id),
-                "listeners": ",".join(listeners),
-                "advertised.listeners": listeners[0] if self.is_broker() else None,
+                "listeners": ",".join(advertised + controller),
+                "advertised.listeners": ",".join(advertised) or None,
                 **self.cluster.overrides,
                 **self.overrides,
             }
@@ -234,23 +248,35 @@ class Cluster:
     """Controls a set of nodes. As a context manager, it kills them on exit.
 
     `nodes` maps each node id to (kind, roles). `voters` is "static" (controller.quorum.voters with
-    kraft.version 0) or "dynamic" (KIP-853). `overrides` holds properties for all nodes.
+    kraft.version 0) or "dynamic" (KIP-853). `overrides` holds properties for all nodes. The replication
+    factors follow from the number of brokers in `nodes`. `dohle` is the command-line tool for these brokers.
     """
 
-    def __init__(self, directory, nodes, voters="static", overrides=None, programs=None, network=None):
+    def __init__(
+        self,
+        directory,
+        nodes,
+        voters="static",
+        overrides=None,
+        programs=None,
+        network=None,
+        cluster_id=brokers.CLUSTER_ID,
+    ):
+        self.cluster_id = cluster_id
         self.directory = directory
         self.network = network or Loopback()
         self.voters = voters
         self.listener = "PLAINTEXT"  # The name of the brokers' client listener.
         self.tls = None  # The ssl.SSLContext with which the harness connects. See certificates.py.
-        # The release that determines the initial metadata.version. None selects the newest.
-        self.release = None
+        self.format_options = []  # Further options of the storage tool, such as --release-version.
         self.overrides = overrides or {}
         self.programs = programs or brokers.KINDS
         self.nodes = {}
         for node_id, (kind, roles) in nodes.items():
             self.nodes[node_id] = Node(self, node_id, kind, roles)
+        self.replication = _replication(len(self.brokers()))
         self.state = ClusterState(self)
+        self.dohle = Tool(directory, self.bootstrap)
 
     def __enter__(self):
         return self
@@ -273,6 +299,11 @@ class Cluster:
         return ",".join(node.bootstrap for node in sorted(self.brokers(), key=lambda node: not node.serves()))
 
     @property
+    def serving_bootstrap(self):
+        """Returns a bootstrap list without the brokers that are stopped, paused or cut off."""
+        return ",".join(node.bootstrap for node in self.brokers() if node.serves())
+
+    @property
     def bootstrap_controllers(self):
         return ",".join(node.controller_address for node in self.controllers())
 
@@ -281,6 +312,12 @@ class Cluster:
         self.nodes[node_id] = Node(self, node_id, kind, roles)
         self.nodes[node_id].directory_id = None
         return self.nodes[node_id]
+
+    def add_listener(self, name):
+        """Gives each broker a further listener from its next start on, and returns {broker: port}."""
+        for node in self.brokers():
+            node.further_ports[name] = brokers.free_port()
+        return {node: node.further_ports[name] for node in self.brokers()}
 
     def _initial_voters(self):
         return [node for node in self.controllers() if node.directory_id]
@@ -296,15 +333,14 @@ class Cluster:
 
     def format_words(self, node):
         """Returns the options of the storage tool. Each program enables its own default features."""
-        features = ["--release-version", self.release] if self.release else []
         if self.voters == "static":
-            return features
+            return self.format_options
         if not node.is_controller() or not node.directory_id:
-            return ["--no-initial-controllers", *features]
+            return ["--no-initial-controllers", *self.format_options]
         voters = ",".join(
             f"{n.node_id}@{n.controller_address}:{n.directory_id}" for n in self._initial_voters()
         )
-        return ["--initial-controllers", voters, *features]
+        return ["--initial-controllers", voters, *self.format_options]
 
     def start(self, timeout_s=150):
         """Starts all nodes, and waits until every broker lists all the others."""
@@ -341,6 +377,17 @@ class Cluster:
                 timeout_s,
             )
 
+    def create_topic(self, name, *arguments, **options):
+        """Calls ClusterState.create_topic(), waits until all replicas are in sync, and returns self."""
+        self.state.create_topic(name, *arguments, **options)
+        self.await_whole(name)
+        return self
+
+    def samples(self, name, label=""):
+        """Returns the values of a metric whose labels contain `label`, from all serving Dohle brokers."""
+        programs = [node.program for node in self.brokers() if node.serves() and node.kind == DOHLE]
+        return [value for program in programs for value in program.samples(name, label)]
+
     def restart(self, node):
         node.stop()
         node.start()
@@ -369,5 +416,6 @@ class Cluster:
     def close(self):
         for node in self.nodes.values():
             node.close()
+        self.dohle.close()
         self.state.close()
         self.network.close()
