@@ -20,6 +20,7 @@ class Instances:
 
     def __init__(self, ground, command):
         self._directory, self._command = ground.directory, command
+        self._counted = {}  # The tests poll counts() for minutes, so it reads each line only once.
         self._children = [self._start(i) for i in range(2)]
 
     def __enter__(self):
@@ -34,7 +35,11 @@ class Instances:
 
     def counts(self, prefix):
         """Returns how many lines with the prefix each instance has printed."""
-        return [sum(line.startswith(prefix) for line in list(child.lines)) for child in self._children]
+        for child in self._children:
+            seen, count = self._counted.get((child, prefix), (0, 0))
+            lines = child.lines[seen:]
+            self._counted[child, prefix] = seen + len(lines), count + sum(x.startswith(prefix) for x in lines)
+        return [self._counted[child, prefix][1] for child in self._children]
 
     def stop(self):
         """Ends both instances with SIGTERM."""

@@ -1,11 +1,10 @@
 """Provides the fixture of the cluster tests, with its nodes, load generators and final consistency checks."""
 
 from harness import broker as brokers
-from harness import history, log_files, packages
-from harness.cluster import APACHE, BOTH, Cluster
-from harness.process import run as run_process
+from harness import history, log_files
+from harness.cluster import APACHE, Cluster, combined
 from harness.scenario import check, eventually
-from interop import drivers, jvm, tools
+from interop import jvm, tools
 
 RF = 3
 
@@ -14,11 +13,11 @@ class _SmallApache(brokers.Apache):
     heap = "256m"  # A cluster has several of these JVMs.
 
 
-def stream_argv(client):
+def stream_argv(client, properties=None):
     """Returns the command of the load generator for "java" or "librdkafka"."""
-    return (
-        jvm.command("Stream", options=["-Xmx128m"]) if client == "java" else drivers.python_command("stream")
-    )
+    if client == "java":
+        return history.configured(jvm.command("Stream", options=["-Xmx128m"]), properties)
+    return history.librdkafka(properties)
 
 
 class Ground:
@@ -30,7 +29,7 @@ class Ground:
     _made = 0
 
     def __init__(self, testbed, name, nodes=None, voters=None, network=None, **overrides):
-        nodes = nodes or {i + 1: (kind, BOTH) for i, kind in enumerate(testbed.nodes)}
+        nodes = nodes or combined(testbed.nodes, len(testbed.nodes))
         self.testbed = testbed
         Ground._made += 1
         self.directory = testbed.directory / f"{name}-{Ground._made}"
@@ -79,27 +78,19 @@ class Ground:
     def topic(self, hint, partitions=3, replication_factor=RF, **configs):
         self._count += 1
         topic = f"{hint}.{self._count}"
-        self.state.create_topic(
-            topic,
-            partitions,
-            replication_factor,
-            configs={"min.insync.replicas": min(2, replication_factor), **configs},
-        )
-        self.cluster.await_whole(topic)
+        configs = {"min.insync.replicas": min(2, replication_factor), **configs}
+        self.cluster.create_topic(topic, partitions, replication_factor, configs=configs)
         return topic
 
     def _security(self, client):
-        """Returns the words that pass the TLS properties to a stream client."""
-        if not self.identity:
-            return []
-        properties = self.identity.java() if client == "java" else self.identity.librdkafka()
-        return ["env", "CLIENT_PROPERTIES=" + " ".join(f"{key}={value}" for key, value in properties.items())]
+        """Returns the TLS properties for "java" or "librdkafka", if the cluster uses TLS."""
+        return self.identity and (self.identity.java() if client == "java" else self.identity.librdkafka())
 
     def stream(self, client, topic, partitions=3, **options):
         self._count += 1
         name = f"{client}.{self._count}"
         stream = history.Stream(
-            [*self._security(client), *stream_argv(client)],
+            stream_argv(client, self._security(client)),
             self.cluster.bootstrap,
             topic,
             partitions,
@@ -121,62 +112,22 @@ class Ground:
             stream.await_progress(what, timeout_s)
 
     def read_all(self, topic, partitions=3):
-        """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
-        kcat = packages.command("kcat", "kcat")
-        security = (
-            [word for item in self.identity.librdkafka().items() for word in ("-X", "=".join(item))]
-            if self.identity
-            else []
-        )
-        logs = {}
-        for p in range(partitions):
-            out = run_process(
-                [
-                    kcat,
-                    *security,
-                    "-b",
-                    self.cluster.bootstrap,
-                    "-C",
-                    "-t",
-                    topic,
-                    "-p",
-                    p,
-                    "-o",
-                    "beginning",
-                    "-e",
-                    "-q",
-                    "-X",
-                    "check.crcs=true",
-                    "-f",
-                    "%o %s\n",
-                ]
-            )[1]
-            logs[p] = [
-                (int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())
-            ]
-        return logs
+        return history.read_logs(self.cluster.bootstrap, topic, partitions, self._security("librdkafka"))
 
     def settle(self, topic, partitions=3):
         """Stops the streams, checks their histories against the logs, and compares the replicas.
 
         Returns the records whose sending failed.
         """
+
+        def read():
+            self.cluster.await_whole(topic)
+            return self.read_all(topic, partitions)
+
         self.cluster.check_alive()
-        for stream in self.streams:
-            stream.drain()
-        self.cluster.await_whole(topic)
-        logs = self.read_all(topic, partitions)
-        places = {(p, o) for p, found in logs.items() for o, _ in found}
-        for stream in self.streams:
-            if stream.group:
-                eventually(
-                    lambda s=stream: places <= s.positions_read(), f"{stream.name} reads to the end", 60, 0.5
-                )
-            stream.end()
+        refused = history.finish(self.streams, read, repeating=self._repeating)
         streams, self.streams = self.streams, []
-        history.check_history(streams, logs, self._repeating(streams))
         size = sum(self.check_replicas(topic, p) for p in range(partitions))
-        refused = [line for stream in streams for line in stream.refused()]
         print(
             f"{sum(len(s.acks()) for s in streams)} acknowledged, {len(refused)} refused, {size} bytes the "
             "same on all replicas",
@@ -184,7 +135,7 @@ class Ground:
         )
         return refused
 
-    def _repeating(self, streams):
+    def _repeating(self):
         """Returns the names of the idempotent streams that may have written duplicates.
 
         An Apache Kafka leader rejects a batch as out of order if it follows a rejected one. librdkafka then
@@ -195,7 +146,7 @@ class Ground:
             b"OutOfOrderSequenceException" in log.read_bytes() for log in self.directory.glob("*/apache.log")
         ):
             return set()
-        return {stream.name for stream in streams if stream.name.startswith("librdkafka")}
+        return {stream.name for stream in self.streams if stream.name.startswith("librdkafka")}
 
     def check_replicas(self, topic, partition):
         """Checks that all replicas are identical below the high watermark, and returns the bytes compared."""

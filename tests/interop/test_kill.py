@@ -7,18 +7,22 @@ backwards.
 import random
 import time
 
-from harness import packages
-from harness.process import Child
+from harness import history
 from harness.process import run as run_process
-from harness.scenario import check, equal, eventually
-from interop import drivers, jvm
+from harness.scenario import check, eventually
+from interop import drivers
+from interop.ground import stream_argv
 
 PARTITIONS = 3
 KILLS = 5
 
-
-def _parsed(lines, word):
-    return [line.split()[1:] for line in lines if line.startswith(word + " ")]
+# Small batches keep several requests in flight, and the clients return as soon as the broker does.
+CLIENT_PROPERTIES = {
+    "batch.size": 2000,
+    "linger.ms": 2,
+    "reconnect.backoff.max.ms": 100,
+    "retry.backoff.ms": 50,
+}
 
 
 def _committed(environment, topic, group):
@@ -28,109 +32,43 @@ def _committed(environment, topic, group):
     return {int(p): int(o) for p, o in (line.split() for line in out.splitlines())}
 
 
-def _promised(lines):
-    """Returns {partition: offset} for the last commits that the broker has acknowledged to the client."""
-    return {int(p): int(o) for p, o in _parsed(lines, "committed")}
-
-
-def _read_all(broker, topic):
-    """Reads the whole topic with kcat, and returns {partition: [(offset, number)]}."""
-    kcat = packages.command("kcat", "kcat")
-    records = {}
-    for p in range(PARTITIONS):
-        out = run_process(
-            [
-                kcat,
-                "-b",
-                broker.bootstrap,
-                "-C",
-                "-t",
-                topic,
-                "-p",
-                p,
-                "-o",
-                "beginning",
-                "-e",
-                "-q",
-                "-X",
-                "check.crcs=true",
-                "-f",
-                "%o %s\n",
-            ]
-        )[1]
-        records[p] = [tuple(int(x) for x in line.split()) for line in out.splitlines()]
-    return records
-
-
 def test_kill_under_load_loses_no_acknowledged_record(testbed):
     chance = random.Random(testbed.seed)
-    broker = testbed.new_broker("killed")
-    broker.start()
+    broker = testbed.new_broker("killed").start()
+    topic, group = "numbers", "readers"
+
+    def read_after_restart():
+        broker.restart()
+        return history.read_logs(broker.bootstrap, topic, PARTITIONS)
+
     with drivers.Work(broker, drivers.LIBRDKAFKA) as work:
-        topic, group = "numbers", "readers"
         work.drive("create", topic, str(PARTITIONS))
-        load = Child(
-            [*jvm.command("Load"), broker.bootstrap, topic, str(PARTITIONS), group],
-            testbed.directory / "load.log",
+        argv, log_path = stream_argv("java", CLIENT_PROPERTIES), testbed.directory / "load.log"
+        load = history.Stream(
+            argv, broker.bootstrap, topic, PARTITIONS, "n", log_path, 3000, group, hasty=True
         )
         try:
-            floor = {}
-            for kill in range(KILLS):
-                acked = len(_parsed(load.lines, "acked"))
-                committed = len(_parsed(load.lines, "committed"))
-                load.wait_for(
-                    lambda lines: (
-                        len(_parsed(lines, "acked")) > acked + 300
-                        and len(_parsed(lines, "committed")) > committed + 3
-                    ),
-                    f"progress before kill {kill + 1}",
-                    60,
-                )
+            for kill in range(1, KILLS + 1):
+                goal = load.count("acked") + 300
+                load.child.wait_for(lambda _: load.count("acked") > goal, f"records before kill {kill}", 60)
+                load.await_progress(f"before kill {kill}")
                 time.sleep(chance.random() * 0.5)
-                broker.kill()
                 # Some lines that were printed before the kill may still be in the pipe. Their commits must
                 # also have survived.
-                broker.start()
-                floor = {p: max(o, floor.get(p, 0)) for p, o in _promised(list(load.lines)).items()}
+                broker.kill_and_restart()
+                promised = load.commits()
                 now = eventually(
                     lambda: _committed(work.environment, topic, group),
                     "the committed offsets can be read after the kill",
                     30,
                 )
-                for p, o in floor.items():
+                for p, o in promised.items():
                     check(
                         now.get(p, -1) >= o,
-                        f"after kill {kill + 1}, the committed offset of partition {p} fell from {o} to "
-                        f"{now.get(p)}",
+                        f"after kill {kill}, the offset of partition {p} fell from {o} to {now.get(p)}",
                     )
-            load.process.stdin.close()
-            load.wait_for(lambda lines: "ended" in lines, "the load's end", 90)
+            refused = history.finish([load], read_after_restart)
         finally:
             load.kill()
-        lines = load.lines
-        refused = {int(x[0]) for x in _parsed(lines, "refused")}
-        acked = [(int(p), int(o), int(n)) for p, o, n in _parsed(lines, "acked")]
-        check(len(acked) > KILLS * 300, f"only {len(acked)} records were acknowledged")
-        broker.restart()
-        records = _read_all(broker, topic)
-        broker.stop()
-    for p, found in records.items():
-        equal(list(range(len(found))), [o for o, _ in found], f"the offsets of partition {p}")
-        numbers = [n for _, n in found]
-        equal(
-            sorted(set(numbers)), numbers, f"the values of partition {p}, which must be unique and in order"
-        )
-        at = dict(found)
-        for q, offset, number in acked:
-            if q == p:
-                equal(
-                    number,
-                    at.get(offset),
-                    f"the record that was acknowledged at offset {offset} of partition {p}",
-                )
-    everything = {n for found in records.values() for _, n in found}
-    sent = {n for _, _, n in acked} | refused
-    check(
-        everything <= sent, f"the log contains records that were never sent: {sorted(everything - sent)[:10]}"
-    )
-    print(f"{len(acked)} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)
+    broker.stop()
+    print(f"{len(load.acks())} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)

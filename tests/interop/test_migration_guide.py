@@ -9,7 +9,7 @@ import re
 import textwrap
 
 from harness import history, packages
-from harness.cluster import APACHE, BOTH, DOHLE
+from harness.cluster import APACHE, DOHLE, combined
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, migration, tools, transactions
 from interop.admin_endpoint import Admin
@@ -120,7 +120,7 @@ def _stable_group(ground, group, size):
 
 def _consumer(ground, client, topic, name, group):
     return history.Stream(
-        ["env", "CLIENT_PROPERTIES=group.protocol=consumer", *stream_argv(client)],
+        stream_argv(client, {"group.protocol": "consumer"}),
         ground.cluster.bootstrap,
         topic,
         3,
@@ -152,7 +152,7 @@ def _feature_levels(ground):
 
 def test_guide_migrates_a_cluster_and_back(testbed):
     with (
-        Ground(testbed, "guide", {i: (APACHE, BOTH) for i in (1, 2, 3)}, **DEFAULTS) as ground,
+        Ground(testbed, "guide", combined(APACHE), **DEFAULTS) as ground,
         contextlib.ExitStack() as stack,
     ):
         live, shared, written = (ground.topic(name) for name in ("live", "shared", "written"))

@@ -2,8 +2,7 @@
 
 import contextlib
 
-from harness import packages
-from harness.history import Stream
+from harness.history import Stream, librdkafka
 from harness.scenario import check
 
 PARTITIONS = 4
@@ -12,10 +11,8 @@ SUPPRESSIONS = "race:^~Status$\n"
 
 
 def load_and_restart(cluster, log_path):
-    clients = packages.ROOT / "tests/interop/clients/python"
-    argv = [packages.python_venv(clients / "requirements.txt"), clients / "stream.py"]
-    cluster.start().state.create_topic("events", PARTITIONS, 3, configs={"remote.storage.enable": "true"})
-    cluster.await_whole("events")
+    argv = librdkafka()
+    cluster.start().create_topic("events", PARTITIONS, 3, configs={"remote.storage.enable": "true"})
     with contextlib.ExitStack() as stack:
         streams = []
         for name in ("a", "b"):

@@ -1,4 +1,4 @@
-"""Compares the histories that stream clients print with the final contents of the logs.
+"""Runs the counted load of the scenarios, and compares its history with the final contents of the logs.
 
 The checks detect lost records, duplicated or reordered records, records that were never sent, reads that
 contradict the log, records that a consumer skipped, and committed offsets that moved backwards. "Streams" in
@@ -7,10 +7,23 @@ tests/interop/clients/README.md describes the output of a stream client.
 
 import collections
 
-from .process import Child, Failure
-from .scenario import check, equal
+from . import packages
+from .process import Child, Failure, run
+from .scenario import check, equal, eventually
 
 Ack = collections.namedtuple("Ack", "partition offset value sent_us acked_us")
+
+
+def librdkafka(properties=None):
+    """Returns the command of the stream client that uses librdkafka, with further client properties."""
+    clients = packages.ROOT / "tests/interop/clients/python"
+    return configured([packages.python_venv(clients / "requirements.txt"), clients / "stream.py"], properties)
+
+
+def configured(argv, properties):
+    """Returns the command `argv` of any stream client with further client properties."""
+    text = " ".join(f"{key}={value}" for key, value in (properties or {}).items())
+    return ["env", f"CLIENT_PROPERTIES={text}", *argv] if text else argv
 
 
 class Stream:
@@ -118,6 +131,10 @@ class Stream:
         """Returns the number of records sent, whose values count up from NAME-0. Call drain() first."""
         return int(self._of("drained")[0][0])
 
+    def commits(self):
+        """Returns the offset of the latest successful commit of each partition."""
+        return {int(p): int(o) for p, o in self._of("committed")}
+
     def positions_read(self):
         return {(int(p), int(o)) for p, o, _ in self._of("read")}
 
@@ -130,6 +147,36 @@ def longest_gap_ms(acks, from_us=0):
     times = sorted(ack.acked_us for ack in acks)
     gaps = [after - before for before, after in zip(times, times[1:]) if after >= from_us]
     return max(gaps, default=0) / 1000
+
+
+def read_logs(bootstrap, topic, partitions, properties=None, timeout_s=120):
+    """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
+    settings = [f"-X{key}={value}" for key, value in {"check.crcs": "true", **(properties or {})}.items()]
+    words = ["-b", bootstrap, "-m", 20, *settings, "-C", "-t", topic, "-e", "-q", "-f", "%p %o %s\n"]
+    logs = {partition: [] for partition in range(partitions)}
+    for line in run([packages.command("kcat", "kcat"), *words], timeout_s)[1].splitlines():
+        partition, offset, value = line.split(" ")
+        logs[int(partition)].append((int(offset), value))
+    return logs
+
+
+def finish(streams, read, timeout_s=60, repeating=tuple):
+    """Ends the streams of one topic, checks their histories, and returns the records whose sending failed.
+
+    read() returns the logs once the producers have stopped. repeating() returns the argument of
+    check_history(). Each group has `timeout_s` to read to the end, and each producer twice that to drain.
+    """
+    for stream in streams:
+        stream.drain(2 * timeout_s)
+    logs = read()
+    places = set(_values_by_position(logs))
+    for stream in streams:
+        if stream.group:
+            what = f"{stream.name} reads to the end"
+            eventually(lambda: places <= stream.positions_read(), what, timeout_s, 0.2)
+        stream.end()
+    check_history(streams, logs, repeating())
+    return [line for stream in streams for line in stream.refused()]
 
 
 def check_history(streams, logs, repeating=()):

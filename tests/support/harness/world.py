@@ -330,17 +330,10 @@ class World(abc.ABC):
         """Stops the streams of a topic. No record may have been refused, lost, duplicated or reordered."""
         for stream in streams:
             stream.await_progress("at the end", self.long_s)
-            stream.drain(self.long_s)
-        logs = self.await_logs(streams, *kcat_words)
-        places = {(partition, offset) for partition, found in logs.items() for offset, _ in found}
+        refused = history.finish(streams, lambda: self.await_logs(streams, *kcat_words), self.long_s)
+        equal([], refused, "records that were refused")
         for stream in streams:
-            if stream.group:
-                what = f"the group {stream.group} reads to the end"
-                eventually(lambda s=stream: places <= s.positions_read(), what, self.long_s, 0.5)
-            stream.end()
-            equal([], stream.refused(), "records that were refused")
             gap_ms = history.longest_gap_ms(stream.acks())
             print(
                 f"{stream.name}: {len(stream.acks())} acknowledged, longest gap {gap_ms:.0f} ms", flush=True
             )
-        history.check_history(streams, logs)
