@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and tests/run_suites decides which suites run at the same time.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
+.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots search
 
@@ -110,14 +110,14 @@ test: unit  ## Runs the unit tests, the simulations and the main scenarios with 
 
 # The scenarios mostly wait, so two suites run at a time. The long ones start early, but e2e and interop, which
 # compute the most, should not overlap. The simulations do not depend on the time, and use the processor when it is idle.
-SUITES ?= unit-all e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
+SUITES ?= unit-all chaos-alone e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
 test-all: export COMBINATIONS = 2000
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
-	@tests/run_suites --build test-programs --alone unit-all --lanes 2 --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
+	@tests/run_suites --build test-programs --alone 'unit-all chaos-alone' --lanes 2 --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
 
 # Installs and builds everything that the SUITES need. They then run with PREBUILT=1, and build nothing themselves.
 IF_SUITE = $(if $(filter $(1),$(SUITES)),$(2))
-test-programs: deps-test-all $(call IF_SUITE,chaos,deps-chaos) $(call IF_SUITE,containers,deps-image deps-podman) $(call IF_SUITE,e2e,deps-e2e) test-tools
+test-programs: deps-test-all $(call IF_SUITE,chaos%,deps-chaos) $(call IF_SUITE,containers,deps-image deps-podman) $(call IF_SUITE,e2e,deps-e2e) test-tools
 	@cd tests/support && python3 -B -m harness.java
 	@$(call IF_SUITE,e2e,$(MAKE) -s image PRESET=release)
 
@@ -169,7 +169,10 @@ interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
 	@$(SCENARIOS) tests/interop -- --times -n $$(($(JOBS) + 1)) $(ARGS)
 
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
-	@$(SCENARIOS) tests/chaos -- --times -n 2 $(ARGS)
+	@$(SCENARIOS) tests/chaos -- --times -m 'not alone' -n 2 $(ARGS)
+
+chaos-alone:  ## Runs the chaos tests that overload the machine or measure latency; needs root
+	@$(SCENARIOS) tests/chaos -- --times -m alone $(ARGS)
 
 soak:  ## Runs mixed load with faults for an hour and checks that memory use is flat (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)

@@ -138,6 +138,7 @@ def test_hostile_client_with_faults(testbed):
         ground.settle(topic)
 
 
+@pytest.mark.alone
 def test_hostile_client_and_latency(testbed):
     """A hostile client at most doubles the 99th percentile of the other clients' produce latency.
 

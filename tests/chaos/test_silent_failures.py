@@ -64,6 +64,7 @@ def _count_elections(nodes):
     )
 
 
+@pytest.mark.alone
 def test_no_false_failover(testbed):
     """Overloaded cores, slow disks and short pauses cause no leader change for --chaos-seconds."""
     ground = Ground(testbed, "slow", THREE, **{"dohle.event.loops": None})
