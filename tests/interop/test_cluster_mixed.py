@@ -12,6 +12,8 @@ from harness.cluster import BOTH, BROKER, CONTROLLER, combined
 from harness.scenario import check, equal, eventually
 from interop.ground import Ground
 
+pytestmark = pytest.mark.slow
+
 THEIRS = "apache"
 
 

@@ -27,6 +27,8 @@ from interop.applications import (
 from interop.ground import Ground
 from interop.test_consumer_protocol import DEFAULTS
 
+pytestmark = pytest.mark.slow
+
 
 def _kill_in_turn(ground, instances, await_output, choose_instance):
     """Kills brokers and instances in turn, each time while the application is producing output."""

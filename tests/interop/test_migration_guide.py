@@ -8,6 +8,8 @@ import json
 import re
 import textwrap
 
+import pytest
+
 from harness import history, packages
 from harness.cluster import APACHE, DOHLE, combined
 from harness.scenario import check, contains, equal, eventually
@@ -16,6 +18,8 @@ from interop.admin_endpoint import Admin
 from interop.applications import WordCountAndJoin
 from interop.ground import Ground, stream_argv
 from interop.queues import Queue
+
+pytestmark = pytest.mark.slow
 
 GUIDE = (packages.ROOT / "docs/how-to/migrate-from-kafka.md").read_text()
 PROPERTIES = "/etc/kafka/server.properties"

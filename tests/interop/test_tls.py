@@ -19,6 +19,8 @@ from interop import tools
 from interop.admin_endpoint import Admin
 from interop.ground import Ground
 
+pytestmark = pytest.mark.slow
+
 RELOAD_S = 10  # New connections must use a replaced file within this time.
 
 
