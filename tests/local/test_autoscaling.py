@@ -1,4 +1,4 @@
-"""Tests that Topics scale with the load of real clients.
+"""Tests that Topics and Clusters scale with the load of real clients.
 
 No record may be lost, and the status must explain a refusal to scale.
 """
@@ -12,6 +12,7 @@ from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
 from harness.world import CLIENTS, topic
 from local.clients import start_load
+from local.operations import await_scaled
 from local.world import LONG
 
 SIZE = 1000  # The size of a record in bytes, including its number.
@@ -163,3 +164,29 @@ class TestLag:
             load.end()
             readers.process.stdin.close()
             readers.finish()
+
+
+class TestBrokers:
+    def test_autoscaling_brokers_follow_the_load(self, world):
+        """A Cluster gains a fourth broker under load and loses it afterwards, and clients see no error."""
+        autoscaling = {
+            "minBrokers": 3,
+            "maxBrokers": 4,
+            "targetBytesPerSecondPerBroker": "100k",
+            "scaleOutStabilizationSeconds": 10,
+            "scaleInStabilizationSeconds": 15,
+            "cooldownSeconds": 10,
+        }
+        topics = topic("loaded", partitions=6), topic("kept", partitions=6, replicas=2)
+        world.up(*topics, brokers=3, autoscaling=autoscaling)
+        stream = world.start_stream("steady", "kept", 6)
+        load = _load(world, "loaded", 10 * CALM)
+        try:
+            contains(world.event("main", "ScaledOut", LONG), "Scaled from 3 to 4 brokers", "the event")
+            await_scaled(world, [0, 1, 2, 3])
+        finally:
+            sent = load.end()
+        contains(world.event("main", "ScaledIn", LONG), "Scaled from 4 to 3 brokers", "the event")
+        await_scaled(world, [0, 1, 2])
+        equal(sent, len(world.consume("loaded")), "the number of records")
+        world.finish_streams(stream)
