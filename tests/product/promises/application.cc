@@ -74,7 +74,10 @@ bool Application::HasStarted() const {
 bool Application::WorksSince(int64_t ms) const {
   const auto current =
       std::ranges::count_if(newest_received_ms_, [ms](const auto& entry) { return entry.second >= ms; });
+  const int64_t fault_ms = history_.disturbances.empty() ? 0 : history_.disturbances.back().from_ms;
   return partitions_ > 0 && (options_.group == GroupKind::kNone || current == partitions_) &&
+         std::ranges::all_of(consumers_,
+                             [&](const Consumer& consumer) { return consumer.heard_ms >= fault_ms; }) &&
          std::ranges::none_of(open_waits_, [ms](const Wait* wait) { return wait->from_ms < ms; });
 }
 
@@ -265,7 +268,15 @@ env::Task<void> Application::Transact() {
 
 env::Task<void> Application::KeepMembership(Consumer* consumer) {
   while (consuming_) {
+    const int64_t began_ms = metadata_.wall_ms();
+    const sim::groups::Member::Attempt attempt = consumer->member.BeginAttempt();
     co_await consumer->membership->Step();
+    // A step takes time only if it sends a request.
+    if (consumer->member.now() > attempt.sent_at &&
+        consumer->member.BeginAttempt().lookups == attempt.lookups) {
+      Collect();
+      consumer->heard_ms = began_ms;
+    }
     co_await env::Sleep(absl::Milliseconds(250));
   }
 }

@@ -50,8 +50,8 @@ class Application {
   ApplicationOptions& options() { return options_; }
   // Returns whether the group has a durable position in every partition.
   bool HasStarted() const;
-  // Returns whether all operations from before `ms` have ended, and the group has received a later record from every
-  // partition.
+  // Returns whether all operations from before `ms` have ended, the group has received a later record from every
+  // partition, and every member has reached its coordinator since the last fault.
   bool WorksSince(int64_t ms) const;
 
  private:
@@ -59,6 +59,7 @@ class Application {
     sim::groups::Member member;
     sim::Client fetcher;
     std::unique_ptr<sim::groups::Membership> membership;
+    int64_t heard_ms = 0;  // When the member sent its last request to which the coordinator has responded.
   };
 
   env::Task<void> WatchTopic();
