@@ -96,6 +96,9 @@ class TransactionCoordinator {
   void OnElected(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnDeleted(PartitionIndex partition);
+  // Reports that the partition may have lost committed records, whichever broker leads it. Until the process ends, a
+  // producer that starts afresh with an id from that log gets a new producer id. Call it before OnElected().
+  void OnLogInDoubt(PartitionIndex partition);
 
   // Returns the partition of __transaction_state that stores the id. Its leader is the id's coordinator.
   PartitionIndex PartitionFor(std::string_view transactional_id) const;

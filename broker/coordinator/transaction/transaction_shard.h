@@ -40,6 +40,8 @@ class TransactionHost {
   virtual int16_t TransactionVersion() const = 0;
   // Returns the size of the largest batch that the shard's partition accepts, or 0 if it is unknown.
   virtual size_t MaxBatchBytes(PartitionIndex shard) const = 0;
+  // Returns whether the shard's partition may have lost committed records.
+  virtual bool IsLogInDoubt(PartitionIndex shard) const = 0;
   // Writes the markers in the background, and then calls OnMarkersWritten().
   virtual void SendMarkers(MarkerJob job) = 0;
   // Obtains a producer id in the background, and passes it to AbortIfTimedOut(). A transaction that times out in

@@ -66,6 +66,7 @@ Transition ReplaceProducerId(TransactionState next, const TransitionContext& con
   if (context.unused_producer_id == kNoProducerId) return AskForProducerId();
   next.producer_id = context.unused_producer_id;
   next.epoch = 0;
+  next.loaded = false;
   return MoveTo(std::move(next));
 }
 
@@ -101,7 +102,9 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
   // The response to this retry can be lost too.
   if (replaced) next.previous_producer_id = producer.id;
   const int epoch = state->epoch + (retry ? 0 : 1);
-  if (epoch > kLastProducerEpoch) return ReplaceProducerId(std::move(next), context);
+  // A new instance cannot reveal the epochs of its predecessor. See GiveUpEpochs().
+  const bool may_be_used = !continues && state->loaded && context.log_in_doubt;
+  if (epoch > kLastProducerEpoch || may_be_used) return ReplaceProducerId(std::move(next), context);
   next.epoch = static_cast<int16_t>(epoch);
   return MoveTo(std::move(next));
 }

@@ -9,7 +9,8 @@
 // - At the end of the epochs, InitProducerId treats retries and old epochs as it does at any other epoch,
 //   instead of returning UNKNOWN_SERVER_ERROR.
 // - A producer can neither obtain nor use the epoch 32767, whatever state was loaded from the log.
-// - A producer id is retired if a request shows that the log has lost some of its epochs.
+// - A producer id is retired if a request shows that the log has lost some of its epochs. If the log only
+//   may have lost some, a producer that starts afresh gets a new id.
 #pragma once
 
 #include <cstdint>
@@ -68,6 +69,7 @@ struct TransitionContext {
   int16_t transaction_version = 0;  // The finalized level of the feature.
   ProducerId unused_producer_id = kNoProducerId;
   TransactionRules rules;
+  bool log_in_doubt = false;  // True if the log may have lost its end. Only InitProducerId needs it.
 };
 
 // Decides `request`. `state` is null if the id is unknown. The error CONCURRENT_TRANSACTIONS without a next

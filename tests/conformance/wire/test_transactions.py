@@ -557,3 +557,26 @@ def test_matches_apache_kafka_on_id_expiry(protocol, broker_kind, tmp_path, veri
         finished.end(False)
         finished.init(with_ids=True)
         verify(transcript.lines)
+
+
+def test_only_an_unclean_restart_of_all_replicas_changes_the_producer_id(protocol, broker_kind, tmp_path):
+    if broker_kind == "apache":
+        pytest.skip("Apache Kafka always keeps the producer id.")
+    single = KINDS[broker_kind](tmp_path, CONFIG).start()
+
+    def init():
+        with contextlib.closing(Transcript(protocol, single)) as transcript:
+            transcript.await_transaction_coordinator()
+            producer = TransactionalProducer(transcript, "restarted", "unused").start()
+            return producer.producer_id, producer.epoch
+
+    try:
+        first_id, _ = init()
+        single.restart()
+        assert init() == (first_id, 1)
+        single.kill_and_restart()
+        new_id, epoch = init()
+        assert new_id != first_id and epoch == 0
+        assert init() == (new_id, 1)
+    finally:
+        single.kill()

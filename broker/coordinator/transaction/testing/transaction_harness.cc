@@ -153,6 +153,8 @@ bool TransactionHarness::RunControl(const std::string& name, const Arguments& ar
     now_.wall_ms += arguments.Number("ms");
   } else if (name == "feature") {
     transaction_version_ = static_cast<int16_t>(arguments.Number("level"));
+  } else if (name == "doubt") {
+    log_in_doubt_ = true;
   } else if (name == "max-batch") {
     max_batch_bytes_ = static_cast<size_t>(arguments.Number("bytes"));
   } else if (name == "show") {

@@ -16,6 +16,7 @@
 //   advance ms=N                Lets time pass.
 //   set-clock ms=N              Adds N to the wall clock only.
 //   feature level=N             Sets transaction.version, which starts at 2.
+//   doubt                       Reports that the log may have lost records.
 //   max-batch bytes=N           Sets the size limit of the log.
 //   show                        Prints the committed state of all ids.
 //
@@ -50,6 +51,7 @@ class TransactionHarness : private TransactionHost {
 
   int16_t TransactionVersion() const override { return transaction_version_; }
   size_t MaxBatchBytes(PartitionIndex) const override { return max_batch_bytes_; }
+  bool IsLogInDoubt(PartitionIndex) const override { return log_in_doubt_; }
   void SendMarkers(MarkerJob job) override;
   void AbortWithProducerId(PartitionIndex, std::string transactional_id) override {
     aborts_.push_back(transactional_id);
@@ -82,6 +84,7 @@ class TransactionHarness : private TransactionHost {
   std::vector<Write> writes_;
   std::vector<MarkerJob> jobs_;
   std::vector<std::string> aborts_;
+  bool log_in_doubt_ = false;
   bool hold_writes_ = false;
   bool hold_markers_ = false;
   std::string output_;
