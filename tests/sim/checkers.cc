@@ -79,6 +79,7 @@ void CheckRecords(const History& history, Violations* violations) {
     std::unordered_map<std::string_view, int64_t> first_seen;
     std::map<std::pair<int, int>, int64_t> last_number;
     for (const ReadRecord& record : log.records) {
+      if (record.value == kEmptyOffset) continue;
       const auto origin = sent == origins.end() ? Origins::const_iterator() : sent->second.find(record.value);
       if (sent == origins.end() || origin == sent->second.end()) {
         violations->push_back(

@@ -9,6 +9,9 @@
 
 namespace dohle::sim {
 
+// The value that stands in a FinalLog for an offset of an empty batch, with which a broker replaces a corrupt one.
+inline constexpr char kEmptyOffset[] = "an empty batch";
+
 // Runs all checks, and returns their violations together with those that the workload has recorded. At most
 // 20 are returned. The result is empty if the run was correct.
 std::vector<std::string> Check(const History& history);

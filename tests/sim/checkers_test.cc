@@ -57,6 +57,13 @@ TEST_F(CheckersTest, DetectsLostRecords) {
   EXPECT_TRUE(Violations().empty());
 }
 
+TEST_F(CheckersTest, AnEmptyBatchMustNotReplaceAnAcknowledgedRecord) {
+  Append(kEmptyOffset);
+  EXPECT_TRUE(Violations().empty());
+  log_.records[2].value = kEmptyOffset;
+  EXPECT_EQ(Violations().size(), 1U);
+}
+
 TEST_F(CheckersTest, DetectsDuplicateRecord) {
   Append(Value(5));
   EXPECT_EQ(Violations().size(), 1U);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/kafka/messages/fetch_request.h"
@@ -179,16 +180,18 @@ env::Task<bool> Consumer::Read(TopicPartition partition) {
   }
   if (fetched->error != 0) co_return kafka::ErrorFromCode(fetched->error) == ErrorCode::kOffsetOutOfRange;
   if (history_.DiskMayBeCorrupting(client_.now())) co_return true;  // The same offset is read again later.
+  // A broker replaces a corrupt batch without a second copy with an empty one, which consumers skip.
+  const bool may_be_empty = !fetched->gap && history_.DiskMayBeCorrupting(MonotonicTime());
   int64_t next = position;
   for (const ReadRecord& record : fetched->records) {
-    if (record.offset != next) {
+    if (record.offset < next || (record.offset > next && !may_be_empty)) {
       history_.Violation(
           fmt::format("{}: read offset {}, but expected {}", ToString(partition), record.offset, next));
     }
     next = record.offset + 1;
     history_.Read(partition, record.offset, record.value, record.at);
   }
-  positions_[partition] = next;
+  positions_[partition] = may_be_empty ? std::max(next, fetched->next_offset) : next;
   co_return true;
 }
 

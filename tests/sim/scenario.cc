@@ -242,12 +242,20 @@ env::Task<void> Run::ReadAll(TopicPartition partition) {
     if (fetched.ok() && fetched->error == 0) {
       log.log_start_offset = fetched->log_start_offset;
       log.high_watermark = fetched->high_watermark;
+      const int64_t requested = next;
+      // Only a disk that has corrupted a batch explains an empty one.
+      const bool may_be_empty = !fetched->gap && history_.DiskMayBeCorrupting(MonotonicTime());
+      const auto skip_to = [&](int64_t end) {
+        while (may_be_empty && next < end) log.records.push_back({next++, kEmptyOffset, looker_->now()});
+      };
       for (ReadRecord& record : fetched->records) {
+        skip_to(record.offset);
         next = record.offset + 1;
         log.records.push_back(std::move(record));
       }
+      skip_to(fetched->next_offset);
       // A response can be empty while the broker downloads remote records.
-      if (next >= log.high_watermark || (fetched->records.empty() && cluster_.bucket() == nullptr)) break;
+      if (next >= log.high_watermark || (next == requested && cluster_.bucket() == nullptr)) break;
       step_ = fmt::format("reading {} at {}", ToString(partition), next);
       continue;
     }
