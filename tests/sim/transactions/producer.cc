@@ -271,7 +271,9 @@ env::Task<void> TransactionalProducer::SendLate(TopicPartition partition) {
   env::Spawn(client_.executor(),
              SendDelayed<kafka::ProduceResponse>(leader, NextBatch({WrittenRecord{partition}}),
                                                  VersionsOf(options_).produce));
-  co_await env::Sleep(context_.Below(absl::Milliseconds(20)));
+  // After the longer pause, the batch has usually been verified, but a retransmission can still delay the result.
+  const absl::Duration limit = absl::Milliseconds(context_.OneIn(3) ? 20 : 180);
+  co_await env::Sleep(context_.Below(limit));
 }
 
 env::Task<bool> TransactionalProducer::SendOffset(std::string member_id, GroupPosition position) {

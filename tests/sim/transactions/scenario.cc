@@ -33,7 +33,7 @@ struct Variant {
         feature_changes(random.Chance(0.25)),
         exhausted_epochs(random.Chance(0.25)),
         expiring_ids(random.Chance(0.3)),
-        lossy_network(random.Chance(0.3)),
+        lossy_network(random.Chance(0.6)),
         reassignments(random.Chance(0.4)) {}
 
   std::string Describe() const {
