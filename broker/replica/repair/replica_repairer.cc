@@ -121,7 +121,7 @@ struct ReplicaRepairer::Attempt {
   std::optional<PeerSurvey> survey;                // It is set if this broker may give up batches.
   Notifications notifications;
   bool in_sync_peer_has_copy = false;
-  bool peer_unreachable = false;
+  bool source_unreachable = false;  // True if a peer or the backup may have records, but did not respond.
   storage::CompactionState compaction = {};  // The state of this replica when the attempt began.
   Offset peers_removed_end{0};
   bool peer_is_compacted = false;
@@ -361,7 +361,7 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
   const bool lacks_space = absl::IsResourceExhausted(result) &&
                            (damage.kind == Damage::Kind::kMissing || attempt.survey.has_value());
-  if (lacks_space || (is_temporary && attempt.peer_unreachable)) failure = Failure::kBlocked;
+  if (lacks_space || (is_temporary && attempt.source_unreachable)) failure = Failure::kBlocked;
   if (attempt.leadership.replicas.size() <= 1 && (!attempt.may_give_up || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
@@ -401,6 +401,7 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     if (!lost.ok()) co_return lost.status();
     if (backup_ != nullptr) {
       const StatusOr<BackedUpBatches> known = co_await backup_(attempt.partition, damage.first_offset, *lost);
+      attempt.source_unreachable = attempt.source_unreachable || !known.ok();
       if (!known.ok()) co_return known.status();
     }
   }
@@ -459,7 +460,10 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
 env::Task<StatusOr<Offset>> ReplicaRepairer::FetchFromBackup(Attempt& attempt, Offset from, Offset end) {
   // The backup can have many batches in the gap before the original of a corrupt batch.
   for (Offset next = from; next < end;) {
-    DOHLE_CO_ASSIGN_OR_RETURN(const BackedUpBatches part, co_await backup_(attempt.partition, next, end));
+    const StatusOr<BackedUpBatches> read = co_await backup_(attempt.partition, next, end);
+    attempt.source_unreachable = attempt.source_unreachable || !read.ok();
+    if (!read.ok()) co_return read.status();
+    const BackedUpBatches& part = *read;
     if (part.batches.empty()) co_return next == from ? std::min(part.end, end) : end;
     const std::string_view consistent = next == from ? attempt.ConsistentBatches(part) : std::string_view();
     auto offer = [&] {
@@ -500,7 +504,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
                                                 : attempt.reader->Read(peer, key, offset, kNoLeaderEpoch);
     StatusOr<std::string> batches = co_await std::move(read);
     const bool unavailable = absl::IsUnavailable(batches.status());
-    attempt.peer_unreachable = attempt.peer_unreachable || unavailable;
+    attempt.source_unreachable = attempt.source_unreachable || unavailable;
     const bool absent = absl::IsNotFound(batches.status()) || absl::IsOutOfRange(batches.status());
     if (unavailable || (absent && !absence_is_final))
       failure = UnavailableError("{}", Message(batches.status()));

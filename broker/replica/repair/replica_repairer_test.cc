@@ -321,6 +321,16 @@ TEST_F(LostSegmentTest, IsNotSkippedButRestoredFromTheBackup) {
   EXPECT_FALSE(partition_->local_log().needs_rebuild());
 }
 
+TEST_F(LostSegmentTest, IsNotSkippedByAFollowerWhileTheBackupIsUnreachable) {
+  Lose(/*restart=*/true);
+  BackUp(lost_batches_);
+  backup_error_ = absl::UnavailableError("down");
+  RepairRepeatedly();
+  const ReadDecision decision =
+      partition_->local_log().damage().DecideRead(Offset(1), /*can_wait=*/true, /*from_follower=*/true);
+  EXPECT_EQ(decision.action, ReadDecision::Action::kRetry);
+}
+
 TEST_F(LostSegmentTest, IsNotRestoredIfALaterTombstoneWasRemoved) {
   config_.cleanup_compact = true;
   Lose(/*restart=*/true);
