@@ -23,5 +23,5 @@ dohle_library(kafka_loss_admin PROFILE compact
   DEPS kafka_client kafka_loss)
 
 dohle_test(kafka_client_test
-  SRCS admin_test.cc cluster_client_test.cc connection_test.cc node_client_test.cc
+  SRCS admin_test.cc cluster_client_test.cc connection_test.cc node_client_test.cc transaction_admin_test.cc
   DEPS kafka_client env_sim)

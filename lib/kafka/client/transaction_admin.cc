@@ -10,6 +10,7 @@
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "lib/kafka/group_partition.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/describe_producers_request.h"
 #include "lib/kafka/messages/describe_producers_response.h"
@@ -41,6 +42,26 @@ env::Task<StatusOr<TopicDescription>> DescribeTransactionLog(ClusterClient& clie
   co_return std::move(topics.front());
 }
 
+// Fails unless each of the `leaders` of __transaction_state serves its partition. ListTransactions silently omits a
+// partition that the broker has not begun to load or has just given up, whereas a request about one id fails.
+env::Task<Status> CheckCoordinatorsServe(ClusterClient& client, std::vector<NodeId> leaders) {
+  if (leaders.empty()) co_return OkStatus();
+  // Transactional ids map to partitions as group ids do.
+  const std::vector<std::string> ids =
+      GroupIdsForAllPartitions("?probe-", static_cast<int32_t>(leaders.size()));
+  std::map<NodeId, std::vector<std::string>> by_leader;
+  for (size_t i = 0; i < ids.size(); ++i) by_leader[leaders[i]].push_back(ids[i]);
+  for (const auto& entry : by_leader) {
+    const auto described = co_await DescribeTransactions(client, entry.first, entry.second);
+    // The list of such a user is incomplete anyway, and CheckTransactionsAreVisible() draws no conclusion from it.
+    if (absl::IsPermissionDenied(described.status())) break;
+    if (!described.ok())
+      co_return UnavailableError("Broker {} may not list all of its transactions. {}", entry.first.value(),
+                                 Message(described.status()));
+  }
+  co_return OkStatus();
+}
+
 // Returns the leader of each partition of __transaction_state, or all brokers if the topic is not visible.
 env::Task<StatusOr<std::vector<NodeId>>> TransactionCoordinators(ClusterClient& client) {
   const StatusOr<TopicDescription> topic = co_await DescribeTransactionLog(client);
@@ -59,6 +80,7 @@ env::Task<StatusOr<std::vector<NodeId>>> TransactionCoordinators(ClusterClient& 
           kTransactionStateTopic, partition.index);
     nodes.push_back(partition.leader);
   }
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckCoordinatorsServe(client, nodes));
   co_return nodes;
 }
 
