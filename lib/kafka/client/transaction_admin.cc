@@ -124,6 +124,20 @@ env::Task<Status> CheckTransactionsAreVisible(ClusterClient& client, bool read_a
   co_return absl::IsNotFound(topic.status()) ? OkStatus() : topic.status();
 }
 
+// Fails unless the brokers still lead `partitions`. A former leader describes its producers too, but it may lack the
+// marker that has ended a transaction. Only a leader returns offsets.
+env::Task<Status> CheckStillLeading(ClusterClient& client, std::vector<PartitionWithLeader> partitions) {
+  LogAdmin admin(client);
+  const std::vector<StatusOr<int64_t>> offsets = co_await admin.EarliestOffsets(partitions);
+  for (size_t i = 0; i < offsets.size(); ++i) {
+    if (offsets[i].ok()) continue;
+    co_return UnavailableError("Cannot confirm that broker {} still leads {}-{} ({}). Try again.",
+                               partitions[i].leader.value(), partitions[i].topic, partitions[i].partition,
+                               Message(offsets[i].status()));
+  }
+  co_return OkStatus();
+}
+
 }  // namespace
 
 env::Task<StatusOr<std::vector<PartitionProducer>>> DescribeProducers(
@@ -238,7 +252,7 @@ env::Task<StatusOr<std::vector<OpenTransaction>>> FindOpenTransactions(
   const std::vector<int64_t> producer_ids(ids.begin(), ids.end());
   DOHLE_CO_ASSIGN_OR_RETURN(const auto transactions, co_await ListTransactions(client, producer_ids));
   DOHLE_CO_ASSIGN_OR_RETURN(const auto after, co_await DescribeProducers(client, partitions));
-  bool any_hanging = false;
+  std::vector<PartitionWithLeader> suspected;
   for (const PartitionProducer& producer : after) {
     const auto earlier = start_offsets.find({producer.partition, producer.id});
     if (earlier == start_offsets.end() || earlier->second != producer.start_offset) continue;
@@ -248,11 +262,16 @@ env::Task<StatusOr<std::vector<OpenTransaction>>> FindOpenTransactions(
       if (transaction.producer_id == producer.id && transaction.partitions.contains(producer.partition))
         open.back().owner = transaction;
     }
-    any_hanging = any_hanging || !open.back().owner;
+    const TopicPartition& partition = producer.partition;
+    // A request must not name a partition twice.
+    const bool repeated = !suspected.empty() && suspected.back().topic == partition.topic &&
+                          suspected.back().partition == partition.partition.value();
+    if (!open.back().owner && !repeated)
+      suspected.push_back({partition.topic, partition.partition.value(), producer.broker});
   }
-  if (any_hanging) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await CheckTransactionsAreVisible(client, read_acls));
-  }
+  if (suspected.empty()) co_return open;
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckTransactionsAreVisible(client, read_acls));
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckStillLeading(client, std::move(suspected)));
   co_return open;
 }
 

@@ -85,5 +85,10 @@ TEST_F(OpenTransactionsTest, ALeaderThatHasNotLoadedItsTransactionsProvesNothing
   }
 }
 
+TEST_F(OpenTransactionsTest, AFormerLeaderOfThePartitionProvesNothing) {
+  offsets_.topics[0].partitions[0].error_code = ToCode(ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(Outcome(), "unknown");
+}
+
 }  // namespace
 }  // namespace dohle::kafka::client
