@@ -90,13 +90,15 @@ class Examination {
   health::Observation OnlyTopic(std::string_view name) const {
     health::Observation part = observed_;
     std::erase_if(part.topics, [&](const health::Topic& topic) { return topic.name != name; });
+    std::erase_if(part.hanging_transactions,
+                  [&](const health::HangingTransaction& one) { return one.partition.topic != name; });
     return part;
   }
 
   // Returns the first problem that stops the consumers of a topic in `part`, or with `writes` also its producers.
   std::optional<Diagnosis> FindOutage(const health::Observation& part, bool writes) const {
     for (const health::Problem& problem : health::Assess(part, deployment_).problems) {
-      if (writes ? problem.stops_writes : problem.stops_reads)
+      if (problem.stops_reads || (writes && problem.stops_writes))
         return Diagnosis{"cluster", UnavailableError("{}", problem.text), problem.next_step};
     }
     for (const health::Topic& topic : part.topics) {
@@ -202,6 +204,7 @@ class Examination {
     Begin("group", name);
     // A group can neither rebalance nor commit unless its coordinator can write to this partition.
     health::Observation part = OnlyTopic(kafka::kConsumerOffsetsTopic);
+    part.hanging_transactions.clear();  // They may belong to other groups.
     for (health::Topic& topic : part.topics) {
       if (topic.partitions.empty()) continue;
       const int32_t own =
