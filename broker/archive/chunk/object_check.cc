@@ -49,6 +49,7 @@ struct ObjectCheck {
         DOHLE_CHECK(!part.empty());
         crc = Crc32cExtend(crc, part);
         position += part.size();
+        if (visit != nullptr && &range == &ranges.front()) co_await (*visit)(part);
       }
       if (crc == range.crc) continue;
       verdict.evidence = crc;
@@ -82,6 +83,7 @@ struct ObjectCheck {
   object_store::ObjectStore& store;
   const std::string key;
   ObjectVerdict verdict;
+  const ChunkVisitor* visit = nullptr;
 };
 
 }  // namespace
@@ -92,10 +94,11 @@ uint64_t NeededBytes(const StoredObject& object) {
   return bytes;
 }
 
-env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object,
-                                     bool full) {
+env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
+                                     const ChunkVisitor* visit) {
   DOHLE_CHECK(object.chunk.has_value() == object.ranges.empty());
-  ObjectCheck check{store, object.key(), {}};
+  DOHLE_CHECK(visit == nullptr || (full && object.chunk.has_value()));
+  ObjectCheck check{store, object.key(), {}, visit};
   check.verdict.status = co_await check.Run(object, full);
   co_return check.verdict;
 }

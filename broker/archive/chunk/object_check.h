@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <string_view>
 
 #include "broker/archive/catalog/catalog.h"
 #include "lib/object_store/object_store.h"
@@ -26,9 +28,14 @@ struct ObjectVerdict {
 // Returns the number of bytes that the catalog needs from `object`.
 uint64_t NeededBytes(const StoredObject& object);
 
+// Receives the batches of a chunk in consecutive pieces, which can end anywhere. Only the verdict confirms them.
+using ChunkVisitor = std::function<env::Task<void>(std::string_view piece)>;
+
 // Makes one attempt to check `object`. A full check compares all needed bytes with their checksums, and buffers a few
 // MiB. Otherwise it reads the last needed byte, which proves the existence, the size and the encryption key.
-env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full);
+// `visit` may be null, and otherwise requires a full check of a chunk.
+env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
+                                     const ChunkVisitor* visit = nullptr);
 
 // Checks `object` fully, and calls it unusable only if three attempts have the same result.
 env::Task<ObjectVerdict> ConfirmObject(object_store::ObjectStore& store, const StoredObject& object);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/chunk/object_check.h"
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/partition_worker.h"
 #include "broker/storage/files/own_files.h"
 #include "lib/base/backoff.h"
@@ -86,11 +87,21 @@ env::Task<Status> CopyVerifier::VerifySegment(const UnverifiedCopy& copy,
       DOHLE_CO_RETURN_IF_ERROR(co_await Replace(copy, *archived, *chunk));
       continue;
     }
-    const StoredObject object{id, *chunk};
-    const ObjectVerdict verdict =
-        co_await context_.checks.Run(CheckObject(context_.store, object, /*full=*/true));
-    if (verdict.unusable()) context_.catalog.Suspect(object.id());
-    if (!verdict.status.ok()) co_return verdict.status;
+    const Offset end = std::min({chunk->end_offset, segment.end_offset, copy.stable_end});
+    std::vector<storage::SegmentExport> ours;
+    auto open = [&]() -> Status {
+      if (next >= end) return OkStatus();
+      auto exported = storage::ExportUnverified(context_.env.file_system, copy, segment, next, end);
+      if (exported.ok()) ours.push_back(*std::move(exported));
+      return absl::IsDataLoss(exported.status()) ? OkStatus() : exported.status();
+    };
+    const Status opened = co_await replica::OnIoThread(context_.env.blocking_pool, open);
+    if (!opened.ok()) co_return opened;
+    const StatusOr<ChunkComparison> compared =
+        co_await CompareWithSegments(context_, id, *chunk, std::move(ours), end);
+    if (!compared.ok()) co_return compared.status();
+    if (compared->differs_at)
+      co_return DataLossError("the archive has other records at offset {}", compared->differs_at->value());
     DOHLE_CHECK(chunk->end_offset > next);
     next = chunk->end_offset;
   }

@@ -32,7 +32,7 @@ class CopyVerifier {
   };
 
   env::Task<Status> Verify(const storage::UnverifiedCopy& copy);
-  // Returns OK if the archive has intact chunks for all offsets of `segment` that it still retains.
+  // Returns OK if the archive has intact chunks with the records of `segment`, as far as it still retains them.
   env::Task<Status> VerifySegment(const storage::UnverifiedCopy& copy,
                                   const storage::UnverifiedCopy::Part& segment);
   // Replaces the last records of `unusable`, as far as one segment has them.

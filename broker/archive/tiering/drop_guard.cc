@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/archive/chunk/object_check.h"
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/partition_worker.h"
 #include "broker/replica/tiered/local_copies.h"
 #include "lib/base/backoff.h"
@@ -24,13 +24,35 @@ Offset DropPermit::Confirm(Offset end) {
 }
 
 void DropGuard::Advance(const replica::ObservedLog& log, std::shared_ptr<const ArchivedLog> archived) {
+  reused_from_.reset();
   if (running_) return;
+  if (difference_) {
+    const Offset offset = difference_->offset;
+    const Chunk* chunk = archived->Find(offset);
+    if (log.leader_epoch == leader_epoch_ && offset >= log.local_start && chunk != nullptr &&
+        chunk->nonce == difference_->chunk_nonce) {
+      // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+      const auto epochs = storage::EpochsBetween(log.epochs, log.local_start, offset + 1);
+      reused_from_ = epochs.empty() ? log.local_start : epochs.back().start_offset;
+      if (log.leader) return;
+      problem_ = TieringProblem{
+          ProblemKind::kUploadBlocked,
+          fmt::format(
+              "A follower of {} drops no segments, because its records differ from the archive in {} at "
+              "offset {}. If that persists, make this broker the leader to keep its records.",
+              ToString(partition_->name()), context_.options.url, offset.value())};
+      return;
+    }
+    difference_.reset();
+    problem_.reset();
+  }
   const Offset wanted(permit_->wanted.load());
   // The replica repeats its demand when the agreed end changes, and with each check of the retention.
   if (wanted <= log.local_start || wanted > log.agreed_end || log.config->dohle_remote_log_recall ||
       archived->Find(log.local_start) == nullptr || wanted > archived->end_offset())
     return Settle(wanted);
   running_ = true;
+  leader_epoch_ = log.leader_epoch;
   env::Spawn(*context_.env.executors.front(),
              Run(std::move(archived), log.local_start, wanted, shared_from_this(), context_.running.Take()));
 }
@@ -54,7 +76,7 @@ env::Task<void> DropGuard::Run(std::shared_ptr<const ArchivedLog> archived, Offs
   }
   if (status.ok()) {
     Settle(wanted);
-  } else if (!context_.stop.stopped()) {
+  } else if (!difference_ && !context_.stop.stopped()) {
     // A failure of the local disk has its own reports.
     if (++failures_ >= kFailedVerificationsOfProblem && !absl::IsInternal(status)) {
       const std::string action = fmt::format("verify the uploads of {} in", ToString(partition_->name()));
@@ -70,16 +92,22 @@ env::Task<void> DropGuard::Run(std::shared_ptr<const ArchivedLog> archived, Offs
 }
 
 env::Task<Status> DropGuard::VerifyAndDrop(const Chunk& chunk, Offset wanted) {
-  const StoredObject object{{partition_->topic_id(), partition_->name().partition}, chunk};
-  const ObjectVerdict verdict =
-      co_await context_.checks.Run(CheckObject(context_.store, object, /*full=*/true));
-  if (verdict.unusable()) context_.catalog.Suspect(object.id());
-  if (!verdict.status.ok()) co_return verdict.status;
+  const StatusOr<ChunkComparison> compared = co_await CompareWithReplica(context_, *partition_, chunk);
+  if (!compared.ok()) co_return compared.status();
+  if (compared->differs_at) {
+    difference_ = Difference{*compared->differs_at, chunk.nonce};
+    log::LimitedWarning("tiering",
+                        "{} keeps its segments, because the archive has other records at offset {}.",
+                        ToString(partition_->name()), difference_->offset.value());
+    co_return Status(StatusCode::kAborted, "the records differ");
+  }
+  if (compared->end < std::min(wanted, chunk.end_offset))
+    co_return Status(StatusCode::kInternal, "the replica has changed");
   failures_ = 0;
   problem_.reset();
   // Run() has verified the chunks before this one too.
   DOHLE_CHECK(permit_->verified == 0);
-  permit_->verified = chunk.end_offset.value();
+  permit_->verified = compared->end.value();
   const Status dropped = co_await replica::DropLocalCopies(*partition_, std::min(wanted, chunk.end_offset),
                                                            context_.env.clock.WallTimeMs());
   permit_->verified = 0;

@@ -1,6 +1,8 @@
 // Lets a replica drop an uploaded segment only right after it has verified the chunks that replace it. A chunk can be
 // lost or damaged at any time after its upload, and the local segment is then the only means to repair it.
 //
+// The chunks must also have the same records as the segment (see chunk_comparison.h).
+//
 // Each replica verifies for itself, because none knows whether it has the last copy. Not even a full disk is an exception.
 #pragma once
 
@@ -41,10 +43,18 @@ class DropGuard : public std::enable_shared_from_this<DropGuard> {
   // Starts to verify the chunks of the segments that the replica wants to drop, and then drops those segments. It
   // does nothing while an earlier attempt is in progress. `log.agreed_end` must stem from `archived`.
   void Advance(const replica::ObservedLog& log, std::shared_ptr<const ArchivedLog> archived);
-  // It is set once the failures have persisted.
+  // Returns the offset from which the archive has other records than the replica, according to the last Advance(). The
+  // guard drops nothing until the archive or the leader epoch changes.
+  std::optional<Offset> reused_from() const { return reused_from_; }
+  // It is set once the failures have persisted, or if the records differ.
   const std::optional<TieringProblem>& problem() const { return problem_; }
 
  private:
+  struct Difference {
+    Offset offset{0};
+    uint64_t chunk_nonce = 0;
+  };
+
   env::Task<void> Run(std::shared_ptr<const ArchivedLog> archived, Offset from, Offset wanted,
                       std::shared_ptr<DropGuard> self, env::RunningTasks::Hold);
   env::Task<Status> VerifyAndDrop(const Chunk& chunk, Offset wanted);
@@ -55,6 +65,9 @@ class DropGuard : public std::enable_shared_from_this<DropGuard> {
   const std::shared_ptr<replica::Partition> partition_;
   const std::shared_ptr<DropPermit> permit_;
   const std::function<void()> on_idle_;
+  LeaderEpoch leader_epoch_ = kNoLeaderEpoch;  // The epoch in which the last attempt began.
+  std::optional<Difference> difference_;       // The finding of that attempt.
+  std::optional<Offset> reused_from_;
   bool running_ = false;
   int failures_ = 0;
   std::optional<TieringProblem> problem_;

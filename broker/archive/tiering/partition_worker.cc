@@ -146,7 +146,7 @@ void PartitionWorker::Poll(env::MonotonicTime now) {
   signals_->uploads_work =
       context_.accepts_uploads && !report_.problem &&
       passes_.failures().count + transfers_.failures().count < kFailuresThatReleaseFollowers;
-  signals_->skips->Poll(context_, id_);
+  signals_->skips->Poll(context_, partition_);
   if (!context_.stop.stopped() && passes_.BeginPass(now, partition_->changes(), signals_->pass_requested))
     env::Spawn(*context_.env.executors.front(), Pass(shared_from_this(), context_.running.Take()));
 }
@@ -219,7 +219,7 @@ TieringStep PartitionWorker::Plan(const ObservedLog& log, const Catalog* catalog
   PlanOptions options{now_ms, passes_.retention_due(), passes_.settled_start(), context_.options.rules};
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
-  options.reused_from = reused_from_;
+  options.reused_from = reused_from_ ? reused_from_ : guard_->reused_from();
   if (backup != nullptr) options.backup_start = backup->start_offset;
   if (catalog != nullptr) options.unusable_bytes = UnusableBytes(*catalog, archived);
   if (log.leader && !archived.set_aside.empty() && context_.options.stored_losses != nullptr) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/archive/chunk/object_check.h"
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/partition_worker.h"
 #include "lib/base/check.h"
 
@@ -23,14 +23,14 @@ storage::VerifiedUploads SkipVerifier::Request(Offset from, Offset end) {
   return {Offset(verified_end_.load()), failed};
 }
 
-void SkipVerifier::Poll(WorkerContext& context, const PartitionId& partition) {
+void SkipVerifier::Poll(WorkerContext& context, const std::shared_ptr<replica::Partition>& partition) {
   if (running_ || !requested_ || context.stop.stopped()) return;
   running_ = true;
   env::Spawn(*context.env.executors.front(),
              Run(context, partition, shared_from_this(), context.running.Take()));
 }
 
-env::Task<void> SkipVerifier::Run(WorkerContext& context, PartitionId partition,
+env::Task<void> SkipVerifier::Run(WorkerContext& context, std::shared_ptr<replica::Partition> partition,
                                   std::shared_ptr<SkipVerifier>, env::RunningTasks::Hold) {
   DOHLE_CHECK(running_ && verified_end_ == 0);
   env::MonotonicTime requested_at = context.env.clock.Now();
@@ -41,7 +41,7 @@ env::Task<void> SkipVerifier::Run(WorkerContext& context, PartitionId partition,
     if (failed_ || from.value() >= wanted_end_) {
       co_await context.stop.SleepFor(kSkipPollInterval);
     } else {
-      co_await VerifyChunk(context, partition, from);
+      co_await VerifyChunk(context, *partition, from);
     }
   }
   verified_end_ = 0;
@@ -49,18 +49,18 @@ env::Task<void> SkipVerifier::Run(WorkerContext& context, PartitionId partition,
   running_ = false;
 }
 
-env::Task<void> SkipVerifier::VerifyChunk(WorkerContext& context, PartitionId partition, Offset from) {
-  const auto archived = FindOrEmpty(context.catalog.Current().get(), partition);
+env::Task<void> SkipVerifier::VerifyChunk(WorkerContext& context, replica::Partition& partition,
+                                          Offset from) {
+  const PartitionId id{partition.topic_id(), partition.name().partition};
+  const auto archived = FindOrEmpty(context.catalog.Current().get(), id);
   const Chunk* chunk = archived->Find(from);
   failed_ = chunk == nullptr || !context.accepts_uploads;
   if (failed_) co_return;
   DOHLE_CHECK(chunk->end_offset > from);
-  const StoredObject object{partition, *chunk};
-  const ObjectVerdict verdict =
-      co_await context.checks.Run(CheckObject(context.store, object, /*full=*/true));
-  if (verdict.unusable()) context.catalog.Suspect(object.id());
-  if (verdict.status.ok()) verified_end_ = chunk->end_offset.value();
-  failed_ = !verdict.status.ok();
+  const StatusOr<ChunkComparison> compared = co_await CompareWithReplica(context, partition, *chunk);
+  const bool verified = compared.ok() && !compared->differs_at;
+  if (verified) verified_end_ = chunk->end_offset.value();
+  failed_ = !verified;
 }
 
 }  // namespace dohle::archive

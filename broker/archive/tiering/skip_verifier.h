@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "broker/archive/catalog/catalog.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/storage/tiered/upload_listener.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/task.h"
@@ -22,13 +23,13 @@ class SkipVerifier : public std::enable_shared_from_this<SkipVerifier> {
   // but the calls must not overlap.
   storage::VerifiedUploads Request(Offset from, Offset end);
   // Starts the verification if there is a request. It must be called on the first executor.
-  void Poll(WorkerContext& context, const PartitionId& partition);
+  void Poll(WorkerContext& context, const std::shared_ptr<replica::Partition>& partition);
 
  private:
-  env::Task<void> Run(WorkerContext& context, PartitionId partition, std::shared_ptr<SkipVerifier> self,
-                      env::RunningTasks::Hold);
+  env::Task<void> Run(WorkerContext& context, std::shared_ptr<replica::Partition> partition,
+                      std::shared_ptr<SkipVerifier> self, env::RunningTasks::Hold);
   // Verifies the chunk that holds the offset `from`, and updates the result.
-  env::Task<void> VerifyChunk(WorkerContext& context, PartitionId partition, Offset from);
+  env::Task<void> VerifyChunk(WorkerContext& context, replica::Partition& partition, Offset from);
 
   std::atomic<bool> requested_{false};
   std::atomic<int64_t> wanted_from_{0};

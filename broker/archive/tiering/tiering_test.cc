@@ -4,6 +4,7 @@
 
 #include "broker/archive/catalog/log_change.h"
 #include "broker/archive/catalog/stored_objects.h"
+#include "broker/archive/chunk/chunk_writer.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/reader/archive_reader.h"
 #include "broker/archive/tiering/counting_store.h"
@@ -22,6 +23,7 @@ namespace {
 
 using object_store::SimOperation;
 using object_store::SimOutcome;
+using storage::testing::SimpleBatch;
 using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -77,7 +79,7 @@ class TieringTest : public replica::LeadTest {
   replica::Partition& partition(int index = 0) { return *partitions_.Find("t", PartitionIndex(index)); }
   storage::Log& log(int index = 0) { return partition(index).local_log().log(); }
   int64_t LocalStart(int index = 0) { return log(index).local_start_offset().value(); }
-  size_t Chunks() { return catalog_.catalog.Find({topic_id_, PartitionIndex(0)})->chunks.size(); }
+  size_t Chunks() { return catalog_.catalog.Find(id_)->chunks.size(); }
 
   void AddPartitions(int count) {
     for (int i = 0; i < count; ++i) {
@@ -126,22 +128,40 @@ class TieringTest : public replica::LeadTest {
     Publish();
     EXPECT_EQ(Run(replica::ApplyLocalRetention(partition(), 0)), OkStatus());
   }
-  Chunk ChunkAt(int64_t offset) {
-    return *catalog_.catalog.Find({topic_id_, PartitionIndex(0)})->Find(Offset(offset));
-  }
-  std::string KeyAt(int64_t offset) { return ChunkKey({topic_id_, PartitionIndex(0)}, ChunkAt(offset)); }
+  Chunk ChunkAt(int64_t offset) { return *catalog_.catalog.Find(id_)->Find(Offset(offset)); }
+  std::string KeyAt(int64_t offset) { return ChunkKey(id_, ChunkAt(offset)); }
   // Removes the object of a chunk, and records that as the controller would.
   void Lose(int64_t offset) {
-    const PartitionId id{topic_id_, PartitionIndex(0)};
     bucket_.objects().erase(KeyAt(offset));
-    ApplyFindings(catalog_.catalog, {.unusable = {UnusableObject{{id, ChunkAt(offset)}}}});
-    const LogChange empty{.partition = id, .expected_sequence = catalog_.catalog.Find(id)->sequence};
+    ApplyFindings(catalog_.catalog, {.unusable = {UnusableObject{{id_, ChunkAt(offset)}}}});
+    const LogChange empty{.partition = id_, .expected_sequence = catalog_.catalog.Find(id_)->sequence};
     ++catalog_.catalog.sequence;
     ASSERT_EQ(ApplyChange(catalog_.catalog, empty), OkStatus());
   }
+  void CommitFirst(const Chunk& chunk) {
+    const LogChange upload{.partition = id_, .append = chunk, .epochs = {{LeaderEpoch(0), Offset(0)}}};
+    EXPECT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  }
+  // Writes four records during an outage, after which the catalog has a chunk with two other batches. Returns it.
+  Chunk WriteOverChunk(std::string first, std::string second, int64_t upload_time_ms) {
+    catalog_.refresh_error = UnavailableError("The store is down.");
+    Publish();
+    Write(4);
+    kafka::SetBaseOffset(second.data(), Offset(1));
+    for (char* batch : {first.data(), second.data()}) kafka::SetPartitionLeaderEpoch(batch, LeaderEpoch(0));
+    env::FileSystem& files = log().file_system();
+    EXPECT_EQ(files.WriteFileAtomically("/old", first + second), OkStatus());
+    const env::FileSlice slice{*files.Open("/old", env::OpenMode::kReadOnly), 0, (first + second).size()};
+    PreparedChunk older = *PrepareChunk(id_, {Offset(0), Offset(2), slice});
+    older.chunk.upload_time_ms = upload_time_ms;
+    EXPECT_EQ(Run(store_->Create(ChunkKey(id_, older.chunk), older.content)), OkStatus());
+    CommitFirst(older.chunk);
+    catalog_.refresh_error = OkStatus();
+    Wait(100);
+    return older.chunk;
+  }
   bool IsIntact(int64_t offset) {
-    const StoredObject object{{topic_id_, PartitionIndex(0)}, ChunkAt(offset)};
-    return Run(CheckObject(*store_, object, /*full=*/true)).status.ok();
+    return Run(CheckObject(*store_, {id_, ChunkAt(offset)}, /*full=*/true)).status.ok();
   }
   // Asks like a new follower, and returns the offset at which that follower begins.
   int64_t FollowerStart() {
@@ -162,6 +182,7 @@ class TieringTest : public replica::LeadTest {
   }
 
   const TopicId topic_id_{0, 7};
+  const PartitionId id_{topic_id_, PartitionIndex(0)};
   double copy_rate_ = -1;
   std::vector<bool> archived_at_checkpoints_;
   metrics::Registry registry_;
@@ -328,10 +349,7 @@ TEST_F(TieringTest, AFollowerWithOtherSegmentsReplacesAChunk) {
   Publish();
   Write(3);
   // Another leader has uploaded three records as one chunk, which ends within this replica's active segment.
-  const LogChange upload{.partition = {topic_id_, PartitionIndex(0)},
-                         .append = Chunk{.end_offset = Offset(3)},
-                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
-  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  CommitFirst({.end_offset = Offset(3)});
   Lead(partition(), {1, 2}, 2, 1);
   Publish(1);
   catalog_.health = {ArchiveProblem::kNone};
@@ -437,7 +455,7 @@ TEST_F(UnverifiedCopyTest, KeepsTheOutcomeOfTransactions) {
   Lose(0);
   Wait(20);
   const Chunk chunk = ChunkAt(0);
-  const auto footer = Run(reader_.DownloadFooter({topic_id_, PartitionIndex(0)}, chunk));
+  const auto footer = Run(reader_.DownloadFooter(id_, chunk));
   ASSERT_EQ(footer.status(), OkStatus());
   EXPECT_EQ(footer->aborted.size(), 1u);
 }
@@ -450,6 +468,16 @@ TEST_F(UnverifiedCopyTest, ADamagedSegmentIsNeverUploadedAndNeverRemoved) {
   Wait(60);
   EXPECT_FALSE(IsIntact(1));
   EXPECT_EQ(KeptSegments(), std::vector<int64_t>{1});
+}
+
+TEST_F(UnverifiedCopyTest, StaysIfTheChunkHasOtherRecords) {
+  UploadAndFallBehind(3);
+  std::string other = SimpleBatch(1, 1000, 10, 'x');
+  kafka::SetPartitionLeaderEpoch(other.data(), LeaderEpoch(0));
+  ASSERT_EQ(files_.WriteFileAtomically("/data-0/t-0/00000000000000000000.log", other), OkStatus());
+  SkipTo(4);
+  Wait(60);
+  EXPECT_EQ(KeptSegments(), std::vector<int64_t>{0});
 }
 
 TEST_F(UnverifiedCopyTest, ExpiresOnlyOnceTheArchiveIsKnownToBeCleared) {
@@ -469,9 +497,7 @@ TEST_F(UnverifiedCopyTest, ExpiresOnlyOnceTheArchiveIsKnownToBeCleared) {
 TEST_F(TieringTest, AConsumersReadReportsADamagedChunk) {
   UploadThreeSegments();
   bucket_.objects().at(KeyAt(1))[70] ^= 1;
-  EXPECT_FALSE(
-      Run(reader_.Download({topic_id_, PartitionIndex(0)}, Offset(1), Offset(2), log().epochs().entries()))
-          .ok());
+  EXPECT_FALSE(Run(reader_.Download(id_, Offset(1), Offset(2), log().epochs().entries())).ok());
   EXPECT_THAT(catalog_.suspects, ::testing::ElementsAre(PackId{ChunkAt(1).sequence, ChunkAt(1).nonce}));
 }
 
@@ -593,65 +619,53 @@ TEST_F(TieringTest, RecallsDisablesAndEnablesAgain) {
 }
 
 TEST_F(TieringTest, EmptyLeaderSetsTheArchiveAside) {
-  const PartitionId id{topic_id_, PartitionIndex(0)};
-  const LogChange upload{.partition = id,
-                         .append = Chunk{.end_offset = Offset(5), .record_bytes = 50},
-                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
-  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  CommitFirst({.end_offset = Offset(5), .record_bytes = 50});
   Wait(100);
   EXPECT_EQ(Chunks(), 0u);
   EXPECT_THAT(Metrics(), HasSubstr("set_aside_bytes{topic=\"t\",partition=\"0\"} 50\n"));
   config_.remote_storage_enable = false;
   Publish();
   Wait(1);
-  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+  EXPECT_TRUE(catalog_.catalog.Find(id_)->set_aside.empty());
 }
 
-TEST_F(TieringTest, RecordsThatReuseTheOffsetsAndTheEpochOfAChunkReplaceIt) {
-  const PartitionId id{topic_id_, PartitionIndex(0)};
-  catalog_.refresh_error = UnavailableError("The store is down.");
+TEST_F(TieringTest, RecordsThatReuseTheOffsetsAndTheEpochOfAChunkReplaceItDespiteOldTimestamps) {
+  // The first batches are equal, and the header of the second one spans two pieces of the download.
+  std::string large = SimpleBatch(1, 1000, (4 << 20) - 100);
+  config_.max_message_bytes = config_.tiered_segment_bytes = (4 << 20) + 100;
   Publish();
-  Write(4);
-  const Chunk older{.end_offset = Offset(2), .nonce = 7, .max_timestamp_ms = 999, .record_bytes = 50};
-  const LogChange upload{.partition = id, .append = older, .epochs = {{LeaderEpoch(0), Offset(0)}}};
-  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
-  catalog_.refresh_error = OkStatus();
-  Wait(100);
-  EXPECT_EQ(catalog_.catalog.Find(id)->set_aside, std::vector<Chunk>{older});
-  EXPECT_EQ(ChunkAt(0).max_timestamp_ms, 1000);
+  ASSERT_TRUE(Run(partition().Append(large, {})).ok());
+  const Chunk older = WriteOverChunk(large, SimpleBatch(1, 1000, 10, 'x'), /*upload_time_ms=*/5000);
+  EXPECT_EQ(catalog_.catalog.Find(id_)->set_aside, std::vector<Chunk>{older});
+  EXPECT_EQ(LocalStart(), 2);
   ASSERT_EQ(losses_.size(), 1u);
   EXPECT_EQ(LostOffsetsText(losses_[0]), "0 to 1");
 }
 
+TEST_F(TieringTest, NewerTimestampsRevealReusedOffsetsBeforeAnySegmentExpires) {
+  config_.local_retention_bytes = -1;
+  WriteOverChunk(SimpleBatch(1, 999), SimpleBatch(1, 999), /*upload_time_ms=*/999);
+  EXPECT_EQ(losses_.size(), 1u);
+}
+
 TEST_F(TieringTest, AChunkMayLackTheNewestRecordsOfTheSameHistory) {
-  catalog_.refresh_error = UnavailableError("The store is down.");
-  Publish();
-  Write(2);
-  const Chunk compacted{
-      .end_offset = Offset(1), .max_timestamp_ms = 999, .upload_time_ms = 1000, .record_bytes = 50};
-  const PartitionId id{topic_id_, PartitionIndex(0)};
-  const LogChange upload{.partition = id, .append = compacted, .epochs = {{LeaderEpoch(0), Offset(0)}}};
-  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
-  catalog_.refresh_error = OkStatus();
-  Wait(30);
-  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+  const std::string empty = EmptyBatch(Offset(0), Offset(1), {});
+  WriteOverChunk(empty, storage::testing::MarkerBatch(7, 0, /*abort=*/true), /*upload_time_ms=*/1000);
+  EXPECT_TRUE(losses_.empty());
+  EXPECT_EQ(LocalStart(), 3);
 }
 
 TEST_F(TieringTest, ChunksThatAreSetAsideExpireOnlyAfterTheirLossIsAcknowledged) {
-  const PartitionId id{topic_id_, PartitionIndex(0)};
-  const LogChange upload{.partition = id,
-                         .append = Chunk{.end_offset = Offset(5), .record_bytes = 50},
-                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
-  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  CommitFirst({.end_offset = Offset(5), .record_bytes = 50});
   config_.retention_ms = 1;
   Publish();
   Wait(100);
   ASSERT_EQ(losses_.size(), 1u);
   EXPECT_EQ(LostOffsetsText(losses_[0]), "0 to 4");
-  EXPECT_EQ(catalog_.catalog.Find(id)->set_aside.size(), 1u);
+  EXPECT_EQ(catalog_.catalog.Find(id_)->set_aside.size(), 1u);
   losses_[0].acknowledged_ms = 1;
   Wait(100);
-  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+  EXPECT_TRUE(catalog_.catalog.Find(id_)->set_aside.empty());
 }
 
 TEST_F(TieringTest, RemoteRecordsOfAnUntieredTopicAreKeptUntilTheArchiveIsCleared) {
@@ -661,8 +675,7 @@ TEST_F(TieringTest, RemoteRecordsOfAnUntieredTopicAreKeptUntilTheArchiveIsCleare
   Publish(1);
   Wait(100);
   EXPECT_EQ(log().log_start_offset(), Offset(0));
-  const PartitionId id{topic_id_, PartitionIndex(0)};
-  const LogChange clear{id, LeaderEpoch(1), catalog_.catalog.Find(id)->sequence, Offset(0)};
+  const LogChange clear{id_, LeaderEpoch(1), catalog_.catalog.Find(id_)->sequence, Offset(0)};
   ASSERT_EQ(Run(catalog_.Commit(clear)), OkStatus());
   Wait(100);
   EXPECT_EQ(log().log_start_offset(), Offset(3));
