@@ -13,6 +13,19 @@ def keys(cluster):
     return [int(key) for key in cluster.dohle("topic", "consume", "orders", "--format=%k\\n").split()]
 
 
+def test_the_backup_repairs_a_missing_segment(tmp_path):
+    with BackupCluster(tmp_path / "cluster", backup_to(Directory(tmp_path / "store")), count=1) as cluster:
+        create_topic(cluster.start(), [1], SEGMENTS)
+        fill(cluster)
+        cluster.await_point()
+        (node,) = cluster.brokers()
+        node.stop()
+        segments(node)[1].unlink()
+        node.start()
+        equal(list(range(12)), keys(cluster), "the records")
+        equal([], cluster.dohle.json("cluster", "losses"), "the losses")
+
+
 def test_the_restore_point_brings_back_a_missing_segment(tmp_path):
     with BackupCluster(tmp_path / "cluster", backup_to(Directory(tmp_path / "store")), count=1) as cluster:
         create_topic(cluster.start(), [1], SEGMENTS)
@@ -21,7 +34,12 @@ def test_the_restore_point_brings_back_a_missing_segment(tmp_path):
         (node,), dohle = cluster.brokers(), cluster.dohle
         node.stop()
         segments(node)[1].unlink()
+        # With the backup, the broker would repair the segment instead of giving it up.
+        node.overrides["dohle.backup.enable"] = "false"
         node.start()
+        eventually(lambda: "Repaired the segment" in node.log_path.read_text(), "the segment is given up")
+        node.overrides["dohle.backup.enable"] = "true"
+        cluster.restart(node)
         (loss,) = eventually(
             lambda: [loss for loss in dohle.json("cluster", "losses") if loss["restore_point"]],
             "the loss has a restore point",
