@@ -28,7 +28,7 @@ struct OperatorPods {
 struct OperatorRules {
   bool claim_finalizers = true;        // A finalizer keeps a deleted claim until its data is safe.
   bool never_start_empty = true;       // The only node of a Cluster that has served founds no new quorum.
-  bool show_losses = true;             // The status shows the losses that nobody has acknowledged.
+  bool show_losses = true;             // The status shows the unacknowledged losses.
   bool name_foreign_throttles = true;  // The status names the throttles of other tools that slow a copy down.
   bool review_growth = true;  // A topic that a Kafka Streams application reads grows only with an approval.
   bool operator==(const OperatorRules&) const = default;

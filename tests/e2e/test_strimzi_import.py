@@ -244,7 +244,7 @@ def test_status_warns_when_the_operator_has_stopped(world, viewer, watch):
     replicas = len(world.operator_pods())
     world.scale_operator(0)
     try:
-        # The watch must notice by itself that the remaining ten seconds have passed.
+        # The watch must notice without another event that the remaining ten seconds have passed.
         world.patch_status("Cluster", CLUSTER, {"lastHeartbeatTime": timestamp(time.time() - STALE_S + 10)})
         logged(watch, "Warning: The status is stale", deadlines.CHANGE_SEEN)
         world.patch("Cluster", CLUSTER, {"balance": {"throttle": "Auto"}})

@@ -335,7 +335,7 @@ class Run:
 
         shown, shown_since = None, 0
         for moment, *rates in list(self.rates):
-            # A measurement takes seconds while brokers start, and the old rates stay published meanwhile.
+            # A measurement takes seconds while brokers start, and the old rates are published until it ends.
             if rates != shown:
                 shown, shown_since = rates, moment
             age = MEASURED_WITHIN_S + min(moment - shown_since, MEASURED_WITHIN_S)

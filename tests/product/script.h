@@ -113,7 +113,7 @@ struct Outcome {
 // variable DOHLE_SIM_LOG is "history", the history is printed. With "info" or "debug", so are the programs' logs.
 Outcome RunScenario(std::string_view text, uint64_t seed, const std::vector<Extension>& extensions);
 
-// Runs several scenarios at a time, each as RunScenario() does. The process must have no other children meanwhile.
+// Runs several scenarios at a time, each as RunScenario() does. The process must start no other children.
 class ScenarioPool {
  public:
   struct Finished {

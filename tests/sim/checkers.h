@@ -9,7 +9,7 @@
 
 namespace dohle::sim {
 
-// The value that stands in a FinalLog for an offset of an empty batch, with which a broker replaces a corrupt one.
+// A broker replaces a corrupt batch with an empty one. In a FinalLog, each offset of that batch has this value.
 inline constexpr char kEmptyOffset[] = "an empty batch";
 
 // Runs all checks, and returns their violations together with those that the workload has recorded. At most

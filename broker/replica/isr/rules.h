@@ -1,6 +1,6 @@
 // Defines a switch for each rule that makes replication safe, so that tests can prove that every rule is
-// needed. If any of them is turned off, the cluster simulation finds a violated guarantee
-// (see broker/startup/safety_rules.h). Only tests turn a rule off, through ReplicationContext::rules.
+// needed (see broker/startup/safety_rules.h). No simulation detects the lack of give_up_lost_segments yet.
+// Only tests turn a rule off, through ReplicationContext::rules.
 #pragma once
 
 namespace dohle::replica {

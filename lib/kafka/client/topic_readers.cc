@@ -135,8 +135,8 @@ env::Task<Status> CheckMayListAllGroups(ClusterClient& client) {
 }
 
 // Returns the leaders of __consumer_offsets, or an error unless each of them serves its groups. ListGroups silently omits
-// the groups of a partition that has no leader, or whose leader has not begun to load it, as after a restart. A request
-// about one group fails instead, so this function asks about a reserved group in each partition.
+// the groups of a partition that has no leader, or whose leader has not started to load it after a restart. A request
+// for a single group fails instead, so this function queries one reserved group in each partition.
 env::Task<StatusOr<std::vector<NodeId>>> FindServingCoordinators(
     ClusterClient& client, const std::vector<TopicDescription>* topics) {
   std::vector<NodeId> leaders;

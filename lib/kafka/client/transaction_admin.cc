@@ -43,7 +43,7 @@ env::Task<StatusOr<TopicDescription>> DescribeTransactionLog(ClusterClient& clie
 }
 
 // Fails unless each of the `leaders` of __transaction_state serves its partition. ListTransactions silently omits a
-// partition that the broker has not begun to load or has just given up, whereas a request about one id fails.
+// partition that the broker has not started to load or has just unloaded, whereas a request for a single id fails.
 env::Task<Status> CheckCoordinatorsServe(ClusterClient& client, std::vector<NodeId> leaders) {
   if (leaders.empty()) co_return OkStatus();
   // Transactional ids map to partitions as group ids do.

@@ -26,7 +26,7 @@ struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.
   // If it is set, the other partitions are ignored.
   std::optional<std::span<const PartitionInfo>> partitions;
-  // The nodes with a failed disk, whose replicas will not catch up by themselves.
+  // The nodes with a failed disk, whose replicas cannot catch up until the disk is replaced.
   std::span<const NodeId> failed;
 };
 

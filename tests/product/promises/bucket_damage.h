@@ -1,7 +1,7 @@
 // Follows the faults that damage objects in the bucket, and determines which records they have destroyed.
 //
 // The bucket keeps older versions, from which the administrator restores objects when the status advises that. A chunk
-// whose records are still on a volume has no older version, because the cluster must replace such a chunk by itself.
+// whose records are still on a volume has no older version, because the brokers must upload such a chunk again.
 #pragma once
 
 #include <map>
