@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include "lib/base/check.h"
-#include "lib/kafka/group_partition.h"
-#include "lib/kafka/growth_announcement.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -48,10 +46,6 @@ std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDe
                          .first_new = interrupted ? input.status->partitions : existing,
                          .existing = existing,
                          .wanted = decision.grow ? decision.grow->partitions : existing};
-}
-
-std::vector<std::string> AnnouncementGroupIds(int32_t shard_count) {
-  return kafka::GroupIdsForAllPartitions(kafka::kGrowthGroupPrefix, shard_count);
 }
 
 std::vector<int32_t> PartitionsWithoutOffset(const PartitionGrowth& growth,

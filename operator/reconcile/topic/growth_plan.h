@@ -29,10 +29,6 @@ struct PartitionGrowth {
 // Returns the growth that `decision` asks for, or an interrupted growth that has to be completed.
 std::optional<PartitionGrowth> PlanGrowth(const TopicInput& input, const TopicDecision& decision);
 
-// Returns a reserved group id for each partition of __consumer_offsets, in the order of the partitions.
-// `shard_count` is the number of those partitions and must be positive.
-std::vector<std::string> AnnouncementGroupIds(int32_t shard_count);
-
 // Returns the new partitions for which `committed`, the offsets of one group, has no entry.
 std::vector<int32_t> PartitionsWithoutOffset(const PartitionGrowth& growth,
                                              const std::vector<kafka::client::CommittedOffset>& committed);

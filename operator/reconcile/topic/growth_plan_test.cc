@@ -36,7 +36,7 @@ TEST(GrowthPlan, CompletesAnInterruptedGrowth) {
 
 TEST(GrowthPlan, FindsAReservedGroupForEveryShard) {
   for (const int32_t count : {1, 2, 31, 50, 961, 1000}) {
-    const std::vector<std::string> ids = AnnouncementGroupIds(count);
+    const std::vector<std::string> ids = kafka::GroupIdsForAllPartitions(kafka::kGrowthGroupPrefix, count);
     ASSERT_EQ(ids.size(), static_cast<size_t>(count));
     for (int32_t shard = 0; shard < count; ++shard) {
       const std::string& id = ids[static_cast<size_t>(shard)];

@@ -5,6 +5,7 @@
 
 #include "lib/env/sleep.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
@@ -60,7 +61,8 @@ env::Task<StatusOr<CoordinatorShards>> GrowthAnnouncer::Run() {
   CoordinatorShards unsupported;
   unsupported.count = *count;
   if (*count == 0) co_return unsupported;
-  const std::vector<std::string> group_ids = AnnouncementGroupIds(*count);
+  const std::vector<std::string> group_ids =
+      kafka::GroupIdsForAllPartitions(kafka::kGrowthGroupPrefix, *count);
   // One request finds all coordinators. The client caches them for the requests below.
   co_await kafka_.client.FindCoordinators(group_ids);
   for (int32_t shard = 0; shard < *count;) {
@@ -87,7 +89,7 @@ env::Task<StatusOr<CoordinatorShards>> GrowthAnnouncer::Run() {
 // Returns 0 if __consumer_offsets does not exist, which means that the cluster has no groups.
 env::Task<StatusOr<int32_t>> GrowthAnnouncer::CountShards() {
   const std::vector<std::string> offsets_topic = {"__consumer_offsets"};
-  const std::vector<std::string> any_group = AnnouncementGroupIds(1);
+  const std::vector<std::string> any_group = kafka::GroupIdsForAllPartitions(kafka::kGrowthGroupPrefix, 1);
   for (;;) {
     const auto described = co_await kafka_.admin.DescribeTopics(offsets_topic);
     if (described[0].ok()) co_return static_cast<int32_t>(described[0]->partitions.size());
