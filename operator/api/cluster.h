@@ -215,7 +215,9 @@ struct ClusterSpec {
   // The core/v1 ResourceRequirements of each broker.
   RawJson resources = kDefaultResources;
   std::optional<std::string> rack_topology_key;  // The node label whose value becomes broker.rack.
-  RawJson image_pull_secrets;                    // A list of core/v1 LocalObjectReference.
+  // The values of that label over which the operator spreads the nodes. If empty, the scheduler chooses.
+  std::vector<std::string> zones;
+  RawJson image_pull_secrets;  // A list of core/v1 LocalObjectReference.
   PodTemplate pod_template;
   Metadata service_metadata;
   Balance balance;
@@ -237,6 +239,7 @@ struct BrokerStatus {
   bool ready = false;
   // The number of partitions that the broker leads, the number of its replicas, and their total size.
   Observed<int64_t> leaders, replicas, bytes;
+  std::string rack = {};  // It is empty if the broker has no rack, or if the rack is unknown.
 };
 
 // The status of a dedicated controller.
@@ -247,6 +250,7 @@ struct ControllerStatus {
   // True if the controller is a voter in the metadata quorum.
   Observed<bool> votes;
   Observed<bool> active;  // True if the controller is the leader of the quorum.
+  std::string rack = {};  // The controller's zone. It is empty if it is unknown.
 };
 
 struct ListenerStatus {
@@ -300,9 +304,22 @@ struct TopicAtRisk {
 };
 inline constexpr size_t kMaxListedTopicsAtRisk = 50;
 
+// Describes one zone, and what its loss would mean.
+struct ZoneStatus {
+  std::string name;
+  // The ids of its brokers and controllers. They keep a broker in its zone while it has no claim.
+  std::vector<int32_t> nodes;
+  int32_t brokers = 0, ready_brokers = 0;
+  // True if all partitions would accept writes with acks=all, and if the metadata quorum would keep a majority.
+  Observed<bool> partitions_survive, quorum_survives;
+  Observed<bool> survives_loss;  // It is false if either of the two is false, and true if both are true.
+  std::string message;           // Explains why `survives_loss` is false or unknown.
+};
+
 struct FaultToleranceStatus {
   Observed<int64_t> topics_at_risk;
-  std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
+  std::vector<TopicAtRisk> topics;     // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
+  std::vector<ZoneStatus> zones = {};  // Sorted by name. It is empty if the Cluster has no racks.
 };
 
 // A topic whose Topic was deleted, and which is kept until its grace period ends.

@@ -32,6 +32,10 @@ constexpr CelRule kControllersRules[] = {
      "storage, resources and podTemplate apply only to dedicated controllers. Remove them, or set mode to "
      "Dedicated."}};
 
+constexpr CelRule kRackRules[] = {{"!has(self.zones) || has(self.topologyKey)",
+                                   "zones lists values of a node label. Set topologyKey to that label, such "
+                                   "as topology.kubernetes.io/zone."}};
+
 static_assert(kMetricsPort == 9404 && kControllerPort == 9093, "Update kPortRules.");
 constexpr CelRule kPortRules[] = {
     {"self != 9404 && self != 9093",
@@ -185,7 +189,7 @@ void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
 }
 
 void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
-  v.Group({.name = "rack", .doc = "Configures rack awareness."}, [&](FieldVisitor& w) {
+  v.Group({.name = "rack", .doc = "Configures rack awareness.", .rules = kRackRules}, [&](FieldVisitor& w) {
     w.Scalar({.name = "topologyKey",
               .doc = "The node label whose value becomes a broker's `broker.rack`, such as "
                      "`topology.kubernetes.io/zone`. If omitted, brokers have no rack.",
@@ -193,6 +197,15 @@ void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
               .min_length = 1,
               .max_length = 317},
              s.rack_topology_key);
+    DescribeNameList(
+        w,
+        {.name = "zones",
+         .doc = "The values of that label over which the operator spreads the brokers and the dedicated "
+                "controllers evenly. It replaces nodes that run elsewhere. If omitted, the previous list "
+                "stays in effect. If there is none, or if it is empty, the scheduler chooses the zones.",
+         .kept_if_omitted = true,
+         .max_items = 16},
+        s.zones);
   });
   v.Group({.name = "podTemplate", .doc = "Configures the Pods of the brokers."}, s.pod_template,
           DescribePodTemplate);
@@ -342,12 +355,13 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
 void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
   v.Scalar(
       {.name = "brokers",
-       .doc = "The number of brokers. New brokers receive their share of the replicas. When you lower the "
-              "number, the operator drains and removes the brokers with the highest ids, or those that the "
-              "annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses to do so while a topic has "
-              "more replicas than the remaining brokers. If omitted, the cluster keeps its brokers, and the "
-              "operator writes their number into this field for the scale subresource. A new cluster with "
-              "autoscaling starts with `autoscaling.minBrokers`.",
+       .doc =
+           "The number of brokers. New brokers receive their share of the replicas. When you lower the "
+           "number, the operator drains and removes the highest ids of the largest zones, or those that the "
+           "annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses to do so while a topic has "
+           "more replicas than the remaining brokers. If omitted, the cluster keeps its brokers, and the "
+           "operator writes their number into this field for the scale subresource. A new cluster with "
+           "autoscaling starts with `autoscaling.minBrokers`.",
        .kept_if_omitted = true,
        .minimum = 1,
        .maximum = kMaxBrokers},

@@ -16,6 +16,7 @@ void DescribeController(FieldVisitor& v, ControllerStatus& c) {
   v.Scalar({.name = "id", .doc = "The controller's id (`node.id`).", .required = true}, c.id);
   v.Scalar({.name = "pod", .doc = "The name of the controller's Pod."}, c.pod);
   v.Scalar({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
+  v.Scalar({.name = "rack", .doc = "The controller's zone. It is absent while it is unknown."}, c.rack);
   v.Scalar({.name = "version", .doc = "The version of the controller."}, c.version);
   v.Scalar({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
   v.Scalar({.name = "votes",
@@ -30,6 +31,8 @@ void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
   v.Scalar({.name = "id", .doc = "The broker's id (`node.id`).", .required = true}, b.id);
   v.Scalar({.name = "pod", .doc = "The name of the broker's Pod."}, b.pod);
   v.Scalar({.name = "node", .doc = "The Node on which the broker runs."}, b.node);
+  v.Scalar({.name = "rack", .doc = "The broker's zone (`broker.rack`). It is absent while it is unknown."},
+           b.rack);
   v.Scalar({.name = "version", .doc = "The version of the broker."}, b.version);
   v.Scalar({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
   v.Scalar({.name = "leaders",
@@ -43,7 +46,7 @@ void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
            b.bytes);
 }
 
-void DescribeLastKnownVoter(FieldVisitor& v, int32_t& id) {
+void DescribeNodeId(FieldVisitor& v, int32_t& id) {
   v.Scalar({.name = "id", .doc = "The id of the broker or dedicated controller.", .required = true}, id);
 }
 
@@ -118,6 +121,30 @@ void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
   v.Scalar({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
 }
 
+void DescribeZone(FieldVisitor& v, ZoneStatus& zone) {
+  v.Scalar({.name = "name", .doc = "The value of the label `spec.rack.topologyKey`.", .required = true},
+           zone.name);
+  v.ListOf({.name = "nodes", .doc = "The brokers and dedicated controllers in the zone."}, zone.nodes,
+           DescribeNodeId);
+  v.Scalar({.name = "brokers", .doc = "The number of brokers in the zone."}, zone.brokers);
+  v.Scalar({.name = "readyBrokers", .doc = "The number of those that serve clients."}, zone.ready_brokers);
+  v.Scalar(
+      {.name = "partitionsSurvive",
+       .doc = "True if all partitions would accept writes with `acks=all` without the zone. It is absent "
+              "while it is unknown."},
+      zone.partitions_survive);
+  v.Scalar(
+      {.name = "quorumSurvives",
+       .doc = "True if the metadata quorum would keep its majority without the zone. It is absent while it "
+              "is unknown."},
+      zone.quorum_survives);
+  v.Scalar(
+      {.name = "survivesLoss",
+       .doc = "True if both the partitions and the quorum would survive. It is absent while it is unknown."},
+      zone.survives_loss);
+  v.Scalar({.name = "message", .doc = "Explains why `survivesLoss` is not true."}, zone.message);
+}
+
 void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
   v.Scalar({.name = "topicsAtRisk",
             .doc = "The number of topics that the failure of one broker would take offline or make "
@@ -125,6 +152,10 @@ void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
            status.topics_at_risk);
   v.ListOf({.name = "topics", .doc = "The first 50 of those topics, sorted by name."}, status.topics,
            DescribeTopicAtRisk);
+  v.ListOf({.name = "zones",
+            .doc = "States whether the cluster survives the loss of each zone.",
+            .list_key = "name"},
+           status.zones, DescribeZone);
 }
 
 void DescribeOperation(FieldVisitor& v, ProgressStatus& p) {
@@ -177,8 +208,8 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
                    "being added do not count. It is absent while it is unknown."},
            s.under_replicated_partitions);
   v.ListOf({.name = "lastKnownVoters", .doc = "The voters of the metadata quorum when it last had a leader."},
-           s.last_known_voters, DescribeLastKnownVoter);
-  v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
+           s.last_known_voters, DescribeNodeId);
+  v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker or zone."},
           s.fault_tolerance, DescribeFaultTolerance);
   DescribeObjectStorageStatus(v, s.object_storage);
   DescribeBackupStatus(v, s.backup);

@@ -64,7 +64,7 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
     "config":{"num.partitions":3,"auto.create.topics.enable":false,"log.cleaner.io.buffer.load.factor":0.5,
               "compression.type":"zstd"},
     "resources":{"limits":{"cpu":"1"}},
-    "rack":{"topologyKey":"zone"},
+    "rack":{"topologyKey":"zone","zones":["a","b"]},
     "podTemplate":{
       "livenessProbe":{"periodSeconds":7},"readinessProbe":{"failureThreshold":9,"timeoutSeconds":1},
       "metadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
@@ -319,6 +319,19 @@ TEST(DecodeTest, DedicatedControllersMustBeOdd) {
   EXPECT_THAT(ClusterFaults(R"({"controllers":{"mode":"Dedicated","replicas":11,"storage":{"size":"big"}}})"),
               ElementsAre("spec.controllers.replicas: must be at most 9, not 11",
                           HasSubstr("spec.controllers.storage.size: must be a size")));
+}
+
+TEST(DecodeTest, ZonesAreDistinctValuesOfALabel) {
+  EXPECT_THAT(ClusterFaults(R"({"rack":{"topologyKey":"zone","zones":["a"]},
+                                "podTemplate":{"spec":{"nodeSelector":{"zone":"a"}}}})"),
+              ElementsAre(HasSubstr("conflicts with a nodeSelector")));
+  EXPECT_THAT(ClusterFaults(R"({"rack":{"topologyKey":"zone","zones":["eu-1a","1"]}})"), IsEmpty());
+  EXPECT_THAT(ClusterFaults(R"({"rack":{"zones":["a"]}})"),
+              ElementsAre(HasSubstr("Set spec.rack.topologyKey")));
+  EXPECT_THAT(ClusterFaults(R"({"rack":{"topologyKey":"zone","zones":["a","a b","a",7]}})"),
+              ElementsAre(HasSubstr("spec.rack.zones[1]: must be the value of a node label"),
+                          HasSubstr("spec.rack.zones[2]: repeats the zone a"),
+                          HasSubstr("spec.rack.zones[3]: must be the value of a node label")));
 }
 
 TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {

@@ -23,6 +23,10 @@ const StringFormat kNameFormat = {
 const StringFormat kListenerNameFormat = {
     "^[a-z][a-z0-9]*$", "must consist of lower case letters and digits, and begin with a letter",
     MatchesFormat<kListenerNameFormat>};
+const StringFormat kLabelValueFormat = {"^[a-zA-Z0-9]([-._a-zA-Z0-9]*[a-zA-Z0-9])?$",
+                                        "must be the value of a node label, which consists of at most 63 "
+                                        "letters, digits, dots, underscores and dashes",
+                                        MatchesFormat<kLabelValueFormat>};
 // The rule compares types with `in`, because the API server estimates an unbounded cost for `==` on types.
 const StringFormat kSizeFormat = {"^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$",
                                   "must be a size such as 10Gi or 500M", MatchesFormat<kSizeFormat>,

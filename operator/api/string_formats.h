@@ -7,6 +7,7 @@ namespace dohle::api {
 
 extern const StringFormat kNameFormat;          // A DNS label that begins with a letter (RFC 1035).
 extern const StringFormat kListenerNameFormat;  // A DNS label without dashes.
+extern const StringFormat kLabelValueFormat;    // The value of a label, which must not be empty.
 extern const StringFormat kSizeFormat;          // A positive Kubernetes quantity of bytes.
 extern const StringFormat kThrottleFormat;      // A size, "Auto" or "Disabled".
 extern const StringFormat kIntOrPercentFormat;  // A number such as "3", or a percentage such as "33%".

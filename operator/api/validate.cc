@@ -21,6 +21,7 @@ namespace dohle::api {
 namespace {
 
 constexpr size_t kMaxClusterNameBytes = 40;
+constexpr size_t kMaxLabelValueBytes = 63;
 constexpr size_t kMaxTopicNameBytes = 249;
 
 // Returns the first unknown placeholder or unmatched brace in `text`, or an empty string if there is none.
@@ -139,6 +140,34 @@ void ValidateControllers(const Controllers& controllers, std::vector<FieldError>
       "must be odd, because an additional voter that makes the number even tolerates no additional failure");
 }
 
+// A zone becomes the value of a label selector and of broker.rack.
+void ValidateZones(const ClusterSpec& spec, std::vector<FieldError>& errors) {
+  if (!spec.zones.empty() && !spec.rack_topology_key) {
+    AddError(errors, "spec.rack.zones",
+             "lists values of a node label. Set spec.rack.topologyKey to that label, such as "
+             "topology.kubernetes.io/zone");
+  }
+  const auto selects_zone = [&](const PodTemplate& pod_template) {
+    return std::ranges::any_of(pod_template.node_selector,
+                               [&](const auto& pair) { return pair.first == spec.rack_topology_key; });
+  };
+  const auto& controllers = spec.controllers.pod_template;
+  if (!spec.zones.empty() &&
+      (selects_zone(spec.pod_template) || (controllers && selects_zone(*controllers)))) {
+    AddError(errors, "spec.rack.zones",
+             "conflicts with a nodeSelector for the same label. Remove that selector, or set zones to []");
+  }
+  for (size_t i = 0; i < spec.zones.size(); ++i) {
+    const std::string& zone = spec.zones[i];
+    const std::string path = fmt::format("spec.rack.zones[{}]", i);
+    if (zone.size() > kMaxLabelValueBytes || !kLabelValueFormat.matches(zone)) {
+      AddError(errors, path, "{}", kLabelValueFormat.message);
+    } else if (std::ranges::find(spec.zones, zone) != spec.zones.begin() + static_cast<ptrdiff_t>(i)) {
+      AddError(errors, path, "repeats the zone {}. List each zone once", zone);
+    }
+  }
+}
+
 void ValidateStorage(const Storage& storage, std::vector<FieldError>& errors) {
   for (size_t i = 0; i < storage.volumes.size(); ++i) {
     const StorageVolume& volume = storage.volumes[i];
@@ -185,6 +214,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
     }
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, errors);
+  ValidateZones(spec, errors);
   ValidateStorage(spec.storage, errors);
   CheckObjectStorage(spec, errors);
   if (spec.maintenance && !env::FindTimeZone(spec.maintenance->time_zone)) {
