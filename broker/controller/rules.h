@@ -14,6 +14,8 @@ struct ControllerRules {
   bool check_broker_epochs = true;
   // An election that may lose committed records adds a loss to the metadata.
   bool record_election_losses = true;
+  // Only a partition's current leader can set its barrier (lib/kafka/key_order.h).
+  bool check_barrier_epochs = true;
 };
 
 }  // namespace dohle::controller

@@ -71,7 +71,7 @@ add_dependencies(kafka_encoding kafka_protocol)
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
     compressor.cc crc32.cc group_partition.cc acl.cc user_registry.cc partition_history.cc subscribed_topics.cc
-    private_request.cc
+    key_order.cc private_request.cc
   DEPS kafka_messages kafka_settings PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 dohle_library(kafka_loss PROFILE compact
@@ -102,7 +102,7 @@ dohle_library(kafka_inspection PROFILE tool
 
 dohle_test(kafka_test
   SRCS codec_test.cc compression_test.cc compressor_test.cc decode_limit_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
-    private_request_test.cc user_registry_test.cc
+    key_order_test.cc private_request_test.cc user_registry_test.cc
   DEPS kafka_inspection)
 
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)
