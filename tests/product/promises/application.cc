@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/kafka/messages/init_producer_id_request.h"
-#include "lib/kafka/messages/init_producer_id_response.h"
-#include "lib/kafka/messages/produce_response.h"
 #include "tests/product/promises/reader.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
@@ -16,10 +13,8 @@ namespace dohle::product::promises {
 namespace {
 
 using kafka::ErrorCode;
-using sim::RequestTarget;
 
 constexpr sim::ClientKind kDefaultClient = sim::ClientKind::kDefault;
-constexpr int64_t kDeliveryTimeoutMs = 120'000;
 constexpr int64_t kAutoCommitIntervalMs = 5000;
 constexpr absl::Duration kRetryBackoff = absl::Milliseconds(500);
 // The producers find new partitions before the consumers, which must nevertheless skip no record.
@@ -31,6 +26,7 @@ constexpr int kRefreshesForConsumers = 3;
 Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, History& history,
                          ApplicationOptions options, int instance)
     : history_(history),
+      journal_(env.clock, history),
       options_(std::move(options)),
       name_(fmt::format("{}-app{}", options_.topic, instance)),
       random_(env.random.Below(UINT64_MAX)),
@@ -61,8 +57,7 @@ void Application::StopConsumers() {
 void Application::Kill() {
   StopProducers();
   StopConsumers();
-  while (!open_waits_.empty()) EndWait(*open_waits_.begin());
-  killed_ = true;
+  journal_.Kill();
 }
 
 bool Application::HasStarted() const {
@@ -78,22 +73,7 @@ bool Application::WorksSince(int64_t ms) const {
   return partitions_ > 0 && (options_.group == GroupKind::kNone || current == partitions_) &&
          std::ranges::all_of(consumers_,
                              [&](const Consumer& consumer) { return consumer.heard_ms >= fault_ms; }) &&
-         std::ranges::none_of(open_waits_, [ms](const Wait* wait) { return wait->from_ms < ms; });
-}
-
-Wait* Application::BeginWait(std::string what) {
-  if (killed_) return nullptr;
-  Wait* wait = &history_.waits.emplace_back(Wait{std::move(what), metadata_.wall_ms()});
-  open_waits_.insert(wait);
-  return wait;
-}
-
-void Application::EndWait(Wait* wait) {
-  if (open_waits_.erase(wait) > 0) wait->until_ms = metadata_.wall_ms();
-}
-
-void Application::Fail(std::string what) {
-  if (!killed_) history_.failures.push_back({std::move(what), metadata_.wall_ms()});
+         !journal_.WaitsSince(ms);
 }
 
 void Application::OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms) {
@@ -105,8 +85,10 @@ void Application::OnReceived(sim::RecordId id, const TopicPartition& partition, 
 }
 
 void Application::Collect() {
-  for (std::string& violation : std::exchange(group_.history.violations, {})) Fail(std::move(violation));
-  for (std::string& violation : std::exchange(queue_.history.violations, {})) Fail(std::move(violation));
+  for (std::string& violation : std::exchange(group_.history.violations, {}))
+    journal_.Fail(std::move(violation));
+  for (std::string& violation : std::exchange(queue_.history.violations, {}))
+    journal_.Fail(std::move(violation));
   for (const auto& [partition, consumed] : queue_.history.partitions) {
     size_t fresh =
         consumed.offsets.size() - std::exchange(collected_offsets_[partition], consumed.offsets.size());
@@ -125,13 +107,13 @@ void Application::Collect() {
 
 env::Task<void> Application::WatchTopic() {
   const std::map<std::string, std::string> isolation{{"share.isolation.level", "read_committed"}};
-  for (bool configured = options_.group != GroupKind::kShare; !configured && !killed_;) {
+  for (bool configured = options_.group != GroupKind::kShare; !configured && !journal_.killed();) {
     configured = co_await sim::AlterGroup(&metadata_, options_.topic, isolation);
     co_await env::Sleep(kRetryBackoff);
   }
   for (int refreshes = 0; consuming_ || !control_.stopping;) {
     const StatusOr<TopicShape> shape = co_await LookUpTopic(&metadata_, options_.topic);
-    if (shape.ok() && !killed_) {
+    if (shape.ok() && !journal_.killed()) {
       const bool first = partitions_ == 0;
       for (; partitions_ < shape->partitions; ++partitions_) {
         if (!options_.transactional) env::Spawn(metadata_.executor(), Produce(partitions_));
@@ -188,49 +170,17 @@ std::vector<sim::WrittenRecord> Application::DrawRecords(int32_t partition) {
 env::Task<void> Application::Produce(int32_t index) {
   sim::Client client(context_.env, context_.brokers, name_, kDefaultClient);
   const TopicPartition partition{options_.topic, PartitionIndex(index)};
-  const RequestTarget leader = RequestTarget::LeaderOf(partition);
+  IdempotentWriter writer{context_, client, journal_, {kRetryBackoff, kRetryBackoff}};
   kafka::BatchOptions producer;
   while (!control_.stopping) {
-    Wait* wait = BeginWait("the producer of " + ToString(partition));
-    while (producer.producer_id == kNoProducerId && !killed_) {
-      kafka::InitProducerIdRequest init;
-      init.transactional_id.reset();
-      const auto granted =
-          co_await client.Call<kafka::InitProducerIdResponse>(RequestTarget::Any(), std::move(init), 5);
-      if (granted.ok() && granted->message.error_code == 0) {
-        producer.producer_id = ProducerId(granted->message.producer_id);
-        producer.producer_epoch = ProducerEpoch(granted->message.producer_epoch);
-        producer.base_sequence = 0;
-      } else {
-        co_await env::Sleep(kRetryBackoff);
-      }
+    Wait* wait = journal_.BeginWait("the producer of " + ToString(partition));
+    co_await writer.AwaitProducerId(&producer);
+    const ErrorCode error = co_await writer.Write(&producer, DrawRecords(index));
+    if (error != ErrorCode::kNone) {
+      journal_.Fail(fmt::format("writing to {} failed with {}", ToString(partition), kafka::Name(error)));
+      producer.producer_id = kNoProducerId;
     }
-    const int number = static_cast<int>(history_.writes.transactions.size());
-    sim::Transaction& batch = history_.writes.transactions.emplace_back();
-    batch.commit = sim::CommitState::kUnknown;
-    const kafka::ProduceRequest request = sim::RecordBatch(context_, number, producer, DrawRecords(index));
-    producer.base_sequence += static_cast<int32_t>(batch.records.size());
-    for (const int64_t deadline_ms = client.wall_ms() + kDeliveryTimeoutMs; !killed_;) {
-      const auto response = co_await client.Call<kafka::ProduceResponse>(leader, request, 12);
-      const auto* result =
-          response.ok() ? &response->message.responses.at(0).partition_responses.at(0) : nullptr;
-      const ErrorCode error =
-          result ? kafka::ErrorFromCode(result->error_code) : ErrorCode::kNetworkException;
-      if (error == ErrorCode::kNone) {
-        batch.commit = sim::CommitState::kAcknowledged;
-        batch.commit_times.acknowledged_ms = client.wall_ms();
-        sim::RecordAcknowledgement(batch, batch.records.size(), result->base_offset, client.wall_ms());
-        break;
-      }
-      if (!kafka::IsRetriable(error) || client.wall_ms() >= deadline_ms) {
-        Fail(fmt::format("writing to {} failed with {}", ToString(partition), kafka::Name(error)));
-        producer.producer_id = kNoProducerId;
-        break;
-      }
-      client.Forget(leader);
-      co_await env::Sleep(kRetryBackoff);
-    }
-    EndWait(wait);
+    journal_.EndWait(wait);
     co_await env::Sleep(absl::Milliseconds(random_.Between(200, 1800)));
   }
 }
@@ -240,30 +190,30 @@ env::Task<void> Application::Transact() {
   sim::TransactionalProducer& producer = transactions_.emplace(context_, options);
   Wait* wait = nullptr;
   while (!control_.stopping) {
-    if (wait == nullptr) wait = BeginWait("the transactions of " + name_);
+    if (wait == nullptr) wait = journal_.BeginWait("the transactions of " + name_);
     const bool begun = co_await producer.Begin();
     bool succeeded = begun;
     const auto first = static_cast<int32_t>(random_.Below(static_cast<uint64_t>(partitions_)));
-    for (int32_t i = 0; succeeded && !killed_ && i < std::min(partitions_, 2); ++i)
+    for (int32_t i = 0; succeeded && !journal_.killed() && i < std::min(partitions_, 2); ++i)
       succeeded = co_await producer.SendRecords(DrawRecords((first + i) % partitions_));
     const ErrorCode error = producer.last_error();
     // The transaction stays open for a while, so that faults and restore points find open transactions.
     co_await env::Sleep(absl::Milliseconds(random_.Between(0, 600)));
-    if (succeeded && !killed_ && random_.Chance(0.8)) {
+    if (succeeded && !journal_.killed() && random_.Chance(0.8)) {
       succeeded = co_await producer.Commit();
     } else if (begun) {
       const bool aborted = co_await producer.Abort();
       succeeded = succeeded && aborted;
     }
     if (succeeded) {
-      EndWait(std::exchange(wait, nullptr));
+      journal_.EndWait(std::exchange(wait, nullptr));
     } else {
-      Fail(fmt::format("a transaction of {} failed with {}", name_,
-                       kafka::Name(error != ErrorCode::kNone ? error : producer.last_error())));
+      journal_.Fail(fmt::format("a transaction of {} failed with {}", name_,
+                                kafka::Name(error != ErrorCode::kNone ? error : producer.last_error())));
     }
     co_await env::Sleep(absl::Milliseconds(random_.Between(100, 1000)));
   }
-  EndWait(wait);
+  journal_.EndWait(wait);
 }
 
 env::Task<void> Application::KeepMembership(Consumer* consumer) {
@@ -286,10 +236,10 @@ env::Task<void> Application::Consume(Consumer* consumer) {
   Wait* wait = nullptr;
   for (int64_t commit_due_ms = 0; consuming_;) {
     if (member.revoking() || metadata_.wall_ms() >= commit_due_ms) {
-      if (wait == nullptr) wait = BeginWait("the commits of " + member.name());
+      if (wait == nullptr) wait = journal_.BeginWait("the commits of " + member.name());
       const bool committed = co_await member.CommitPositions();
       if (committed) {
-        EndWait(std::exchange(wait, nullptr));
+        journal_.EndWait(std::exchange(wait, nullptr));
         commit_due_ms = metadata_.wall_ms() + kAutoCommitIntervalMs;
       }
       if (member.revoking()) member.Revoke();
@@ -298,8 +248,8 @@ env::Task<void> Application::Consume(Consumer* consumer) {
     for (const auto& [partition, position] : owned) co_await Poll(consumer, partition, position);
     co_await env::Sleep(absl::Seconds(1));
   }
-  EndWait(wait);
-  if (!killed_) (void)co_await member.CommitPositions();
+  journal_.EndWait(wait);
+  if (!journal_.killed()) (void)co_await member.CommitPositions();
   member.LoseAll();
   co_await consumer->membership->Leave();
 }
@@ -318,13 +268,13 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
         co_await FetchRecords(&consumer->fetcher, partition, &*position.offset, &records);
     status = fetched.status();
   }
-  if (absl::IsDataLoss(status)) Fail(std::string(Message(status)));
+  if (absl::IsDataLoss(status)) journal_.Fail(std::string(Message(status)));
   if (absl::IsOutOfRange(status)) {
     const StatusOr<int64_t> end = co_await sim::ListOffset(&consumer->fetcher, partition, sim::kLogEnd);
     if (!end.ok()) co_return;
     if (newest_received_ms_.contains(partition))
-      Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset, *end,
-                       ToString(partition)));
+      journal_.Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset,
+                                *end, ToString(partition)));
     position.offset = *end;
   }
   if (!consumer->member.Seek(partition, position.acquisition, *position.offset)) co_return;

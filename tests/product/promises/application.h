@@ -9,11 +9,11 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "tests/product/promises/history.h"
+#include "tests/product/promises/writer.h"
 #include "tests/sim/groups/membership.h"
 #include "tests/sim/shares/consumer.h"
 #include "tests/sim/transactions/producer.h"
@@ -71,11 +71,9 @@ class Application {
   env::Task<void> Consume(Consumer* consumer);
   env::Task<void> Poll(Consumer* consumer, TopicPartition partition, sim::groups::Member::Position position);
   void OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms);
-  Wait* BeginWait(std::string what);
-  void EndWait(Wait* wait);
-  void Fail(std::string what);
 
   History& history_;
+  Journal journal_;
   ApplicationOptions options_;
   const std::string name_;
   Xoshiro random_;
@@ -92,9 +90,7 @@ class Application {
   // Collect() has seen this many offsets of the share group.
   std::map<TopicPartition, size_t> collected_offsets_;
   env::MonotonicTime collected_at_;
-  std::set<Wait*> open_waits_;
   bool consuming_ = true;
-  bool killed_ = false;
 };
 
 }  // namespace dohle::product::promises
