@@ -101,4 +101,8 @@ void Client::Disconnect() {
   known_.clear();
 }
 
+bool Client::DropClosedConnections() {
+  return std::erase_if(connections_, [](const auto& entry) { return entry.second->closed(); }) > 0;
+}
+
 }  // namespace dohle::sim

@@ -65,6 +65,8 @@ class Client {
   // Discards the cached address of the target, so that the next request looks it up again.
   void Forget(const RequestTarget& request_target) { known_.erase(request_target); }
   void Disconnect();
+  // Discards the connections that have been closed, and returns whether there were any.
+  bool DropClosedConnections();
   // Asks any broker for the address of the target, which must be a coordinator. The first such request
   // creates the coordinator's topic. Returns kUnavailable if there is no coordinator yet.
   env::Task<StatusOr<env::Endpoint>> LookUpCoordinator(RequestTarget coordinator);

@@ -109,6 +109,13 @@ env::Task<Status> DeleteOneTopic(ClusterClient* client, std::string name) {
   co_return deleted[0];
 }
 
+env::Task<Status> AddPartitionsTo(ClusterClient* client, kafka::client::TopicGrowth growth) {
+  kafka::client::TopicAdmin admin(*client);
+  const std::vector<kafka::client::TopicGrowth> growths(1, growth);
+  const std::vector<Status> grown = co_await admin.CreatePartitions(growths);
+  co_return grown[0];
+}
+
 env::Task<Status> ChangeSettings(ClusterClient* client, std::vector<kafka::client::ConfigChange> changes) {
   kafka::client::ClusterAdmin admin(*client);
   co_return co_await admin.AlterConfigs(std::move(changes));
@@ -197,6 +204,11 @@ void AddKafkaCommands(Script& script) {
   });
   script.AddCommand("delete-topic", 1, [&inspector](const Step& step) {
     return inspector.Send([&](ClusterClient* client) { return DeleteOneTopic(client, step.words[0]); });
+  });
+  script.AddCommand("add-partitions", 2, [&inspector](const Step& step) {
+    const int32_t count = ParseNumber<int32_t>(step.words[1]).value_or(0);
+    const kafka::client::TopicGrowth growth{.name = step.words[0], .partitions = count, .added = count};
+    return inspector.Send([&](ClusterClient* client) { return AddPartitionsTo(client, growth); });
   });
   script.AddCommand("configure", 2, [&inspector](const Step& step) {
     using Kind = kafka::client::ConfigChange::Kind;

@@ -54,6 +54,19 @@ void Application::StopConsumers() {
   if (worker_) worker_->Close();
 }
 
+void Application::StopGroup() {
+  for (Consumer& consumer : consumers_) consumer.stopped = true;
+}
+
+void Application::StartGroup() {
+  if (!consumers_.empty() && consumers_.back().stopped) StartConsumers();
+}
+
+void Application::SetLoad(int records_per_batch) {
+  options_.records_per_batch = records_per_batch;
+  for (KeyedProducer& producer : keyed_producers_) producer.set_burst(records_per_batch);
+}
+
 void Application::Kill() {
   StopProducers();
   StopConsumers();
@@ -63,6 +76,8 @@ void Application::Kill() {
 bool Application::HasStarted() const {
   const auto committed = std::ranges::count_if(
       group_.history.partitions, [](const auto& entry) { return !entry.second.offsets.empty(); });
+  // Retention may have emptied a partition of a restored topic.
+  if (options_.replays) return partitions_ > 0 && committed == partitions_;
   return WorksSince(0) && (consumers_.empty() || committed == partitions_);
 }
 
@@ -71,13 +86,18 @@ bool Application::WorksSince(int64_t ms) const {
       std::ranges::count_if(newest_received_ms_, [ms](const auto& entry) { return entry.second >= ms; });
   const int64_t fault_ms = history_.disturbances.empty() ? 0 : history_.disturbances.back().from_ms;
   return partitions_ > 0 && (options_.group == GroupKind::kNone || current == partitions_) &&
-         std::ranges::all_of(consumers_,
-                             [&](const Consumer& consumer) { return consumer.heard_ms >= fault_ms; }) &&
+         std::ranges::all_of(
+             consumers_,
+             [&](const Consumer& consumer) { return consumer.stopped || consumer.heard_ms >= fault_ms; }) &&
          !journal_.WaitsSince(ms);
 }
 
+Group& Application::GroupRecord() {
+  return (options_.replays ? history_.restored_groups : history_.groups)[options_.topic];
+}
+
 void Application::OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms) {
-  history_.groups[options_.topic].received_ms.emplace(id, at_ms);
+  GroupRecord().received_ms.emplace(id, at_ms);
   if (!id.tracked()) return;
   const sim::Transaction& transaction = history_.writes.transactions.at(static_cast<size_t>(id.transaction));
   int64_t& newest_ms = newest_received_ms_[partition];
@@ -115,8 +135,10 @@ env::Task<void> Application::WatchTopic() {
     const StatusOr<TopicShape> shape = co_await LookUpTopic(&metadata_, options_.topic);
     if (shape.ok() && !journal_.killed()) {
       const bool first = partitions_ == 0;
+      const bool picks_partitions = !options_.ordered && !options_.replays;
       for (; partitions_ < shape->partitions; ++partitions_) {
-        if (!options_.transactional) env::Spawn(metadata_.executor(), Produce(partitions_));
+        if (picks_partitions && !options_.transactional)
+          env::Spawn(metadata_.executor(), Produce(partitions_));
       }
       history_.topic_names[ToString(shape->id)] = options_.topic;
       TopicSettings& topic = history_.topics[options_.topic];
@@ -125,11 +147,24 @@ env::Task<void> Application::WatchTopic() {
       if (refreshes++ % kRefreshesForConsumers == 0) {
         group_.topics = queue_.topics = {{{options_.topic, shape->id}}, {{options_.topic, partitions_}}};
       }
-      if (first && options_.transactional) env::Spawn(metadata_.executor(), Transact());
+      if (first && picks_partitions && options_.transactional) env::Spawn(metadata_.executor(), Transact());
+      if (first && options_.ordered) StartKeyedProducers();
       if (first) StartConsumers();
     }
     co_await env::Sleep(partitions_ == 0 ? kRetryBackoff : kProducerMetadataAge);
   }
+}
+
+void Application::StartKeyedProducers() {
+  const auto start = [this](const char* suffix, ProducerKind kind) {
+    keyed_producers_.emplace_back(context_, history_, journal_, options_.topic, name_ + suffix, kind).Start();
+  };
+  start("-busy0", ProducerKind::kBusy);
+  start("-busy1", ProducerKind::kBusy);
+  start("-idle", ProducerKind::kIdle);
+  start("-frozen", ProducerKind::kFrozen);
+  if (options_.transactional) start("-transactional", ProducerKind::kTransactional);
+  SetLoad(options_.records_per_batch);
 }
 
 void Application::StartConsumers() {
@@ -137,12 +172,12 @@ void Application::StartConsumers() {
   if (options_.group == GroupKind::kShare)
     return env::Spawn(metadata_.executor(), worker_.emplace(context_.env, queue_, name_ + "-worker").Run());
   for (int i = 0; i < options_.members; ++i) {
-    const std::string name = fmt::format("{}-member{}", name_, i);
+    const std::string name = fmt::format("{}-member{}", name_, consumers_.size());
     consumers_.push_back({{context_.env, group_, name, {.subscription = {.topics = {options_.topic}}}},
                           {context_.env, context_.brokers, name, kDefaultClient}});
     Consumer& consumer = consumers_.back();
     if (options_.group == GroupKind::kClassic) {
-      consumer.membership = sim::groups::MakeClassicMembership(consumer.member, /*cooperative=*/false);
+      consumer.membership = sim::groups::MakeClassicMembership(consumer.member, options_.cooperative);
     } else if (options_.group == GroupKind::kConsumer) {
       consumer.membership = sim::groups::MakeConsumerMembership(consumer.member);
     } else {
@@ -217,7 +252,8 @@ env::Task<void> Application::Transact() {
 }
 
 env::Task<void> Application::KeepMembership(Consumer* consumer) {
-  while (consuming_) {
+  consumer->stepping = true;
+  while (consuming_ && !consumer->stopped) {
     const int64_t began_ms = metadata_.wall_ms();
     const sim::groups::Member::Attempt attempt = consumer->member.BeginAttempt();
     co_await consumer->membership->Step();
@@ -229,15 +265,16 @@ env::Task<void> Application::KeepMembership(Consumer* consumer) {
     }
     co_await env::Sleep(absl::Milliseconds(250));
   }
+  consumer->stepping = false;
 }
 
 env::Task<void> Application::Consume(Consumer* consumer) {
   sim::groups::Member& member = consumer->member;
   Wait* wait = nullptr;
-  for (int64_t commit_due_ms = 0; consuming_;) {
+  for (int64_t commit_due_ms = 0; consuming_ && !consumer->stopped;) {
     if (member.revoking() || metadata_.wall_ms() >= commit_due_ms) {
       if (wait == nullptr) wait = journal_.BeginWait("the commits of " + member.name());
-      const bool committed = co_await member.CommitPositions();
+      const bool committed = co_await Commit(&member);
       if (committed) {
         journal_.EndWait(std::exchange(wait, nullptr));
         commit_due_ms = metadata_.wall_ms() + kAutoCommitIntervalMs;
@@ -249,9 +286,19 @@ env::Task<void> Application::Consume(Consumer* consumer) {
     co_await env::Sleep(absl::Seconds(1));
   }
   journal_.EndWait(wait);
-  if (!journal_.killed()) (void)co_await member.CommitPositions();
+  if (!journal_.killed()) (void)co_await Commit(&member);
+  // A request to join that is still in progress would add the member again.
+  while (consumer->stopped && consumer->stepping) co_await env::Sleep(absl::Milliseconds(100));
   member.LoseAll();
   co_await consumer->membership->Leave();
+}
+
+env::Task<bool> Application::Commit(sim::groups::Member* member) {
+  for (const auto& [partition, position] : member->owned()) {
+    if (position.offset)
+      GroupRecord().commits[partition.partition.value()].push_back({metadata_.wall_ms(), *position.offset});
+  }
+  return member->CommitPositions();
 }
 
 env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
@@ -270,9 +317,10 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
   }
   if (absl::IsDataLoss(status)) journal_.Fail(std::string(Message(status)));
   if (absl::IsOutOfRange(status)) {
-    const StatusOr<int64_t> end = co_await sim::ListOffset(&consumer->fetcher, partition, sim::kLogEnd);
+    const int64_t reset = options_.replays ? sim::kLogStart : sim::kLogEnd;
+    const StatusOr<int64_t> end = co_await sim::ListOffset(&consumer->fetcher, partition, reset);
     if (!end.ok()) co_return;
-    if (newest_received_ms_.contains(partition))
+    if (newest_received_ms_.contains(partition) && !options_.replays)
       journal_.Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset,
                                 *end, ToString(partition)));
     position.offset = *end;

@@ -1,7 +1,7 @@
 // An application that writes to one topic and consumes it in a group, with the default settings of Apache Kafka's
 // clients. Its consumers therefore start at the end of a partition for which they find no valid offset. It deviates
-// in two ways: it reads with read_committed, and it refreshes its metadata often, as the guide to adding partitions
-// advises. The class must be used on the first executor of `env`.
+// in two ways: it reads with read_committed, and it refreshes its metadata often, except in the producers of
+// keyed_producer.h. The class must be used on the first executor of `env`.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/product/promises/history.h"
+#include "tests/product/promises/keyed_producer.h"
 #include "tests/product/promises/writer.h"
 #include "tests/sim/groups/membership.h"
 #include "tests/sim/shares/consumer.h"
@@ -26,7 +27,12 @@ struct ApplicationOptions {
   std::string topic;  // This is also the name of the group.
   bool transactional = false;
   bool keyed = false;  // Whether the keys repeat, and some records are tombstones.
+  // Whether the producers are those of keyed_producer.h. One of them is transactional if `transactional` is set.
+  bool ordered = false;
+  // Whether the application only reads a restored topic from its start, as one of History::restored_groups.
+  bool replays = false;
   GroupKind group = GroupKind::kNone;
+  bool cooperative = false;  // Whether a classic group rebalances cooperatively.
   int members = 1;
   int records_per_batch = 1;  // Each partition gets about one batch in a second.
 };
@@ -42,12 +48,16 @@ class Application {
   // The clients finish their operations in progress. The consumers then commit and leave their group.
   void StopProducers() { control_.stopping = true; }
   void StopConsumers();
+  // The members commit and leave, until StartGroup() starts new ones. Both functions may be called repeatedly.
+  void StopGroup();
+  void StartGroup();
   // Stops all clients at once, and ends their waits.
   void Kill();
   // Moves what the reused clients have recorded on their own into the history.
   void Collect();
 
-  ApplicationOptions& options() { return options_; }
+  const ApplicationOptions& options() const { return options_; }
+  void SetLoad(int records_per_batch);
   // Returns whether the group has a durable position in every partition.
   bool HasStarted() const;
   // Returns whether all operations from before `ms` have ended, the group has received a later record from every
@@ -60,15 +70,20 @@ class Application {
     sim::Client fetcher;
     std::unique_ptr<sim::groups::Membership> membership;
     int64_t heard_ms = 0;  // When the member sent its last request to which the coordinator has responded.
+    bool stopped = false;
+    bool stepping = false;  // Whether KeepMembership() runs.
   };
 
   env::Task<void> WatchTopic();
+  void StartKeyedProducers();
   void StartConsumers();
+  Group& GroupRecord();
   std::vector<sim::WrittenRecord> DrawRecords(int32_t partition);
   env::Task<void> Produce(int32_t index);
   env::Task<void> Transact();
   env::Task<void> KeepMembership(Consumer* consumer);
   env::Task<void> Consume(Consumer* consumer);
+  env::Task<bool> Commit(sim::groups::Member* member);
   env::Task<void> Poll(Consumer* consumer, TopicPartition partition, sim::groups::Member::Position position);
   void OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms);
 
@@ -83,7 +98,8 @@ class Application {
   sim::groups::GroupWorkload group_;
   sim::shares::ShareWorkload queue_;
   std::optional<sim::TransactionalProducer> transactions_;
-  std::deque<Consumer> consumers_;
+  std::deque<KeyedProducer> keyed_producers_;
+  std::deque<Consumer> consumers_;  // It includes the stopped ones.
   std::optional<sim::shares::ShareConsumer> worker_;
   int32_t partitions_ = 0;
   std::map<TopicPartition, int64_t> newest_received_ms_;  // The values are the times of sending.

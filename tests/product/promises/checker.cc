@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lib/kafka/internal_topics.h"
+#include "tests/product/promises/key_order_checker.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -273,12 +274,16 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
       Violate("An aborted record is served",
               fmt::format("the group {} has received {}", name, Describe(write)));
     if (write.sent_ms() < group.from_ms || write.committed_ms() >= group.until_ms) continue;
+    // A stopped group owes nothing until it starts again.
+    int64_t ready_ms = write.committed_ms();
+    for (const GroupStop& stop : group.stops) {
+      if (stop.from_ms <= ready_ms + kMaxPauseMs)
+        ready_ms = std::max(ready_ms, std::min(stop.until_ms, h_.ended_ms));
+    }
     const Destruction* cause = nullptr;
     if (received != group.received_ms.end()) {
-      CheckWait({fmt::format("the group {} in {}", name, ToString(partition)), write.committed_ms(),
-                 received->second});
-    } else if (ExcuseOf(write, h_.ended_ms, &cause) ||
-               MayBeCleanedUp(write, write.committed_ms() + kMaxPauseMs)) {
+      CheckWait({fmt::format("the group {} in {}", name, ToString(partition)), ready_ms, received->second});
+    } else if (ExcuseOf(write, h_.ended_ms, &cause) || MayBeCleanedUp(write, ready_ms + kMaxPauseMs)) {
       continue;  // The scans judge the losses.
     } else if (cause = CauseOfSkip(write, group); cause != nullptr) {
       if (IsReported(*cause, partition, kNever) || ShowedRisk(*cause)) {
@@ -290,7 +295,7 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
       // An outage can keep a group from a record until retention or compaction removes it.
       const bool expired = std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
         const int64_t until_ms = std::min(disturbance.until_ms, h_.ended_ms);
-        return disturbance.from_ms <= write.committed_ms() + kMaxPauseMs && MayBeCleanedUp(write, until_ms) &&
+        return disturbance.from_ms <= ready_ms + kMaxPauseMs && MayBeCleanedUp(write, until_ms) &&
                write.sent_ms() <= until_ms;
       });
       if (expired) continue;
@@ -349,6 +354,14 @@ Judgement Checker::Run() {
               fmt::format("{} at {}", failure.what, Time(failure.at_ms)));
   }
   for (const LagReading& reading : h_.lags) CheckLag(reading);
+  const auto may_be_gone = [this](RecordId id, int64_t at_ms) {
+    const Destruction* cause = nullptr;
+    return MayBeCleanedUp(writes_.at(id), at_ms) || ExcuseOf(writes_.at(id), at_ms, &cause);
+  };
+  CheckKeyOrder(
+      h_, {may_be_gone, [this](int64_t from_ms, int64_t until_ms) { return IsDisturbed(from_ms, until_ms); },
+           [this](RecordId id) { return Describe(writes_.at(id)); },
+           [this](std::string_view rule, const std::string& details) { Violate(rule, details); }});
   return std::move(result_);
 }
 

@@ -7,7 +7,7 @@
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.
 //
 // Only a fault can excuse a loss, so the first promise also covers the actions of the operator and the administrator.
-// administrator.h checks that the advice leads to a healthy Cluster.
+// administrator.h checks that the advice leads to a healthy Cluster, and key_order_checker.h the order of keys.
 #pragma once
 
 #include <array>

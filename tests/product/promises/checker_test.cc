@@ -66,6 +66,49 @@ class PromiseCheckerTest : public testing::Test {
 constexpr char kLost[] = "A record with an intact copy is lost";
 constexpr char kUnreported[] = "A loss is not reported";
 
+// A key has moved from orders-0 to orders-1 between the two records. The group has committed the first at 15 s.
+class KeyOrderCheckerTest : public PromiseCheckerTest {
+ protected:
+  KeyOrderCheckerTest() {
+    h_.scans.clear();
+    second().partition.partition = PartitionIndex(1);
+    h_.keyed_sends = {{"a", ProducerKind::kBusy, 10'000, {0, 0}}, {"b", ProducerKind::kBusy, 20'000, {1, 0}}};
+    group().commits[0] = {{5000, 0}, {15'000, 1}};
+  }
+  sim::WrittenRecord& second() { return h_.writes.transactions[1].records[0]; }
+  Group& group() { return h_.groups["readers"]; }
+};
+
+TEST_F(KeyOrderCheckerTest, AGroupCommitsTheFirstRecordBeforeItReceivesTheSecond) {
+  EXPECT_EQ(Verdict(), "");
+  group().commits[0][1].at_ms = 21'000;
+  EXPECT_EQ(Verdict(), "A key is out of order");
+  h_.writes.transactions[0].records[0].times.acknowledged_ms = 20'000;
+  EXPECT_EQ(Verdict(), "") << "The two producers have written concurrently.";
+  h_.keyed_sends[1].producer = "a";
+  EXPECT_EQ(Verdict(), "A key is out of order");
+}
+
+TEST_F(KeyOrderCheckerTest, AMovedKeyPausesBriefly) {
+  second().times.acknowledged_ms = 30'000;
+  EXPECT_EQ(Verdict(), "");
+  second().times.acknowledged_ms = 30'001;
+  EXPECT_EQ(Verdict(), "A key has paused for too long");
+  h_.disturbances.push_back({25'000, 26'000});
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(KeyOrderCheckerTest, TheStatusNamesAGroupExactlyWhileItWaits) {
+  group().stops = {{12'000, 100'000}};
+  group().commits = {{0, {{105'000, 1}}}, {1, {{115'000, 2}}}};
+  group().received_ms[{1, 0}] = 110'000;
+  EXPECT_EQ(Verdict(), "The status hides a waiting group");
+  group().waiting = {{25'000, {1}}};
+  EXPECT_EQ(Verdict(), "The status names a group that does not wait");
+  group().waiting.push_back({120'000, {}});
+  EXPECT_EQ(Verdict(), "");
+}
+
 TEST_F(PromiseCheckerTest, OnlyRetentionMayRemoveARecord) {
   EXPECT_EQ(Verdict(), "");
   scan().records.erase(scan().records.begin());

@@ -7,12 +7,14 @@
 #include <cstdlib>
 #include <deque>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <span>
 #include <utility>
 
 #include "lib/kafka/messages/produce_response.h"
 #include "operator/api/decode.h"
 #include "operator/k8s/object.h"
+#include "tests/product/checks.h"
 #include "tests/product/promises/administrator.h"
 #include "tests/product/promises/application.h"
 #include "tests/product/promises/checker.h"
@@ -52,6 +54,10 @@ StatusOr<ApplicationOptions> ParseApplication(const Step& step) {
       options.transactional = true;
     } else if (word == "keyed") {
       options.keyed = true;
+    } else if (word == "ordered") {
+      options.ordered = true;
+    } else if (word == "cooperative") {
+      options.cooperative = true;
     } else if (Number(word) > 0) {
       options.members = Number(word);
     } else {
@@ -90,6 +96,7 @@ class Observer {
   Status CheckRecords(const Step& step);
   Status StartApplication(const Step& step);
   Status SetLoad(const Step& step);
+  Status SetGroupStopped(const std::string& topic, bool stopped);
   Status WriteBack();
   Status Recover();
   Status Audit();
@@ -116,6 +123,8 @@ class Observer {
   StatusOr<std::vector<Scan>> ReadSettled(const std::string& topic);
   env::Task<void> ScanRepeatedly(std::string topic);
   env::Task<Status> MeasureLag(Scan scan);
+  // Lets a new group read the topic `name`, which was restored from `source`.
+  Status Replay(const std::string& source, const std::string& name);
   Status CheckFinalState();
 
   Script& script_;
@@ -256,7 +265,23 @@ Status Observer::StartApplication(const Step& step) {
 Status Observer::SetLoad(const Step& step) {
   if (!running_.contains(step.words[0]) || Number(step.words[1]) < 1)
     return InvalidArgumentError("`load` needs a topic with clients, and a positive number.");
-  running_.at(step.words[0])->options().records_per_batch = Number(step.words[1]);
+  running_.at(step.words[0])->SetLoad(Number(step.words[1]));
+  return OkStatus();
+}
+
+Status Observer::SetGroupStopped(const std::string& topic, bool stopped) {
+  const auto group = history_.groups.find(topic);
+  if (group == history_.groups.end() || group->second.is_share_group)
+    return InvalidArgumentError("The topic {} has no consumer group.", topic);
+  std::vector<GroupStop>& stops = group->second.stops;
+  if (stopped == (!stops.empty() && stops.back().until_ms == kNever)) return OkStatus();
+  if (stopped) {
+    stops.push_back({NowMs()});
+    running_.at(topic)->StopGroup();
+  } else {
+    stops.back().until_ms = NowMs();
+    running_.at(topic)->StartGroup();
+  }
   return OkStatus();
 }
 
@@ -316,6 +341,15 @@ void Observer::ObserveTopic(const std::string& name) {
       settings.retention_ms = std::min<int64_t>(settings.retention_ms, Number(value));
     settings.compacted |= key == "cleanup.policy" && value == "compact";
   }
+  const auto group = history_.groups.find(name);
+  if (group == history_.groups.end()) return;
+  std::set<int32_t> waiting;
+  for (const k8s::Json& entry : k8s::FindList(*topic, "status.keyOrder.waiting")) {
+    if (k8s::FindString(entry, "group") == name) waiting.insert(Number(ValueAt(entry, "partition")));
+  }
+  std::vector<WaitingSample>& samples = group->second.waiting;
+  if (samples.empty() || samples.back().partitions != waiting)
+    samples.push_back({NowMs(), std::move(waiting)});
 }
 
 void Observer::ObserveCluster() {
@@ -328,7 +362,8 @@ void Observer::ObserveCluster() {
        .claims_health = IsTrue(status, "Ready") && !IsTrue(status, "Degraded"),
        .fault_tolerant = IsTrue(status, "FaultTolerant"),
        .records_lost = IsTrue(status, "RecordsLost"),
-       .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost"});
+       .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost",
+       .busy = !status.plan.empty()});
   if (status.backup && status.backup->last_point_ms > administrator_.backup().last_point_ms) {
     administrator_.OnBackup(*status.backup);
     if (!killed_) restore_points_ms_.push_back(status.backup->last_point_ms);
@@ -359,6 +394,9 @@ Status Observer::Recover() {
   DOHLE_RETURN_IF_ERROR(administrator_.Recover());
   if (std::exchange(killed_, false)) {
     for (const auto& entry : running_) Launch(entry.second->options());
+  }
+  for (const auto& [topic, group] : history_.groups) {
+    if (!group.stops.empty()) DOHLE_RETURN_IF_ERROR(SetGroupStopped(topic, false));
   }
   DOHLE_RETURN_IF_ERROR(AwaitApplications());
   for (Disturbance& disturbance : history_.disturbances)
@@ -393,11 +431,13 @@ Status Observer::Restore(const Step& step) {
     return UnavailableError("The status names no restore point.");
   const int64_t point_ms = restore_points_ms_[world_.sim().random().Below(restore_points_ms_.size())];
   const std::string name = fmt::format("{}-restored{}", source, ++restores_);
+  const bool ordered = running_.contains(source) && running_.at(source)->options().ordered;
   DOHLE_RETURN_IF_ERROR(
       script_.Run(fmt::format("topic {0} {{restore: {{topicName: {1}, time: \"{2}\"}}, deletionPolicy: "
-                              "Delete, deletionGracePeriodSeconds: 0}}\n"
+                              "Delete, deletionGracePeriodSeconds: 0{4}}}\n"
                               "wait {3} field Topic/{0} status.restore.complete == true\n",
-                              name, source, k8s::FormatTime(point_ms), absl::FormatDuration(kRestoreLimit))));
+                              name, source, k8s::FormatTime(point_ms), absl::FormatDuration(kRestoreLimit),
+                              ordered ? ", preserveKeyOrder: {}" : "")));
   const api::RestoreStatus restore = *api::DecodeTopicStatus(*world_.Get("Topic", name)).restore;
   if (!restore.omissions.empty())
     return DataLossError("A complete point has omissions: {}", restore.omissions.front());
@@ -409,7 +449,20 @@ Status Observer::Restore(const Step& step) {
     scan.point_ms = restore.point_time_ms;
     history_.scans.push_back(std::move(scan));
   }
+  if (ordered) DOHLE_RETURN_IF_ERROR(Replay(source, name));
   return world_.Delete("Topic", name);
+}
+
+Status Observer::Replay(const std::string& source, const std::string& name) {
+  history_.restored_groups[name].topic = source;
+  const ApplicationOptions options{
+      .topic = name, .replays = true, .group = running_.at(source)->options().group};
+  Application& reader = applications_.emplace_back(world_.ClientEnv("application"), world_.Bootstrap(),
+                                                   history_, options, static_cast<int>(applications_.size()));
+  reader.Start();
+  const bool done = world_.RunUntil([&] { return reader.HasStarted(); }, kStepLimit);
+  reader.Kill();
+  return done ? OkStatus() : UnavailableError("A new group does not get all partitions of {}.", name);
 }
 
 env::Task<Status> Observer::MeasureLag(Scan scan) {
@@ -493,6 +546,10 @@ void AddPromises(Script& script) {
   script.AddCheck("records", 2, [observer](const Step& step) { return observer->CheckRecords(step); });
   script.AddCommand("clients", 1, [observer](const Step& step) { return observer->StartApplication(step); });
   script.AddCommand("load", 2, [observer](const Step& step) { return observer->SetLoad(step); });
+  script.AddCommand("stop-group", 1,
+                    [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], true); });
+  script.AddCommand("start-group", 1,
+                    [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], false); });
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
   script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });

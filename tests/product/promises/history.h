@@ -41,6 +41,39 @@ struct Scan {
   std::vector<ServedRecord> records;
 };
 
+enum class ProducerKind {
+  kBusy,
+  kIdle,    // It rarely sends records, but notices its closed connections.
+  kFrozen,  // It rarely sends records, and notices nothing in between.
+  kTransactional,
+};
+
+// A record that an application has passed to a producer which hashes its key.
+struct KeyedSend {
+  std::string producer;
+  ProducerKind kind = ProducerKind::kBusy;
+  int64_t queued_ms = 0;
+  sim::RecordId id;  // It is not tracked until the record is in a batch.
+};
+
+// A member's request to commit an offset. Even a request that has failed may have taken effect.
+struct OffsetCommit {
+  int64_t at_ms = 0;
+  int64_t offset = 0;
+};
+
+// The partitions for which a group waits according to the Topic's status, from `at_ms` until the next sample.
+struct WaitingSample {
+  int64_t at_ms = 0;
+  std::set<int32_t> partitions;
+};
+
+// A period in which a group has no members, because its owner has stopped them.
+struct GroupStop {
+  int64_t from_ms = 0;
+  int64_t until_ms = kNever;
+};
+
 // A group of consumers.
 struct Group {
   std::string topic;
@@ -49,6 +82,10 @@ struct Group {
   int64_t from_ms = kNever;
   int64_t until_ms = kNever;
   std::map<sim::RecordId, int64_t> received_ms;  // The first delivery of each record.
+  // The following lists are in chronological order. The keys of `commits` are partitions.
+  std::map<int32_t, std::vector<OffsetCommit>> commits;
+  std::vector<WaitingSample> waiting;
+  std::vector<GroupStop> stops;
 };
 
 // The time that a client needed for one operation, including its retries.
@@ -78,6 +115,7 @@ struct StatusSample {
   bool fault_tolerant = false;
   bool records_lost = false;
   bool all_volumes_lost = false;
+  bool busy = false;  // The Cluster has a plan.
 };
 
 // The batches of which a fault has destroyed the last intact copy on any volume or in a chunk. This is the only part of the history
@@ -114,7 +152,10 @@ struct History {
   sim::TransactionHistory writes;
   std::map<std::string, TopicSettings> topics;
   std::map<std::string, std::string> topic_names;  // The keys are the ids that the clients have seen.
+  std::deque<KeyedSend> keyed_sends;               // They are in the order of sending.
   std::map<std::string, Group> groups;
+  // The groups that have read a restored topic from its start. Their `topic` is the original one.
+  std::map<std::string, Group> restored_groups;
   std::vector<Scan> scans;
   std::deque<Wait> waits;  // A deque keeps the clients' references valid.
   std::vector<Failure> failures;
