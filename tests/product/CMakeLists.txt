@@ -9,7 +9,7 @@ dohle_library(product_world PROFILE operator_unoptimised
 dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
     promises/commands.cc promises/copies.cc promises/generator.cc promises/key_order_checker.cc
-    promises/keyed_producer.cc promises/reader.cc promises/writer.cc
+    promises/key_order_generator.cc promises/keyed_producer.cc promises/reader.cc promises/writer.cc
   DEPS product_world kafka_loss_admin sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/xoshiro.h"
+#include "tests/product/promises/key_order_generator.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -456,6 +457,10 @@ DrawnScenario Generator::Run() {
 
 }  // namespace
 
-DrawnScenario DrawScenario(uint64_t seed) { return Generator(seed).Run(); }
+DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
+  DrawnScenario drawn = Generator(seed).Run();
+  if (extras.key_order) DrawKeyOrder(seed, drawn);
+  return drawn;
+}
 
 }  // namespace dohle::product::promises

@@ -19,6 +19,11 @@ struct DrawnScenario {
   std::set<std::string> features;
 };
 
-DrawnScenario DrawScenario(uint64_t seed);
+// The features that have their own random numbers. A seed draws the rest of its scenario alike with and without them.
+struct Extras {
+  bool key_order = true;  // Its feature is "key-order".
+};
+
+DrawnScenario DrawScenario(uint64_t seed, Extras extras = {});
 
 }  // namespace dohle::product::promises

@@ -2,6 +2,7 @@
 //  - DOHLE_SIM_SEEDS=n runs n seeds, and DOHLE_SIM_SECONDS=s runs as many as fit into s seconds.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SEED=n repeats one seed, and prints its scenario and its whole history.
+//  - DOHLE_SIM_FEATURE=name skips the seeds that have not drawn that feature.
 //  - DOHLE_SIM_JOBS=n runs n seeds at a time.
 //  - DOHLE_SIM_OUTPUT=directory receives each failure at once as the scenario SEED.txt, and the current `report`.
 //  - DOHLE_SIM_PAIRS=1 adds every pair of features and faults to the report.
@@ -137,13 +138,18 @@ TEST(RandomScenarioTest, PromisesHold) {
   coverage.first_seed = seeds.at(0);
   ScenarioPool pool;
   const auto previous_handler = std::signal(SIGINT, [](int) { search_interrupted = 1; });
-  for (size_t started = 0;;) {
+  const char* feature = only ? nullptr : std::getenv("DOHLE_SIM_FEATURE");
+  for (uint64_t started = 0, next = coverage.first_seed;;) {
     const bool more = seconds ? coverage.cost < absl::Seconds(*seconds) : started < seeds.size();
     if (more && search_interrupted == 0 && pool.running() < jobs) {
-      const uint64_t next = coverage.first_seed + started++;
-      const std::string text = DrawScenario(next).text;
-      if (only) fmt::print("{}\n", text);
-      pool.Start(text, next, extensions);
+      const DrawnScenario candidate = DrawScenario(next++);
+      if (feature != nullptr && !candidate.features.contains(feature)) {
+        ASSERT_TRUE(started > 0 || next - coverage.first_seed < 10'000) << "No seed draws " << feature;
+        continue;
+      }
+      if (only) fmt::print("{}\n", candidate.text);
+      pool.Start(candidate.text, next - 1, extensions);
+      ++started;
       continue;
     }
     if (pool.running() == 0) break;

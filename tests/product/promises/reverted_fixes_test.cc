@@ -48,9 +48,12 @@ void SearchRevertedFault(const Step& fix) {
   std::vector<Extension> without_rule = AllExtensions();
   without_rule.push_back(&DisableRule);
   setenv(kWithoutRuleVariable, fix.name.c_str(), /*overwrite=*/1);
+  // A row keeps its seed when the generator gains a feature that the row does not list.
+  const auto lists = [&](const char* feature) { return std::ranges::count(fix.words, feature) > 0; };
+  const Extras extras{.key_order = lists("key-order")};
   uint64_t runs = 0, seed = first;
   for (; runs < max_runs && seed < first + kMaxDrawnSeeds; ++seed) {
-    const DrawnScenario drawn = DrawScenario(seed);
+    const DrawnScenario drawn = DrawScenario(seed, extras);
     if (!HasIngredients(drawn, std::span(fix.words).subspan(2))) continue;
     ++runs;
     const Outcome reverted = RunScenario(drawn.text, seed, without_rule);
