@@ -140,13 +140,20 @@ bool IsFinalRefusal(const Status& status) {
   return absl::IsNotFound(status) || absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status);
 }
 
-env::Task<StatusOr<bool>> HasConsented(k8s::Client* client, std::string ns, std::string cluster) {
+// Returns why `cluster` may not restore objects into the namespace `ns`, or "" if it may.
+env::Task<StatusOr<std::string>> FindMissingConsent(k8s::Client* client, std::string ns,
+                                                    std::string cluster) {
   const k8s::ObjectName name{"", ns};
   const StatusOr<k8s::Json> space = co_await client->Get(k8s::kNamespaces, name);
-  if (IsFinalRefusal(space.status())) co_return false;
-  if (!space.ok()) co_return space.status();
-  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*space));
-  co_return std::ranges::count(NonEmptyParts(meta.Annotation(kRestoreConsentAnnotation)), cluster) > 0;
+  if (absl::IsPermissionDenied(space.status()))
+    co_return std::string("the operator may not read its Namespace, so it cannot check the consent");
+  if (!IsFinalRefusal(space.status())) {
+    if (!space.ok()) co_return space.status();
+    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*space));
+    if (std::ranges::count(NonEmptyParts(meta.Annotation(kRestoreConsentAnnotation)), cluster) > 0)
+      co_return std::string();
+  }
+  co_return fmt::format("its namespace lacks the annotation {}={}", kRestoreConsentAnnotation, cluster);
 }
 
 struct CreationOutcome {
@@ -203,22 +210,19 @@ StatusOr<RestoredObjects> PlanRestoredObjects(const ClusterResource& cluster,
 
 env::Task<Status> CreateRestoredObjects(k8s::Client* client, k8s::ObjectName cluster,
                                         RestoredObjects* restored) {
-  std::map<std::string, bool> consent;
-  consent[cluster.ns] = true;
+  std::map<std::string, std::string> refusals;
+  refusals[cluster.ns] = "";
   bool has_user = true;
   for (const DesiredObject& object : restored->objects) {
     // The Secret of a User directly follows that User.
     if (object.resource == k8s::kSecrets && !has_user) continue;
     const std::string ns = k8s::NameOf(object.body).ns;
-    if (!consent.contains(ns)) {
-      DOHLE_CO_ASSIGN_OR_RETURN(consent[ns], co_await HasConsented(client, ns, ToString(cluster)));
+    if (!refusals.contains(ns)) {
+      DOHLE_CO_ASSIGN_OR_RETURN(refusals[ns], co_await FindMissingConsent(client, ns, ToString(cluster)));
     }
-    CreationOutcome outcome;
-    if (consent[ns]) {
+    CreationOutcome outcome{refusals[ns]};
+    if (outcome.omission.empty()) {
       DOHLE_CO_ASSIGN_OR_RETURN(outcome, co_await CreateIfAbsent(client, &object));
-    } else {
-      outcome.omission = fmt::format("its namespace lacks the annotation {}={}", kRestoreConsentAnnotation,
-                                     ToString(cluster));
     }
     DOHLE_CHECK(outcome.belongs_to_cluster || !outcome.omission.empty());
     has_user = outcome.belongs_to_cluster;
