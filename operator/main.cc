@@ -1,5 +1,6 @@
 // The entry point of dohle-operator. It creates the real environment and runs the requested command.
 
+#include <fmt/ranges.h>
 #include <malloc.h>
 
 #include <cstdio>
@@ -32,6 +33,7 @@
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
 #include "operator/reconcile/ownership/finalizers.h"
+#include "operator/runtime/reflector_group.h"
 #include "operator/version.h"
 
 namespace dohle {
@@ -75,7 +77,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   Operator::Options options;
   const std::string pod = env::EnvironmentVariable("POD_NAME");
   options.identity = (pod.empty() ? env::LocalHostName() : pod) + "_" + ToString(env.random.NextUuid());
-  options.ns = command.watch_namespace;
+  options.namespaces = command.watch_namespaces;
   options.http = {command.metrics_host, command.metrics_port};
   options.partition_metrics = command.partition_metrics;
   options.resources.broker_image = command.broker_image;
@@ -99,7 +101,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
         "or use --no-leader-election");
   }
   options.election = command.election;
-  options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace)};
+  options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespaces)};
   return options;
 }
 
@@ -118,10 +120,10 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
     posix.Stop();
     return Fail(started);
   }
-  log::Info("operator",
-            "Started dohle-operator {} for {} on {}. It serves metrics and health on http://{}/metrics",
-            kOperatorVersion, command.watch_namespace.empty() ? "all namespaces" : command.watch_namespace,
-            access->server, ToString(dohle.http()));
+  const std::string watched = fmt::format("{}", fmt::join(command.watch_namespaces, ", "));
+  log::Info(
+      "operator", "Started dohle-operator {} for {} on {}. It serves metrics and health on http://{}/metrics",
+      kOperatorVersion, watched.empty() ? "all namespaces" : watched, access->server, ToString(dohle.http()));
   posix.WaitForTermination();
   log::Info("operator", "Stopping the operator.");
   env::RunAndWait(*env.executors[0], dohle.Stop());
@@ -138,12 +140,14 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   if (!client.ok()) return Fail(client.status());
   posix.Start();
   Status failure;
+  const runtime::WatchedNamespaces watched(command.watch_namespaces);
   const auto remove = [&](const k8s::Resource& kind, std::string_view finalizer) {
-    const StatusOr<int64_t> removed =
-        env::RunAndWait(*env.executors[0],
-                        reconcile::RemoveFinalizers(client->get(), kind, finalizer, command.watch_namespace));
-    failure.Update(removed.status());
-    if (removed.ok()) log::Info("operator", "Removed the finalizer from {} {}s.", *removed, kind.kind);
+    for (const std::string& ns : watched.names()) {
+      const StatusOr<int64_t> removed =
+          env::RunAndWait(*env.executors[0], reconcile::RemoveFinalizers(client->get(), kind, finalizer, ns));
+      failure.Update(removed.status());
+      if (removed.ok()) log::Info("operator", "Removed the finalizer from {} {}s.", *removed, kind.kind);
+    }
   };
   for (const api::Kind& kind : api::Kinds()) {
     if (!kind.finalizer.empty()) remove(kind.resource, kind.finalizer);

@@ -28,7 +28,7 @@ class Operator {
     // The identity for leader election and Events. It must be unique to this process. On Kubernetes, it
     // begins with the Pod's name.
     std::string identity;
-    std::string ns;  // The namespace to watch. Empty for all namespaces.
+    std::vector<std::string> namespaces;  // The distinct namespaces to watch. Empty for all namespaces.
     // The Lease for leader election. If unset, this process always leads.
     std::optional<k8s::ObjectName> lease;
     runtime::ElectionTimeouts election;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/base/command_line.h"
+#include "lib/base/text_list.h"
 
 namespace dohle {
 namespace {
@@ -20,7 +21,7 @@ constexpr cli::Command<Action> kCommands[] = {
     {"apply", Action::kForward, 1, 1, "FILE --local DIR"},
     {"delete", Action::kForward, 1, 2, "KIND NAME --local DIR, or delete FILE --local DIR"},
     {"check", Action::kCheck, 0, 0, "--ready HOST:PORT, or check --bootstrap HOST:PORT [--topics A,B]"},
-    {"remove-finalizers", Action::kRemoveFinalizers, 0, 0, "[--watch-namespace NAME]"},
+    {"remove-finalizers", Action::kRemoveFinalizers, 0, 0, "[--watch-namespace A,B]"},
 };
 
 StatusOr<uint16_t> ParsePort(std::string_view text) {
@@ -62,6 +63,18 @@ StatusOr<runtime::ElectionTimeouts> ParseElection(const std::optional<std::strin
   return limits;
 }
 
+StatusOr<std::vector<std::string>> ParseNamespaces(std::string_view text) {
+  std::vector<std::string> names;
+  for (const std::string_view part : NonEmptyParts(text)) {
+    const std::string name(Trimmed(part));
+    if (!name.empty() && std::ranges::count(names, name) == 0) names.push_back(name);
+  }
+  // A mistake in a script must not extend the operator to all namespaces.
+  if (names.empty() && !text.empty())
+    return InvalidArgumentError("--watch-namespace must list namespaces, such as a,b, not \"{}\"", text);
+  return names;
+}
+
 Status CheckSecurityOptions(const OperatorCommand& command) {
   const std::string& label = command.own_pod_label;
   if (!label.empty() && (label.find('=') == std::string::npos || label.front() == '='))
@@ -94,6 +107,7 @@ Status SetAction(const std::vector<std::string>& words, OperatorCommand& command
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments) {
   OperatorCommand command;
   std::optional<std::string> port, allowed_namespaces, lease, renew_deadline, retry;
+  std::string watched;
   std::string partition_metrics = "true";
   std::string user_ids = "Fixed";
   bool no_leader_election = false;
@@ -103,7 +117,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--plain", &command.plain},
       {"--ui", &command.ui},
       {"--kubeconfig", &command.kubeconfig},
-      {"--watch-namespace", &command.watch_namespace},
+      {"--watch-namespace", &watched},
       {"--lease-namespace", &command.lease_namespace},
       {"--lease-duration", &lease},
       {"--lease-renew-deadline", &renew_deadline},
@@ -132,6 +146,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   DOHLE_ASSIGN_OR_RETURN(const cli::Arguments parsed, cli::Parse(kProgram, arguments, options));
   if (parsed.help) return OperatorCommand{.action = Action::kHelp};
   if (parsed.version) return OperatorCommand{.action = Action::kVersion};
+  DOHLE_ASSIGN_OR_RETURN(command.watch_namespaces, ParseNamespaces(watched));
   command.leader_election = !no_leader_election;
   DOHLE_ASSIGN_OR_RETURN(command.election, ParseElection(lease, renew_deadline, retry));
   if (port) {
@@ -151,9 +166,9 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   return command;
 }
 
-std::string LeaseName(std::string_view watched) {
+std::string LeaseName(const std::vector<std::string>& watched) {
   std::string name = "dohle-operator";
-  if (!watched.empty()) name.append("-").append(watched);
+  if (!watched.empty()) name.append("-").append(watched.front());
   return name;
 }
 
@@ -172,7 +187,7 @@ std::string_view OperatorHelpText() {
   --plain                 Prints log lines instead of the live status table.
   --ui                    Also serves the page of `dohle ui` in local mode, and prints its secret address.
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
-  --watch-namespace NAME  Manages only this namespace (default: all namespaces).
+  --watch-namespace A,B   Manages only these namespaces (default: all namespaces).
   --lease-namespace NAME  Keeps the Lease and pending deletions in this namespace (default: its own).
   --lease-duration TIME   Lets a standby take a Lease that was not renewed for this time (default: 15s).
   --lease-renew-deadline TIME  Lets the leader act for this time after a renewal (default: 10s).

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/status.h"
 #include "operator/runtime/election.h"
@@ -27,7 +28,8 @@ struct OperatorCommand {
   //
   // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
   std::string kubeconfig;
-  std::string watch_namespace;  // If empty, the operator watches all namespaces.
+  // The distinct namespaces to watch, in the given order. If empty, the operator watches all namespaces.
+  std::vector<std::string> watch_namespaces;
   std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
   bool leader_election = true;
   runtime::ElectionTimeouts election;
@@ -64,10 +66,10 @@ struct OperatorCommand {
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments);
 std::string_view OperatorHelpText();
 
-// Returns the name of the Lease for operators that watch the namespace `watched`. It is "dohle-operator" if
-// `watched` is empty, which means all namespaces, and otherwise "dohle-operator-" followed by `watched`.
-// Operators that watch different namespaces therefore do not block each other. The Helm chart creates the
-// Lease under the same name.
-std::string LeaseName(std::string_view watched);
+// Returns the name of the Lease for operators that watch the namespaces `watched`. It is "dohle-operator" if
+// `watched` is empty, which means all namespaces, and otherwise "dohle-operator-" followed by the first one.
+// Operators that watch different namespaces therefore do not block each other, and the rest of a list can change
+// during a rolling update. The Helm chart creates the Lease under the same name.
+std::string LeaseName(const std::vector<std::string>& watched);
 
 }  // namespace dohle

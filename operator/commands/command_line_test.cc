@@ -78,15 +78,16 @@ TEST(OperatorCommandTest, ParsesPositionalArguments) {
 TEST(OperatorCommandTest, AcceptsEmptyValues) {
   const auto command = Parse({"--watch-namespace=", "--no-leader-election"});
   ASSERT_TRUE(command.ok());
-  EXPECT_EQ(command->watch_namespace, "");
+  EXPECT_TRUE(command->watch_namespaces.empty());
   EXPECT_FALSE(command->leader_election);
 }
 
 TEST(OperatorCommandTest, FinalizersAreRemovedOnKubernetesOnly) {
-  const auto command = Parse({"remove-finalizers", "--watch-namespace=team"});
+  const auto command = Parse({"remove-finalizers", "--watch-namespace=team, a,team"});
   ASSERT_TRUE(command.ok());
   EXPECT_EQ(command->action, Action::kRemoveFinalizers);
-  EXPECT_EQ(command->watch_namespace, "team");
+  EXPECT_EQ(command->watch_namespaces, (std::vector<std::string>{"team", "a"}));
+  EXPECT_FALSE(Parse({"--watch-namespace=,"}).ok());
   EXPECT_FALSE(Parse({"remove-finalizers", "--local", "d"}).ok());
 }
 
@@ -108,9 +109,9 @@ TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
 }
 
 TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
-  EXPECT_EQ(LeaseName(""), "dohle-operator");
-  EXPECT_EQ(LeaseName("a"), "dohle-operator-a");
-  EXPECT_EQ(LeaseName("b"), "dohle-operator-b");
+  EXPECT_EQ(LeaseName({}), "dohle-operator");
+  EXPECT_EQ(LeaseName({"a"}), "dohle-operator-a");
+  EXPECT_EQ(LeaseName({"b", "a", "c"}), "dohle-operator-b");
 }
 
 TEST(OperatorCommandTest, ValidatesTheTimingsOfTheElection) {

@@ -7,7 +7,7 @@
 
 namespace dohle::local {
 
-void ObjectFollower::EndList() {
+void ObjectFollower::EndList(const std::string&) {
   for (const auto& [name, object] : std::exchange(unlisted_, {})) Remove(*object);
 }
 

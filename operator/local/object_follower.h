@@ -33,8 +33,8 @@ class ObjectFollower : private runtime::ReflectorSink {
   const Objects& objects() const { return objects_; }
 
  private:
-  void BeginList() override { unlisted_ = objects_; }
-  void EndList() override;
+  void BeginList(const std::string&) override { unlisted_ = objects_; }
+  void EndList(const std::string& ns) override;
   void Upsert(const k8s::Json& object) override;
   void Remove(const k8s::Json& object) override;
 

@@ -1,5 +1,5 @@
 # Local mode needs only this part, so the kubectl plugin does not link prometheus-cpp.
-dohle_library(operator_reflector SRCS reflector.cc DEPS k8s)
+dohle_library(operator_reflector SRCS reflector.cc reflector_group.cc DEPS k8s)
 
 dohle_library(operator_runtime
   SRCS controller.cc election.cc gated_client.cc leader_election.cc metrics.cc work_queue.cc

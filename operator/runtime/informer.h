@@ -21,7 +21,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
-#include "operator/runtime/reflector.h"
+#include "operator/runtime/reflector_group.h"
 
 namespace dohle::runtime {
 
@@ -37,18 +37,21 @@ class Informer : private ReflectorSink {
   using Index = std::function<std::string(const T&)>;
   using Map = std::map<k8s::ObjectName, Ref>;
 
-  // `client` and `random` must outlive this object.
-  Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode)
+  // `namespaces` takes the place of `scope.ns`, unless it is null. It must outlive this object, like `client` and
+  // `random`.
+  Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode,
+           WatchedNamespaces* namespaces = nullptr)
       : plural_(scope.resource.plural),
         decode_(std::move(decode)),
-        reflector_(client, random, std::move(scope), *this) {}
+        reflector_(client, random, std::move(scope), *this, namespaces) {}
 
   // Adds a handler. Call it before Run().
   void AddHandler(Handler handler) { handlers_.push_back(std::move(handler)); }
   // Sets the function for the only index. Call it before Run().
   void SetIndex(Index index) { index_ = std::move(index); }
 
-  // These three methods forward to the Reflector. See reflector.h.
+  // These four methods forward to the reflectors. See reflector_group.h.
+  void ListLast() { reflector_.ListLast(); }
   env::Task<void> Run(env::StopSignal& stop) { return reflector_.Run(stop); }
   void Interrupt() { reflector_.Interrupt(); }
   bool synced() const { return reflector_.synced(); }
@@ -69,18 +72,20 @@ class Informer : private ReflectorSink {
   uint64_t changes() const { return changes_; }
 
  private:
-  void BeginList() override {
-    listing_ = true;
-    listed_.clear();
-  }
-  void EndList() override {
-    listing_ = false;
+  void BeginList(const std::string& ns) override { listed_[ns].clear(); }
+  void EndList(const std::string& ns) override {
+    const absl::flat_hash_set<k8s::ObjectName>& listed = listed_[ns];
     std::vector<k8s::ObjectName> gone;
     for (const auto& [name, object] : objects_) {
-      if (!listed_.contains(name)) gone.push_back(name);
+      if ((ns.empty() || name.ns == ns) && !listed.contains(name)) gone.push_back(name);
     }
-    listed_.clear();
+    listed_.erase(ns);
     for (const k8s::ObjectName& name : gone) Forget(name);
+  }
+  void MarkListed(const k8s::ObjectName& name) {
+    auto list = listed_.find(name.ns);
+    if (list == listed_.end()) list = listed_.find("");
+    if (list != listed_.end()) list->second.insert(name);
   }
   void Upsert(const k8s::Json& object) override {
     StatusOr<T> decoded = decode_(object);
@@ -88,12 +93,12 @@ class Informer : private ReflectorSink {
       log::Warning("operator", "Ignoring one of the {}, because it cannot be decoded: {}", plural_,
                    Message(decoded.status()));
       // The object still exists, so EndList() must not report it as deleted.
-      if (listing_) listed_.insert(k8s::NameOf(object));
+      MarkListed(k8s::NameOf(object));
       return;
     }
     auto after = std::make_shared<const T>(std::move(*decoded));
     const k8s::ObjectName& name = after->meta.name;
-    if (listing_) listed_.insert(name);
+    MarkListed(name);
     Ref& stored = objects_[name];
     if (stored != nullptr && stored->meta.resource_version == after->meta.resource_version) return;
     const Ref before = std::exchange(stored, after);
@@ -129,9 +134,9 @@ class Informer : private ReflectorSink {
   Map objects_;
   std::map<std::string, Map> by_key_;
   uint64_t changes_ = 0;
-  bool listing_ = false;
-  absl::flat_hash_set<k8s::ObjectName> listed_;
-  Reflector reflector_;
+  // The objects that each list in progress has delivered. The key is the argument of BeginList().
+  std::map<std::string, absl::flat_hash_set<k8s::ObjectName>> listed_;
+  ReflectorGroup reflector_;
 };
 
 }  // namespace dohle::runtime

@@ -37,6 +37,7 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
       made_progress = clock.Now() - began >= kShortWatch;
     }
     if (stop.stopped()) break;
+    forbidden_ = absl::IsPermissionDenied(status);
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
       OnKindMissing();
       co_await stop.SleepFor(kMissingKindPoll);
@@ -61,8 +62,8 @@ void Reflector::OnKindMissing() {
   if (std::exchange(kind_missing_, true)) return;
   log::Warning("operator", "The CRD {}.{} is not installed. Install it to manage these resources again.",
                scope_.resource.plural, scope_.resource.group);
-  sink_.BeginList();
-  sink_.EndList();
+  sink_.BeginList(scope_.ns);
+  sink_.EndList(scope_.ns);
   resource_version_.clear();
   synced_ = true;
 }
@@ -75,10 +76,10 @@ void Reflector::Interrupt() {
 env::Task<Status> Reflector::List() {
   const k8s::ListOptions options{.ns = scope_.ns, .selector = scope_.selector};
   const auto upsert = [this](const k8s::Json& object) { sink_.Upsert(object); };
-  sink_.BeginList();
+  sink_.BeginList(scope_.ns);
   DOHLE_CO_ASSIGN_OR_RETURN(resource_version_,
                             co_await k8s::ListEach(&client_, scope_.resource, options, upsert));
-  sink_.EndList();
+  sink_.EndList(scope_.ns);
   synced_ = true;
   co_return OkStatus();
 }
@@ -86,6 +87,7 @@ env::Task<Status> Reflector::List() {
 env::Task<Status> Reflector::FollowWatch() {
   const k8s::WatchOptions options{scope_.ns, scope_.selector, resource_version_};
   DOHLE_CO_ASSIGN_OR_RETURN(watch_, co_await client_.StartWatch(scope_.resource, options));
+  forbidden_ = false;
   // Interrupt() may have been called while the watch was being opened.
   if (interrupted_) watch_->Close();
   Status ended = OkStatus();

@@ -22,9 +22,10 @@ class ReflectorSink {
   virtual ~ReflectorSink() = default;
   // Between BeginList() and EndList(), Upsert() is called for every object that exists. Any other object that
   // the sink knows has been deleted. If a list fails, BeginList() is called again without a preceding
-  // EndList().
-  virtual void BeginList() = 0;
-  virtual void EndList() = 0;
+  // EndList(). A list covers only the namespace `ns`, unless that is empty. Lists of different namespaces may
+  // overlap.
+  virtual void BeginList(const std::string& ns) = 0;
+  virtual void EndList(const std::string& ns) = 0;
   virtual void Upsert(const k8s::Json& object) = 0;
   virtual void Remove(const k8s::Json& object) = 0;
 };
@@ -51,6 +52,8 @@ class Reflector {
 
   // Returns true once a complete list has been delivered to the sink.
   bool synced() const { return synced_; }
+  // Returns true if the API server has denied the latest list, or the latest attempt to watch.
+  bool forbidden() const { return forbidden_; }
 
  private:
   env::Task<Status> List();
@@ -66,6 +69,7 @@ class Reflector {
   std::unique_ptr<k8s::Watch> watch_;
   bool interrupted_ = false;
   bool synced_ = false;
+  bool forbidden_ = false;
   bool kind_missing_ = false;
 };
 

@@ -104,7 +104,9 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::Get(k8s::Resource resource, k8s::Ob
   return WithFaults(false, inner_.Get(resource, std::move(name)));
 }
 env::Task<StatusOr<k8s::ListPage>> FaultyClient::List(k8s::Resource resource, k8s::ListOptions options) {
-  return WithFaults(false, inner_.List(resource, std::move(options)));
+  if (!options.ns.empty() && options.ns == forbidden_.second && resource.plural == forbidden_.first)
+    co_return absl::PermissionDeniedError("injected: the list is forbidden");
+  co_return co_await WithFaults(false, inner_.List(resource, std::move(options)));
 }
 env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> FaultyClient::StartWatch(k8s::Resource resource,
                                                                           k8s::WatchOptions options) {

@@ -33,6 +33,10 @@ class FaultyClient : public k8s::Client {
   void Set(const Faults& faults) { faults_ = faults; }
   // Rejects every Apply() of an object with this name as invalid. An empty name turns this off.
   void RejectApply(std::string name) { rejected_name_ = std::move(name); }
+  // Denies lists of `resource` in the namespace `ns`. An empty namespace turns this off.
+  void ForbidList(const k8s::Resource& resource, std::string ns) {
+    forbidden_ = {resource.plural, std::move(ns)};
+  }
   // Returns the number of writes that the inner client has completed successfully, except for heartbeats.
   int64_t writes() const { return writes_ - heartbeats_; }
   // Returns the number of writes that changed nothing but the heartbeat in the status of a Cluster.
@@ -64,6 +68,7 @@ class FaultyClient : public k8s::Client {
   env::Random& random_;
   Faults faults_;
   std::string rejected_name_;
+  std::pair<std::string_view, std::string> forbidden_;  // The plural of a kind, and a namespace.
   int64_t writes_ = 0, heartbeats_ = 0;
   std::map<std::string, std::string> statuses_;  // The last status of each Cluster, without its heartbeat.
 };

@@ -18,6 +18,7 @@
 #include "operator/reconcile/tiering/uploaded_bytes.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/metrics.h"
+#include "operator/runtime/reflector_group.h"
 
 namespace dohle::reconcile {
 
@@ -27,7 +28,7 @@ struct ControllerContext {
   env::Executor& executor;
   k8s::Client& client;
   EventSink& events;
-  std::string ns;  // The namespace to watch, or "" for all namespaces.
+  runtime::WatchedNamespaces* namespaces = nullptr;  // If it is null, all namespaces are watched.
   // Returns true if this operator is the elected leader. A controller checks it before each action in Kafka, just
   // as `client` checks it before each write.
   std::function<bool()> is_leader = [] { return true; };

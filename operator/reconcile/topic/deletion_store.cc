@@ -30,13 +30,20 @@ env::Task<Status> DeletionStore::Load() {
     busy_ = false;
     co_return OkStatus();
   }
-  k8s::ListOptions options{.ns = own_ns_, .selector = {.labels = kDeletionsLabel}, .limit = 0};
-  if (!watched_ns_.empty()) options.selector.fields = "metadata.name=" + DeletionsMapName(watched_ns_);
-  const StatusOr<k8s::ListPage> page = co_await client_.List(k8s::kConfigMaps, options);
+  std::vector<k8s::Json> config_maps;
+  for (const std::string& ns : watched_) {
+    k8s::ListOptions options{.ns = own_ns_, .selector = {.labels = kDeletionsLabel}, .limit = 0};
+    if (!ns.empty()) options.selector.fields = "metadata.name=" + DeletionsMapName(ns);
+    StatusOr<k8s::ListPage> page = co_await client_.List(k8s::kConfigMaps, options);
+    if (!page.ok()) {
+      busy_ = false;
+      co_return page.status();
+    }
+    for (k8s::Json& config_map : page->items) config_maps.push_back(std::move(config_map));
+  }
   busy_ = false;
-  if (!page.ok()) co_return page.status();
   records_.clear();
-  for (const k8s::Json& config_map : page->items) AddRecordsOf(config_map);
+  for (const k8s::Json& config_map : config_maps) AddRecordsOf(config_map);
   current_ = true;
   on_change_();
   co_return OkStatus();

@@ -12,6 +12,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
@@ -24,13 +25,13 @@ class DeletionStore {
   using Records = std::multimap<std::string, PendingDeletionRef>;  // The key is the name of the Kafka topic.
   using Changes = std::map<std::string, PendingDeletionRef>;  // The key is a topic id. Null removes a record.
 
-  // `client` must outlive the store. `own_ns` is the operator's namespace. `watched_ns` is empty if the
-  // operator watches all namespaces. `on_change` is called whenever records() may have changed.
-  DeletionStore(k8s::Client& client, std::string own_ns, std::string watched_ns,
+  // `client` must outlive the store. `own_ns` is the operator's namespace. `watched` is the result of
+  // WatchedNamespaces::names(). `on_change` is called whenever records() may have changed.
+  DeletionStore(k8s::Client& client, std::string own_ns, std::vector<std::string> watched,
                 std::function<void()> on_change)
       : client_(client),
         own_ns_(std::move(own_ns)),
-        watched_ns_(std::move(watched_ns)),
+        watched_(std::move(watched)),
         on_change_(std::move(on_change)) {}
 
   // Reads the records from the API server, unless current() is true. Returns the API server's error.
@@ -44,7 +45,7 @@ class DeletionStore {
   // Returns true if records() is known to match the stored records.
   bool current() const { return current_; }
   const Records& records() const { return records_; }
-  const std::string& watched_ns() const { return watched_ns_; }
+  const std::vector<std::string>& watched() const { return watched_; }
 
   // Returns the pending deletion of the Kafka topic to which `topic` refers, or null. `topic_id` is the id of
   // that topic. If it is empty because Kafka is unavailable, the deleted Topic must instead have had the
@@ -57,7 +58,8 @@ class DeletionStore {
   void AddRecordsOf(const k8s::Json& config_map);
 
   k8s::Client& client_;
-  const std::string own_ns_, watched_ns_;
+  const std::string own_ns_;
+  const std::vector<std::string> watched_;
   const std::function<void()> on_change_;
   Records records_;
   bool current_ = false;

@@ -65,7 +65,6 @@ env::Task<Status> DeletionSweeper::Confirm(DeletionStore* store, Deletions* due)
     co_return OkStatus();
   }
   // The informer's cache may lack a Topic that has just been applied again.
-  const k8s::ListOptions options{.ns = store->watched_ns()};
   Status unreadable;
   const auto spare = [&](const k8s::Json& object) {
     const StatusOr<TopicResource> topic = ReadTopicResource(object);
@@ -76,8 +75,14 @@ env::Task<Status> DeletionSweeper::Confirm(DeletionStore* store, Deletions* due)
       return true;
     });
   };
-  const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
-  DOHLE_CO_RETURN_IF_ERROR(listed.status());
+  const std::string own_ns = due->front()->ns();
+  for (const std::string& ns : store->watched()) {
+    const k8s::ListOptions options{.ns = ns};
+    const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
+    // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.
+    if (!ns.empty() && ns != own_ns && absl::IsPermissionDenied(listed.status())) continue;
+    DOHLE_CO_RETURN_IF_ERROR(listed.status());
+  }
   DOHLE_CO_RETURN_IF_ERROR(unreadable);
   // An administrator may have removed a record, or a second deletion may have renewed it.
   store->Invalidate();

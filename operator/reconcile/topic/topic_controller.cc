@@ -67,9 +67,11 @@ std::string KafkaKey(const TopicResource& topic) {
 TopicController::TopicController(ControllerContext context, Dependencies dependencies)
     : context_(std::move(context)),
       dependencies_(std::move(dependencies)),
-      topics_(context_.client, context_.env.random, {k8s::kTopics, context_.ns, {}, /*may_be_missing=*/true},
-              &ReadTopicResource),
-      deletions_(context_.client, dependencies_.own_ns, context_.ns, [this] { OnDeletionsChanged(); }) {
+      topics_(context_.client, context_.env.random, {k8s::kTopics, "", {}, /*may_be_missing=*/true},
+              &ReadTopicResource, context_.namespaces),
+      deletions_(context_.client, dependencies_.own_ns,
+                 context_.namespaces != nullptr ? context_.namespaces->names() : std::vector<std::string>(1),
+                 [this] { OnDeletionsChanged(); }) {
   topics_.SetIndex(&KafkaKey);
   topics_.AddHandler([this](const auto& before, const auto& after) {
     owners_.Update(before, IfCompeting(after));
