@@ -60,7 +60,7 @@ rbac:
   # Users, and so gain access to records. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
   aggregatedRoles: auto
-  # Lets the operator manage TCPRoutes, which listeners of type gateway need. The CRDs need not be installed.
+  # Lets the operator manage the TCPRoutes and TLSRoutes of listeners of type Gateway. The CRDs need not be installed.
   gatewayRoutes: true
 serviceAccount:
   create: true

@@ -7,6 +7,8 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "operator/api/cluster.h"
 #include "operator/api/fields.h"
 
@@ -36,6 +38,23 @@ void DescribeTcpRoutes(FieldVisitor& v, TcpRoutes& routes) {
            routes.first_broker_port);
 }
 
+void DescribeTlsRoutes(FieldVisitor& v, TlsRoutes& routes) {
+  v.Scalar({.name = "port",
+            .doc = "The port of the Gateway that all brokers share.",
+            .minimum = 1,
+            .maximum = 65535},
+           routes.port);
+  v.Scalar({.name = "brokerHost",
+            .doc = "The DNS name of each broker, such as `broker-{id}.kafka.example.com`.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 253},
+           routes.broker_host);
+}
+
+constexpr CelRule kGatewayRules[] = {
+    {"has(self.tcpRoutes) != has(self.tlsRoutes)", "Set either tcpRoutes or tlsRoutes, but not both."}};
+
 void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
   v.Scalar({.name = "name",
             .doc = "The name of the Gateway.",
@@ -48,17 +67,22 @@ void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
             .max_length = 63},
            gateway.ns);
   v.Scalar({.name = "host",
-            .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, "
-                   "so a change restarts them.",
+            .doc = "The DNS name or IP address at which clients reach the Gateway. With `tcpRoutes`, brokers "
+                   "advertise it, so a change restarts them.",
             .required = true,
             .min_length = 1,
             .max_length = 253},
            gateway.host);
-  v.Group({.name = "tcpRoutes",
-           .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
-                  "a TCP listener on each of their ports.",
-           .required = true},
-          gateway.tcp_routes, DescribeTcpRoutes);
+  v.OptionalObject(
+      {.name = "tcpRoutes",
+       .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
+              "a TCP listener on each of their ports."},
+      gateway.tcp_routes, DescribeTcpRoutes);
+  v.OptionalObject(
+      {.name = "tlsRoutes",
+       .doc = "Creates TLSRoutes instead, which differ by their host names. The Gateway needs one TLS "
+              "listener in the mode `Passthrough`, and this listener needs `tls`."},
+      gateway.tls_routes, DescribeTlsRoutes);
 }
 
 bool AppliesTo(std::string_view field, ListenerType type) {
@@ -80,19 +104,69 @@ void CheckBootstrapPort(std::string path, int32_t port, int32_t first_broker_por
            first_broker_port, first_broker_port + kMaxBrokers - 1);
 }
 
-void CheckGatewayAccess(const std::string& path, const GatewayAccess& gateway,
-                        std::vector<FieldError>& errors) {
+// Returns true if a TLSRoute can have `host`. Clients send no SNI for an IP address, whose last label is a number.
+bool IsRouteHost(const std::string& host) {
+  const std::vector<std::string> labels = absl::StrSplit(host, '.');
+  for (const std::string& label : labels) {
+    if (label.empty() || label.size() > 63 || label.front() == '-' || label.back() == '-') return false;
+  }
+  return host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") == std::string::npos &&
+         labels.back().find_first_not_of("0123456789") != std::string::npos;
+}
+
+// `path` is that of the listener.
+void CheckTlsRoutes(const std::string& path, const Listener& listener, std::vector<FieldError>& errors) {
+  const GatewayAccess& gateway = *listener.external.gateway;
+  if (!listener.tls)
+    AddError(errors, path + ".tls", "is required with gateway.tlsRoutes. Add `tls: {{}}` to the listener");
+  if (listener.advertised_host) {
+    AddError(errors, path + ".advertisedHost",
+             "would not match the TLSRoutes. Use gateway.tlsRoutes.brokerHost instead");
+  }
+  if (!IsRouteHost(gateway.host))
+    AddError(errors, path + ".gateway.host",
+             "must be a DNS name in lower case, because a TLSRoute selects by name");
+  if (gateway.BrokerHost(0) == gateway.BrokerHost(1) || !IsRouteHost(gateway.BrokerHost(kMaxBrokers - 1))) {
+    AddError(
+        errors, path + ".gateway.tlsRoutes.brokerHost",
+        "must be a DNS name in lower case that contains {{id}}, such as broker-{{id}}.kafka.example.com");
+    return;
+  }
+  for (int32_t id = 0; id < kMaxBrokers; ++id) {
+    if (gateway.BrokerHost(id) == gateway.host)
+      AddError(errors, path + ".gateway.host", "is also the name of broker {}. Choose another name", id);
+  }
+}
+
+void CheckGatewayAccess(const std::string& path, const Listener& listener, std::vector<FieldError>& errors) {
+  const GatewayAccess& gateway = *listener.external.gateway;
   const auto in_host = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == ':'; };
   // An IPv6 address has several colons, so a single colon separates a port.
   if (!std::ranges::all_of(gateway.host, in_host) || std::ranges::count(gateway.host, ':') == 1)
-    AddError(errors, path + ".host", "must be a host name or an IP address, without a port");
-  const TcpRoutes& routes = gateway.tcp_routes;
-  if (routes.first_broker_port == 0) return;  // Decoding has already reported the missing field.
-  CheckBootstrapPort(path + ".tcpRoutes.bootstrapPort", routes.bootstrap_port, routes.first_broker_port,
-                     errors);
+    AddError(errors, path + ".gateway.host", "must be a host name or an IP address, without a port");
+  if (gateway.tcp_routes.has_value() == gateway.tls_routes.has_value()) {
+    AddError(errors, path + ".gateway", "must have either tcpRoutes or tlsRoutes");
+  } else if (gateway.tls_routes) {
+    CheckTlsRoutes(path, listener, errors);
+  } else if (gateway.BrokerPort(0) != 0) {  // Otherwise, decoding has already reported the missing field.
+    CheckBootstrapPort(path + ".gateway.tcpRoutes.bootstrapPort", gateway.BootstrapPort(),
+                       gateway.BrokerPort(0), errors);
+  }
 }
 
 }  // namespace
+
+int32_t GatewayAccess::BootstrapPort() const {
+  return tls_routes ? tls_routes->port : tcp_routes.value_or(TcpRoutes{}).bootstrap_port;
+}
+
+std::string GatewayAccess::BrokerHost(int32_t id) const {
+  return tls_routes ? absl::StrReplaceAll(tls_routes->broker_host, {{"{id}", std::to_string(id)}}) : host;
+}
+
+int32_t GatewayAccess::BrokerPort(int32_t id) const {
+  return tls_routes ? tls_routes->port : tcp_routes.value_or(TcpRoutes{}).first_broker_port + id;
+}
 
 std::vector<std::string> ExternalAccess::StatedFields() const {
   std::vector<std::string> fields;
@@ -133,7 +207,8 @@ void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
           access.broker_services, DescribeMetadata);
   v.OptionalObject({.name = "gateway",
                     .doc = "The Gateway (Gateway API) through which clients reach the brokers. A listener of "
-                           "type `Gateway` requires it."},
+                           "type `Gateway` requires it.",
+                    .rules = kGatewayRules},
                    access.gateway, DescribeGatewayAccess);
 }
 
@@ -146,7 +221,7 @@ void CheckExternalAccess(const std::string& path, const Listener& listener, std:
   }
   if (listener.type == ListenerType::kGateway && !access.gateway)
     AddError(errors, path + ".gateway", "is required for a listener of type Gateway");
-  if (access.gateway) CheckGatewayAccess(path + ".gateway", *access.gateway, errors);
+  if (access.gateway) CheckGatewayAccess(path, listener, errors);
   if (listener.node_port && access.first_broker_node_port)
     CheckBootstrapPort(path + ".nodePort", *listener.node_port, *access.first_broker_node_port, errors);
   for (const StringPairs* pairs : {&access.bootstrap_service.labels, &access.bootstrap_service.annotations}) {

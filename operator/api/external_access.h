@@ -25,13 +25,27 @@ struct TcpRoutes {
   bool operator==(const TcpRoutes&) const = default;
 };
 
-// The Gateway through which clients reach a listener. The settings of each kind of route are in a field of
-// their own, so that another kind, such as TLSRoute, can become an alternative to `tcp_routes`.
+// The port of a Gateway that all TLSRoutes of a listener share. The Gateway passes TLS through, and selects the
+// broker by the host name that the client sends (SNI).
+struct TlsRoutes {
+  int32_t port = 443;
+  std::string broker_host;  // It contains {id}.
+  bool operator==(const TlsRoutes&) const = default;
+};
+
+// The Gateway through which clients reach a listener.
 struct GatewayAccess {
   std::string name;
   std::string ns;    // If empty, the Gateway is in the Cluster's namespace.
-  std::string host;  // The name or address at which clients reach the Gateway.
-  TcpRoutes tcp_routes;
+  std::string host;  // The name or address at which clients bootstrap.
+  // In a valid spec, exactly one of these is set.
+  std::optional<TcpRoutes> tcp_routes;
+  std::optional<TlsRoutes> tls_routes;
+
+  // Return the parts of the addresses at which clients reach any broker, and the broker `id`.
+  int32_t BootstrapPort() const;
+  std::string BrokerHost(int32_t id) const;
+  int32_t BrokerPort(int32_t id) const;
   bool operator==(const GatewayAccess&) const = default;
 };
 

@@ -22,7 +22,8 @@ TEST(ExternalAccessTest, AcceptsTheFieldsOfEachType) {
       const char* members :
       {R"("type":"NodePort","nodePort":30099,"firstBrokerNodePort":30100,"externalTrafficPolicy":"Cluster")",
        R"("type":"LoadBalancer","loadBalancerSourceRanges":["10.0.0.0/8"],"brokerServices":{"labels":{"a":"{id}"}})",
-       R"("type":"Gateway","gateway":{"name":"g","host":"::1","tcpRoutes":{"bootstrapPort":1,"firstBrokerPort":2}})"}) {
+       R"("type":"Gateway","gateway":{"name":"g","host":"::1","tcpRoutes":{"bootstrapPort":1,"firstBrokerPort":2}})",
+       R"("type":"Gateway","tls":{},"gateway":{"name":"g","host":"k.example","tlsRoutes":{"brokerHost":"{id}.k.example"}})"}) {
     EXPECT_EQ(ExternalListenerErrors(members), "");
   }
 }
@@ -38,6 +39,15 @@ TEST(ExternalAccessTest, ExplainsMistakes) {
       {R"("type":"Gateway")", "spec.listeners[1].gateway is required"},
       {R"("type":"Gateway","advertisedPort":"{nodePort}")", "type Gateway has no node port"},
       {R"("type":"Gateway","gateway":{"name":"g","host":"h:1"})", "without a port"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"h"})", "either tcpRoutes or tlsRoutes"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"h","tlsRoutes":{"brokerHost":"b{id}"}})",
+       "tls is required"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"h","tlsRoutes":{"brokerHost":"b"}})",
+       "contains {id}"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"10.0.0.1","tlsRoutes":{"brokerHost":"b{id}"}})",
+       "selects by name"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"b7","tlsRoutes":{"brokerHost":"b{id}"}})",
+       "name of broker 7"},
       {R"("type":"Gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":5,"firstBrokerPort":5}})",
        "bootstrapPort must not be between 5 and 104"}};
   for (const auto& [members, error] : cases)

@@ -45,6 +45,9 @@ inline constexpr Resource kNetworkPolicies{"networking.k8s.io", "v1", "NetworkPo
 // The Gateway API is optional. It serves TCPRoute as v1 since its release 1.6, and as v1alpha2 before that.
 inline constexpr Resource kTcpRoutes{"gateway.networking.k8s.io", "v1", "TCPRoute", "tcproutes"};
 inline constexpr Resource kAlphaTcpRoutes{"gateway.networking.k8s.io", "v1alpha2", "TCPRoute", "tcproutes"};
+// It serves TLSRoute as v1 since its release 1.5.
+inline constexpr Resource kTlsRoutes{"gateway.networking.k8s.io", "v1", "TLSRoute", "tlsroutes"};
+inline constexpr Resource kAlphaTlsRoutes{"gateway.networking.k8s.io", "v1alpha2", "TLSRoute", "tlsroutes"};
 inline constexpr Resource kLeases{"coordination.k8s.io", "v1", "Lease", "leases"};
 inline constexpr Resource kEvents{"events.k8s.io", "v1", "Event", "events"};
 inline constexpr Resource kCustomResourceDefinitions{"apiextensions.k8s.io", "v1", "CustomResourceDefinition",

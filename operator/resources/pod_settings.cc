@@ -72,8 +72,8 @@ Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, 
   if (listener.authentication) part["authentication"] = Digest(k8s::WriteJson(part["authentication"]));
   if (const auto& gateway = listener.external.gateway;
       gateway && subject.options.addressing == Addressing::kDns) {
-    if (!listener.advertised_host) part["gatewayHost"] = gateway->host;
-    if (!listener.advertised_port) part["gatewayPort"] = gateway->tcp_routes.first_broker_port + id;
+    if (!listener.advertised_host) part["gatewayHost"] = gateway->BrokerHost(id);
+    if (!listener.advertised_port) part["gatewayPort"] = gateway->BrokerPort(id);
   }
   const auto found = services.find(ExternalBrokerName(subject.name(), listener.name, id));
   if (found == services.end()) return part;

@@ -135,7 +135,7 @@ Address DefaultAddress(const ClusterContext& subject, const Listener& listener, 
       return {facts.load_balancer, port};
     case ListenerType::kGateway: {
       const api::GatewayAccess gateway = listener.external.gateway.value_or(api::GatewayAccess{});
-      return {gateway.host, fmt::format("{}", gateway.tcp_routes.first_broker_port + id)};
+      return {gateway.BrokerHost(id), fmt::format("{}", gateway.BrokerPort(id))};
     }
   }
   return {};
@@ -261,7 +261,7 @@ std::vector<api::ListenerStatus> ListenerAddresses(const ClusterContext& subject
     if (listener.type == ListenerType::kLoadBalancer) host = facts.load_balancer;
     if (const auto& gateway = listener.external.gateway; gateway && listener.type == ListenerType::kGateway) {
       host = gateway->host;
-      port = gateway->tcp_routes.bootstrap_port;
+      port = gateway->BootstrapPort();
     }
     if (Local(subject)) {
       // Another program or another Cluster may have the port.

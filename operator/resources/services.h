@@ -9,7 +9,7 @@
 // Service. That Service has externalTrafficPolicy Local by default, which preserves the clients' addresses and avoids
 // forwarding between nodes. The bootstrap Service is reachable on every node. For the type LoadBalancer, a
 // broker advertises the address of its Service's load balancer. For the type Gateway, the Services are
-// the backends of routes (see routes.h), and a broker advertises its port on the Gateway.
+// the backends of routes (see routes.h), and a broker advertises its address on the Gateway.
 //
 // Kubernetes assigns node ports and load balancers only after the Services exist. Until then, the Pods cannot
 // be created (see DesiredObject::blocked_by).

@@ -47,7 +47,7 @@ rules:
     verbs: [get, list, watch, create, update, patch, delete]
   {{- if dig "gatewayRoutes" true .Values.rbac }}
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [tcproutes]
+    resources: [tcproutes, tlsroutes]
     verbs: [get, list, create, patch, delete]
   {{- end }}
   - apiGroups: [events.k8s.io]

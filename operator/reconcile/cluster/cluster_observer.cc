@@ -116,7 +116,8 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
       ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
   observation.local_mode = dependencies_.options.addressing != resources::Addressing::kDns;
   if (observed.routes) {
-    observed.live[k8s::kTcpRoutes.plural] = observed.routes->routes;
+    for (const RoutesOfKind* kind : observed.routes->kinds())
+      observed.live[kind->resource.plural] = kind->routes;
     observation.routes_condition = RoutesConditionOf(*cluster, observation.membership, *observed.routes);
     histories_[name].had_routes = observation.routes_condition.has_value();
   }

@@ -31,24 +31,27 @@ const Json* FindRouteCondition(const OwnedObject& route, std::string_view type) 
 }
 
 // Returns why the route `name` carries no traffic, or nullopt if its Gateway has accepted it.
-std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, const k8s::ObjectName& name) {
+std::optional<RoutesCondition> RouteProblem(const RoutesOfKind& observed, const k8s::ObjectName& name) {
+  const std::string_view kind = observed.resource.kind;
   const auto found = observed.routes.find(name);
   if (found == observed.routes.end())
     return RoutesCondition{false, kReasonRoutePending,
-                           fmt::format("TCPRoute {} does not exist yet.", name.name), true};
+                           fmt::format("{} {} does not exist yet.", kind, name.name), true};
   const OwnedObject& route = *found->second;
   const Json& parents = k8s::FindList(*route.body, "spec.parentRefs");
   const Json parent = parents.empty() ? Json() : parents.front();
   const std::string gateway =
       fmt::format("Gateway {}/{}", k8s::FindString(parent, "namespace"), k8s::FindString(parent, "name"));
+  const bool tls = kind == k8s::kTlsRoutes.kind;
   const std::string advice = fmt::format(
-      "Check that the Gateway has a TCP listener on port {} that allows routes from namespace {}.",
-      k8s::FindInt(parent, "port", 0), name.ns);
+      "Check that the Gateway has a {} listener on port {} that allows {}routes from namespace {}.",
+      tls ? "TLS passthrough" : "TCP", k8s::FindInt(parent, "port", 0),
+      tls ? "the route's host name and " : "", name.ns);
   if (FindRouteCondition(route, "Accepted") == nullptr) {
     return RoutesCondition{false, kReasonRoutePending,
-                           fmt::format("{} has not accepted TCPRoute {}. It may not exist, or its controller "
-                                       "may not support TCPRoutes. {}",
-                                       gateway, name.name, advice),
+                           fmt::format("{} has not accepted {} {}. It may not exist, or its controller "
+                                       "may not support {}s. {}",
+                                       gateway, kind, name.name, kind, advice),
                            true};
   }
   for (const std::string_view type : {"Accepted", "ResolvedRefs"}) {
@@ -58,7 +61,7 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
     // A controller may see a new route before its Service, and it then reports an unresolved reference.
     const bool unresolved = type == "ResolvedRefs";
     return RoutesCondition{false, kReasonRouteRejected,
-                           fmt::format("{} rejects TCPRoute {} ({}{}{}).{}", gateway, name.name,
+                           fmt::format("{} rejects {} {} ({}{}{}).{}", gateway, kind, name.name,
                                        k8s::FindString(*condition, "reason"), detail.empty() ? "" : ": ",
                                        detail, unresolved ? "" : " " + advice),
                            unresolved};
@@ -66,41 +69,78 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
   return std::nullopt;
 }
 
-RoutesCondition ListFailure(const Status& failure) {
-  if (absl::IsNotFound(failure)) {
-    return {false, kReasonGatewayApiMissing,
-            "A listener has the type Gateway, but the CRD tcproutes.gateway.networking.k8s.io is not "
-            "installed. Install the Gateway API CRDs, or change the listener. Before version 1.6, only the "
-            "experimental channel has TCPRoute."};
+RoutesCondition ListFailure(const RoutesOfKind& observed) {
+  const k8s::Resource& resource = observed.resource;
+  if (absl::IsNotFound(observed.status)) {
+    return {
+        false, kReasonGatewayApiMissing,
+        fmt::format(
+            "A listener has the type Gateway, but the CRD {}.{} is not installed. Install the Gateway API "
+            "CRDs, or change the listener. Before version {}, only the experimental channel has {}.",
+            resource.plural, resource.group, resource.kind == k8s::kTlsRoutes.kind ? "1.5" : "1.6",
+            resource.kind)};
   }
-  if (absl::IsPermissionDenied(failure)) {
-    return {false, kReasonRoutesForbidden,
-            "The operator may not list TCPRoutes. Grant it access to them (rbac.gatewayRoutes in the Helm "
-            "chart), or remove the listeners of type Gateway."};
+  if (absl::IsPermissionDenied(observed.status)) {
+    return {
+        false, kReasonRoutesForbidden,
+        fmt::format("The operator may not list {}s. Grant it access to them (rbac.gatewayRoutes in the Helm "
+                    "chart), or remove the listeners of type Gateway.",
+                    resource.kind)};
   }
   return {false, kReasonRoutesUnknown,
-          AsSentence(fmt::format("The operator cannot list the TCPRoutes: {}", Message(failure))), true};
+          AsSentence(
+              fmt::format("The operator cannot list the {}s: {}", resource.kind, Message(observed.status))),
+          true};
 }
 
 std::vector<DesiredObject> WantedRoutes(const ClusterResource& cluster, const Membership& membership,
-                                        const ObservedRoutes& observed) {
+                                        const RoutesOfKind& observed) {
   const resources::Options any_options;  // The routes do not depend on the options.
   return resources::BuildRoutes(
       {cluster.meta, cluster.spec, any_options, membership.quorum, membership.members}, observed.resource);
 }
 
-// Returns why the new broker `id` must wait for its routes, or "" if it need not wait.
+// Returns why the new broker `id` must wait for its routes, or nullopt if it need not wait.
 std::optional<std::string> RouteBlocker(const ClusterResource& cluster, const ObservedRoutes& observed,
                                         int32_t id) {
   const auto& [ns, name] = cluster.meta.name;
   for (const api::Listener& listener : cluster.spec.listeners) {
     if (!listener.external.gateway) continue;
-    if (RouteProblem(observed, {ns, resources::ExternalBootstrapName(name, listener.name)})) continue;
+    const RoutesOfKind& kind = listener.external.gateway->tls_routes ? observed.tls : observed.tcp;
+    if (!kind.status.ok()) continue;
+    if (RouteProblem(kind, {ns, resources::ExternalBootstrapName(name, listener.name)})) continue;
     const std::string route = resources::ExternalBrokerName(name, listener.name, id);
-    if (RouteProblem(observed, {ns, route}))
-      return fmt::format("the Gateway has not accepted TCPRoute {} yet", route);
+    if (RouteProblem(kind, {ns, route}))
+      return fmt::format("the Gateway has not accepted {} {} yet", kind.resource.kind, route);
   }
   return std::nullopt;
+}
+
+// Falls back to `older` if the API server does not serve the version of `observed->resource`.
+env::Task<void> ListRoutesOfKind(k8s::Client* client, k8s::ListOptions options, k8s::Resource older,
+                                 RoutesOfKind* observed) {
+  StatusOr<k8s::ListPage> page = co_await client->List(observed->resource, options);
+  if (absl::IsNotFound(page.status())) {
+    observed->resource = older;
+    page = co_await client->List(observed->resource, options);
+  }
+  observed->status = page.status();
+  if (!page.ok()) co_return;
+  for (const Json& item : page->items) {
+    StatusOr<OwnedObject> route = ReadOwnedObject(item);
+    observed->status.Update(route.status());
+    if (!route.ok()) continue;
+    const k8s::ObjectName name = route->meta.name;
+    observed->routes[name] = std::make_shared<const OwnedObject>(*std::move(route));
+  }
+}
+
+// Returns true if the Cluster has routes of this kind, or if that is not known at the moment.
+bool MayHaveRoutesLeft(const ClusterResource& cluster, const RoutesOfKind& observed) {
+  for (const auto& [name, route] : observed.routes) {
+    if (BelongsToCluster(route->meta, cluster.meta)) return true;
+  }
+  return !observed.status.ok() && ListFailure(observed).transient;
 }
 
 }  // namespace
@@ -116,54 +156,45 @@ env::Task<ObservedRoutes> ListRoutes(k8s::Client* client, k8s::ObjectName cluste
                                         resources::kClusterLabel, cluster.name);
   options.limit = 0;  // The numbers of listeners and brokers bound the result.
   ObservedRoutes observed;
-  StatusOr<k8s::ListPage> page = co_await client->List(observed.resource, options);
-  if (absl::IsNotFound(page.status())) {
-    observed.resource = k8s::kAlphaTcpRoutes;
-    page = co_await client->List(observed.resource, options);
-  }
-  observed.status = page.status();
-  if (!page.ok()) co_return observed;
-  for (const Json& item : page->items) {
-    StatusOr<OwnedObject> route = ReadOwnedObject(item);
-    if (!route.ok()) continue;
-    const k8s::ObjectName name = route->meta.name;
-    observed.routes[name] = std::make_shared<const OwnedObject>(*std::move(route));
-  }
+  co_await ListRoutesOfKind(client, options, k8s::kAlphaTcpRoutes, &observed.tcp);
+  co_await ListRoutesOfKind(client, options, k8s::kAlphaTlsRoutes, &observed.tls);
   co_return observed;
 }
 
 void AddRoutes(const ClusterResource& cluster, const Membership& membership, const ObservedRoutes& observed,
                const Topology* topology, std::vector<DesiredObject>* desired) {
-  if (!observed.status.ok()) return;
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPods || topology == nullptr || object.blocked_by) continue;
     const int32_t id = NodeOf(object);
     if (resources::IsDedicated(id) || FindBroker(*topology, NodeId(id)) != nullptr) continue;
     object.blocked_by = RouteBlocker(cluster, observed, id);
   }
-  for (DesiredObject& route : WantedRoutes(cluster, membership, observed))
-    desired->push_back(std::move(route));
+  for (const RoutesOfKind* kind : observed.kinds()) {
+    if (!kind->status.ok()) continue;
+    for (DesiredObject& route : WantedRoutes(cluster, membership, *kind))
+      desired->push_back(std::move(route));
+  }
 }
 
 std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster, const Membership& membership,
                                                  const ObservedRoutes& observed) {
   if (!HasGatewayListener(cluster.spec)) {
-    const bool unknown = !observed.status.ok() && ListFailure(observed.status).transient;
-    const bool left = std::ranges::any_of(observed.routes, [&](const auto& entry) {
-      return BelongsToCluster(entry.second->meta, cluster.meta);
-    });
-    if (!unknown && !left) return std::nullopt;
+    if (!MayHaveRoutesLeft(cluster, observed.tcp) && !MayHaveRoutesLeft(cluster, observed.tls))
+      return std::nullopt;
     return RoutesCondition{false, kReasonRemovingRoutes,
-                           "No listener has the type Gateway, but the TCPRoutes have not been deleted yet.",
+                           "No listener has the type Gateway, but the routes have not been deleted yet.",
                            true};
   }
-  if (!observed.status.ok()) return ListFailure(observed.status);
   std::optional<RoutesCondition> first_problem;
-  for (const DesiredObject& route : WantedRoutes(cluster, membership, observed)) {
-    std::optional<RoutesCondition> problem =
-        RouteProblem(observed, {cluster.meta.name.ns, k8s::FindString(route.body, "metadata.name")});
-    if (problem && !problem->transient) return problem;
-    if (!first_problem) first_problem = std::move(problem);
+  for (const RoutesOfKind* kind : observed.kinds()) {
+    for (const DesiredObject& route : WantedRoutes(cluster, membership, *kind)) {
+      std::optional<RoutesCondition> problem =
+          kind->status.ok()
+              ? RouteProblem(*kind, {cluster.meta.name.ns, k8s::FindString(route.body, "metadata.name")})
+              : std::optional<RoutesCondition>(ListFailure(*kind));
+      if (problem && !problem->transient) return problem;
+      if (!first_problem) first_problem = std::move(problem);
+    }
   }
   return first_problem.value_or(
       RoutesCondition{true, kReasonRoutesAccepted, "The Gateway has accepted all routes."});

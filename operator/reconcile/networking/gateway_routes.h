@@ -4,6 +4,7 @@
 // has no informer for routes. It lists them in each pass, and only for a Cluster that uses them.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,11 +21,19 @@
 
 namespace dohle::reconcile {
 
+struct RoutesOfKind {
+  k8s::Resource resource;  // The version in which the routes were listed.
+  // The result of listing the routes. It is kNotFound if the API server serves no version of the kind.
+  Status status = {};
+  OwnedObjects routes = {};
+};
+
+// The kinds are independent, because each has its own CRD and its own permission.
 struct ObservedRoutes {
-  // The result of listing the routes. It is kNotFound if the API server serves no version of TCPRoute.
-  Status status;
-  k8s::Resource resource = k8s::kTcpRoutes;  // The version in which the routes were listed.
-  OwnedObjects routes;
+  RoutesOfKind tcp{k8s::kTcpRoutes};
+  RoutesOfKind tls{k8s::kTlsRoutes};
+
+  std::array<const RoutesOfKind*, 2> kinds() const { return {&tcp, &tls}; }
 };
 
 // The value of the condition kRoutesReadyCondition.
@@ -42,7 +51,7 @@ bool HasGatewayListener(const api::ClusterSpec& spec);
 // `client` must outlive the task, which must run on the client's executor.
 env::Task<ObservedRoutes> ListRoutes(k8s::Client* client, k8s::ObjectName cluster);
 
-// Appends the routes of all brokers in `membership` to `desired`, unless the routes could not be listed. The
+// Appends the routes of all brokers in `membership` to `desired`, unless their kind could not be listed. The
 // function is pure.
 //
 // It also blocks the Pod of a new broker while the Gateway accepts the bootstrap route but not that broker's

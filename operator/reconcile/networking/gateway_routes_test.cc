@@ -10,7 +10,7 @@ namespace {
 
 class GatewayRoutesTest : public testing::Test {
  protected:
-  GatewayRoutesTest() { observed_.resource = k8s::kAlphaTcpRoutes; }
+  GatewayRoutesTest() { observed_.tcp.resource = k8s::kAlphaTcpRoutes; }
 
   std::vector<DesiredObject> Desired(const Topology* topology = nullptr) const {
     std::vector<DesiredObject> desired = DesiredObjects(cluster_, live_, {});
@@ -20,13 +20,14 @@ class GatewayRoutesTest : public testing::Test {
   // Stores all routes. The Gateway accepts each of them except for `rejected`.
   void StoreRoutes(const std::string& rejected) {
     for (const DesiredObject& object : Desired()) {
-      if (object.resource != observed_.resource) continue;
+      if (object.resource.group != k8s::kTcpRoutes.group) continue;
       k8s::Json status = k8s::ReadJson(R"({"status":{"parents":[{"conditions":[{"type":"Accepted"}]}]}})");
       status["status"]["parents"][0]["conditions"][0]["status"] =
           KeyOf(object).name.name == rejected ? "False" : "True";
       Store(live_, object.resource, object.body, status);
     }
-    observed_.routes = live_[k8s::kTcpRoutes.plural];
+    observed_.tcp.routes = live_[k8s::kTcpRoutes.plural];
+    observed_.tls.routes = live_[k8s::kTlsRoutes.plural];
   }
   RoutesCondition Condition() const {
     return RoutesConditionOf(cluster_, ComputeMembership(cluster_, live_, nullptr), observed_)
@@ -50,10 +51,10 @@ TEST_F(GatewayRoutesTest, ReportsWhatTheGatewayAccepts) {
 }
 
 TEST_F(GatewayRoutesTest, PlansNoRoutesIfTheyCannotBeListed) {
-  observed_.status = absl::NotFoundError("");
+  observed_.tcp.status = absl::NotFoundError("");
   EXPECT_EQ(Condition().reason, "GatewayApiMissing");
   EXPECT_EQ(ToText(PlanCluster(cluster_, Desired(), live_)), "");
-  observed_.status = absl::PermissionDeniedError("");
+  observed_.tcp.status = absl::PermissionDeniedError("");
   EXPECT_EQ(Condition().reason, "RoutesForbidden");
   cluster_ = TestCluster();
   EXPECT_EQ(Condition().reason, "absent");
@@ -72,6 +73,31 @@ TEST_F(GatewayRoutesTest, OnlyANewBrokerWaitsForItsRoute) {
   EXPECT_EQ(blocked(nullptr), 0);
   topology.brokers.emplace_back().id = NodeId(1);
   EXPECT_EQ(blocked(&topology), 0);
+}
+
+TEST_F(GatewayRoutesTest, TlsRoutesShareOnePortAndReplaceTheTcpRoutes) {
+  StoreRoutes("");
+  cluster_ = TestCluster(R"({"brokers":2,"listeners":[{"name":"a"},{"name":"ext","port":9094,"type":"Gateway",
+      "tls":{},"gateway":{"name":"g","host":"k.example","tlsRoutes":{"brokerHost":"b{id}.k.example"}}}]})");
+  std::vector<std::string> hosts;
+  for (const DesiredObject& object : Desired()) {
+    if (object.resource.group != k8s::kTlsRoutes.group) continue;
+    EXPECT_TRUE(object.resource == k8s::kTlsRoutes);
+    EXPECT_EQ(object.body["spec"]["parentRefs"][0]["port"], 443);
+    hosts.push_back(object.body["spec"]["hostnames"][0].get<std::string>());
+  }
+  EXPECT_THAT(hosts, testing::ElementsAre("k.example", "b0.k.example", "b1.k.example"));
+  EXPECT_EQ(Condition().message, "TLSRoute quickstart-ext-bootstrap does not exist yet.");
+  StoreRoutes("");
+  int obsolete = 0;
+  const PlannedSteps prunes = PlanObjects(cluster_, Desired(), live_).prunes;
+  for (const PlannedStep& step : prunes) {
+    EXPECT_FALSE(step.object()->resource == k8s::kTlsRoutes);
+    obsolete += step.object()->resource == k8s::kAlphaTcpRoutes ? 1 : 0;
+  }
+  EXPECT_EQ(obsolete, 3);
+  observed_.tcp.status = absl::NotFoundError("");
+  EXPECT_TRUE(Condition().ready) << "TLSRoutes do not need the CRD of TCPRoutes.";
 }
 
 TEST_F(GatewayRoutesTest, PrunesRoutesInTheServedVersion) {

@@ -22,10 +22,10 @@ using k8s::Json;
 
 // The kinds that are deleted when they are no longer desired. Claims hold data and follow the deletion policy
 // instead.
-constexpr std::array<const k8s::Resource*, 7> kPruned = {&k8s::kPods,           &k8s::kTcpRoutes,
-                                                         &k8s::kAlphaTcpRoutes, &k8s::kServices,
-                                                         &k8s::kConfigMaps,     &k8s::kPodDisruptionBudgets,
-                                                         &k8s::kNetworkPolicies};
+constexpr std::array<const k8s::Resource*, 9> kPruned = {
+    &k8s::kPods,           &k8s::kTcpRoutes, &k8s::kAlphaTcpRoutes, &k8s::kTlsRoutes,
+    &k8s::kAlphaTlsRoutes, &k8s::kServices,  &k8s::kConfigMaps,     &k8s::kPodDisruptionBudgets,
+    &k8s::kNetworkPolicies};
 
 std::string AnnotationOf(const Json& object, std::string_view name) {
   const Json* annotations = k8s::Find(object, "metadata.annotations");
