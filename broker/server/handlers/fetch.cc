@@ -380,6 +380,25 @@ void CountFetch(const FetchComponents& components, const FetchItem& item, const 
   if (!item.fetched.status.ok() && !replica::IsRefusal(item.fetched.status)) topic.FailedFetchRequest();
 }
 
+// Requires that this broker has a rack.
+void CountRackBytes(const FetchComponents& components, const FetchRequest& request, const FetchReader& reader,
+                    const std::vector<FetchItem>& items) {
+  uint64_t bytes = 0;
+  for (const FetchItem& item : items) bytes += item.fetched.records.length;
+  if (bytes == 0) return;
+  std::string_view rack = request.rack_id.view();
+  metadata::ImagePtr image;
+  if (reader.follows()) {  // A follower does not send its rack.
+    image = components.metadata.Current();
+    const metadata::BrokerRegistration* follower = image->cluster.Broker(reader.follower);
+    if (follower != nullptr && follower->rack) rack = *follower->rack;
+  }
+  const RackBytes& counters =
+      reader.follows() ? components.metrics.follower_rack_bytes : components.metrics.consumer_rack_bytes;
+  const metrics::Counter& known = rack == *components.config.rack ? counters.same : counters.other;
+  (rack.empty() ? counters.unknown : known).Increment(bytes);
+}
+
 // Adds the endpoints of the new leaders that the response names (KIP-951).
 void AddLeaderEndpoints(const RequestContext& context, const FetchComponents& components,
                         FetchResponse* response) {
@@ -479,6 +498,7 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
     co_return co_await WithholdResponse(components, use, reader);
   if (counted) {
     for (const FetchItem& item : items) CountFetch(components, item, reader);
+    if (components.config.rack) CountRackBytes(components, request, reader, items);
   }
   const bool read_committed = request.isolation_level == kReadCommitted;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);

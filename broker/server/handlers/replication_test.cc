@@ -341,6 +341,30 @@ TEST_F(ReplicationHandlersTest, AConsumerIsSentToTheReplicaInItsRack) {
   EXPECT_FALSE(from_rack("")->response);
 }
 
+TEST_F(ReplicationHandlersTest, CountsTheBytesThatLeaveTheRack) {
+  const auto counted = [&](const std::string& reader, const std::string& location) {
+    const std::string text = registry_.Collect(0);
+    const std::string series =
+        "dohle_rack_bytes_out_total{reader=\"" + reader + "\",location=\"" + location + "\"} ";
+    EXPECT_NE(text.find(series), std::string::npos) << text;
+    return text.find(series + "0\n") == std::string::npos;
+  };
+  Produce(1, 1);
+  Fetch(NewFollowerFetch(2, 0));
+  EXPECT_TRUE(counted("follower", "other"));
+  EXPECT_FALSE(counted("follower", "same") || counted("follower", "unknown"));
+  Fetch(NewFollowerFetch(2, 1));
+  Fetch(NewFollowerFetch(3, 1));
+  for (const auto& [rack, location] :
+       {std::pair{"rack-1", "same"}, std::pair{"far", "other"}, std::pair{"", "unknown"}}) {
+    EXPECT_FALSE(counted("consumer", location));
+    auto call = NewFetch(0, 0);
+    call->request.rack_id = kafka::Text::Copy(rack);
+    Fetch(std::move(call));
+    EXPECT_TRUE(counted("consumer", location));
+  }
+}
+
 TEST_F(ReplicationHandlersTest, CountsReplicationBytesSeparately) {
   Produce(5, 1);
   Fetch(NewFollowerFetch(2, 0));

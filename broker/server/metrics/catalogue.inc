@@ -65,6 +65,7 @@
 {"dohle_partition_retention_headroom_seconds", kGauge, "topic,partition", "The time until retention.ms allows the deletion of the oldest segment. Only the leader reports it."},
 {"dohle_partition_retention_limit_records", kGauge, "topic,partition", "The number of records of the recent mean size that fit into retention.bytes. Only the leader reports it."},
 {"dohle_partition_uploaded_local_bytes", kGauge, "topic,partition", "The local bytes of a tiered replica that are uploaded, so that a filling volume can drop them."},
+{"dohle_rack_bytes_out_total", kCounter, "reader,location", "Bytes that consumers and followers fetched from this broker, by whether they are in the same rack, in another one, or in an unknown one. It stays 0 on a broker without a rack."},
 {"dohle_scrape_duration_seconds", kGauge, "", "How long the last scrape took to collect and write."},
 {"dohle_scrape_partitions", kGauge, "", "Partitions that the last scrape visited."},
 {"dohle_share_coordinator_memory_bytes", kGauge, "", "The memory that the states of share partitions take in this broker's share coordinator."},

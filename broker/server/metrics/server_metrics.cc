@@ -11,6 +11,13 @@ metrics::Counter ServerMetrics::TopicCounter(std::string_view what, metrics::Lab
                     std::move(labels));
 }
 
+RackBytes ServerMetrics::RackBytesOf(const char* reader) const {
+  const auto counter = [&](const char* location) {
+    return AddCounter(registry, "dohle_rack_bytes_out_total", {{"reader", reader}, {"location", location}});
+  };
+  return {counter("same"), counter("other"), counter("unknown")};
+}
+
 metrics::Histogram ServerMetrics::TimeInMs(std::string_view name, metrics::Labels labels) const {
   return AddQuantiles(registry, name, std::move(labels), /*scale=*/1e-3);
 }

@@ -81,6 +81,11 @@ struct WaitingRequests {
   std::atomic<int64_t> produces{0};
 };
 
+// The bytes that one kind of reader has fetched, by the reader's rack in comparison with this broker's.
+struct RackBytes {
+  metrics::Counter same, other, unknown;
+};
+
 struct ServerMetrics {
   // `registry` must outlive this object.
   explicit ServerMetrics(metrics::Registry& metrics_registry);
@@ -106,6 +111,8 @@ struct ServerMetrics {
   metrics::Counter replication_bytes_out = TopicCounter("replicationbytesout");
   metrics::Counter reassignment_bytes_in = TopicCounter("reassignmentbytesin");
   metrics::Counter reassignment_bytes_out = TopicCounter("reassignmentbytesout");
+  RackBytes consumer_rack_bytes = RackBytesOf("consumer");
+  RackBytes follower_rack_bytes = RackBytesOf("follower");
   metrics::Counter isr_shrinks = AddCounter(registry, "kafka_server_replicamanager_isrshrinks_total");
   metrics::Counter isr_expands = AddCounter(registry, "kafka_server_replicamanager_isrexpands_total");
   metrics::Counter failed_isr_updates =
@@ -135,6 +142,7 @@ struct ServerMetrics {
 
  private:
   metrics::Counter TopicCounter(std::string_view what, metrics::Labels labels = {}) const;
+  RackBytes RackBytesOf(const char* reader) const;
   // These histograms record microseconds. The first is served in milliseconds, and the second in seconds.
   metrics::Histogram TimeInMs(std::string_view name, metrics::Labels labels = {}) const;
   metrics::Histogram RebalanceTime(const char* protocol) const;

@@ -47,7 +47,8 @@ class ReplicationHandlersTest : public ::testing::Test {
         node_(world_.AddNode("node-1")),
         env_(node_.env()),
         live_config_(*LoadBrokerConfig(
-            {{"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})),
+            {{"broker.rack", "rack-1"},
+             {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})),
         sessions_(2, env_.clock, env_.random),
         server_metrics_(registry_),
         topic_metrics_(server_metrics_),
