@@ -107,6 +107,9 @@ std::string ServerProperties(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
   ConfigValues properties = DefaultConfig(spec);
   properties.merge(ObjectStorageDefaults(spec));
+  // It affects only consumers that set client.rack. A Pod does not record it, so it restarts no running broker.
+  if (subject.has_racks())
+    properties["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
   // Dynamic properties must not be in the file. Otherwise the file's value would take effect again when the
   // user removes the property.
   for (const auto& [key, value] : spec.config) {

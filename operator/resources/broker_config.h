@@ -37,7 +37,8 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 
 // Returns the content of server.properties, sorted by key. All brokers and dedicated controllers share this
 // file. Values from spec.config override DefaultConfig(), and the properties that the operator owns override
-// both. The dynamic properties in spec.config (see live_config.h) are omitted.
+// both. Brokers with racks let consumers fetch from the closest replica (KIP-392), unless spec.config sets
+// replica.selector.class. The dynamic properties in spec.config (see live_config.h) are omitted.
 //
 // Addresses, node ids and paths are passed as arguments of the container instead (see pod.cc),
 // where local mode can rewrite the paths. The roles of a node that is not both a broker

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/decode.h"
+#include "operator/resources/broker_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -38,6 +39,21 @@ Json Made(const std::string& spec, const Options& options = {}, const Quorum& qu
 
 std::string Changes(const Json& before, const Json& wanted) {
   return ChangesSince(k8s::WriteJson(before), wanted).value_or("unknown");
+}
+
+// The tests below show that this default restarts no Pod of an earlier release.
+TEST(ReplicaSelectorTest, IsTheDefaultWithRacksUnlessTheSpecSetsOne) {
+  const k8s::ObjectMeta meta;
+  const Options options;
+  api::ClusterSpec spec;
+  const auto has = [&](std::string_view text) {
+    return ServerProperties({meta, spec, options}).find(text) != std::string::npos;
+  };
+  EXPECT_FALSE(has("replica.selector.class"));
+  spec.rack_topology_key = "zone";
+  EXPECT_TRUE(has("RackAwareReplicaSelector"));
+  spec.config.emplace_back("replica.selector.class", "org.apache.kafka.common.replica.LeaderSelector");
+  EXPECT_TRUE(has("LeaderSelector") && !has("RackAwareReplicaSelector"));
 }
 
 // The records of the first release. Add the records of each later format, and

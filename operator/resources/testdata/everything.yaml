@@ -35,6 +35,7 @@ data:
     num.partitions=3
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
     share.coordinator.state.topic.min.isr=1
     share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
@@ -74,6 +75,7 @@ data:
     num.partitions=3
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
     share.coordinator.state.topic.min.isr=1
     share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
@@ -88,7 +90,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-bcfc2b15ba0796f1
+  name: demo-config-4ef105ac7f8328c2
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -264,7 +266,7 @@ metadata:
     dohle.dev/desired-state: "4a70aae7bcb8da8a"
     dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":11,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":2,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"podTemplate.spec.nodeSelector\":{\"disk\":\"ssd\"},\"podTemplate.spec.priorityClassName\":\"high\",\"podTemplate.spec.terminationGracePeriodSeconds\":30,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":\"example.com/rack\",\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"},{\"name\":\"config\"}]}"
-    dohle.dev/revision: d3a772de551123e4
+    dohle.dev/revision: "02f767927123e575"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -447,7 +449,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-bcfc2b15ba0796f1
+        name: demo-config-4ef105ac7f8328c2
       name: config
     - name: volume-data
       persistentVolumeClaim:
