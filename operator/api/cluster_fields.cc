@@ -20,10 +20,11 @@ constexpr std::array<std::string_view, 2> kDefaultImages = {"Keep", "Follow"};
 constexpr std::array<std::string_view, 5> kListenerTypes = {"Internal", "NodePort", "LoadBalancer", "Gateway",
                                                             "internal"};
 
+// The items of a list have no defaults in the API server, so the rules must allow for omitted fields.
 constexpr CelRule kListenersRules[] = {
-    {"self.all(l, self.exists_one(m, m.port == l.port))",
+    {"self.all(l, self.exists_one(m, (has(m.port) ? m.port : 9092) == (has(l.port) ? l.port : 9092)))",
      "Two listeners have the same port. Give each listener a unique port."},
-    {"self.exists(l, l.type in ['Internal', 'internal'])",
+    {"self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])",
      "Add a listener of type Internal, because every Cluster needs one."}};
 
 constexpr CelRule kControllersRules[] = {
@@ -46,7 +47,7 @@ constexpr CelRule kListenerNameRules[] = {
      "The listener names controller and metrics are reserved. Choose another name."}};
 
 constexpr CelRule kListenerRules[] = {
-    {"!has(self.nodePort) || self.type == 'NodePort'",
+    {"!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')",
      "nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort."},
     {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'",
      "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."}};

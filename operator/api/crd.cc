@@ -68,7 +68,7 @@ void AddFormatRule(const StringFormat& form, Json& schema) {
 }
 
 enum class SchemaPart {
-  kSpec,  // The schema includes defaults, bounds and validation rules.
+  kSpec,  // The schema includes bounds, validation rules and, outside of lists, defaults.
   // The schema omits them, so that an operator that is newer than the CRD can still write the status.
   kStatus,
 };
@@ -77,7 +77,8 @@ enum class SchemaPart {
 class SchemaWriter : public FieldVisitor {
  public:
   // Adds the visited fields to `schema`, which is the schema of an object and must outlive the writer.
-  SchemaWriter(Json& schema, SchemaPart part) : schema_(schema), part_(part) {}
+  SchemaWriter(Json& schema, SchemaPart part, bool in_list = false)
+      : schema_(schema), part_(part), in_list_(in_list) {}
 
   void Scalar(const Field& field, std::optional<bool>& value) override {
     Add(field, {{"type", "boolean"}}, value ? Json(*value) : Json());
@@ -134,7 +135,7 @@ class SchemaWriter : public FieldVisitor {
 
   void Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) override {
     Json property = {{"type", "object"}};
-    SchemaWriter writer(property, part_);
+    SchemaWriter writer(property, part_, in_list_);
     describe(writer);
     // The API server applies the defaults of nested fields only if their parent exists, so the parent
     // defaults to an empty object. An optional object has no default and stays absent.
@@ -144,7 +145,7 @@ class SchemaWriter : public FieldVisitor {
 
   void List(const Field& field, const ListAccess& list) override {
     Json item = {{"type", "object"}};
-    SchemaWriter writer(item, part_);
+    SchemaWriter writer(item, part_, /*in_list=*/true);
     list.describe_new(writer);
     if (part_ == SchemaPart::kSpec) AddRules(field.item_rules, item);
     Json property = {{"type", "array"}, {"items", std::move(item)}, {"x-kubernetes-list-type", "atomic"}};
@@ -168,7 +169,9 @@ class SchemaWriter : public FieldVisitor {
     if (part_ == SchemaPart::kSpec) {
       if (field.form != nullptr) AddFormatRule(*field.form, property);
       AddRules(field.rules, property);
-      if (!default_value.is_null() && !field.required && !field.kept_if_omitted)
+      // `kubectl apply` compares a list as a whole, and so does server-side apply unless the list has a key. A default
+      // in a stored item would make the manifest differ from the object forever. Decoding supplies it instead.
+      if (!default_value.is_null() && !field.required && !field.kept_if_omitted && !in_list_)
         property["default"] = default_value;
     }
     if (field.required) schema_["required"].push_back(field.name);
@@ -177,6 +180,7 @@ class SchemaWriter : public FieldVisitor {
 
   Json& schema_;
   const SchemaPart part_;
+  const bool in_list_;
 };
 
 Json Columns(std::span<const Column> columns) {

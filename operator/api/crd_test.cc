@@ -55,6 +55,21 @@ TEST(CrdTest, SchemaDefaultsMatchDecodingDefaults) {
   EXPECT_EQ(topic["spec"], decoded);
 }
 
+void ExpectNoDefaultInLists(const Json& schema, const std::string& path, bool in_list) {
+  EXPECT_FALSE(in_list && schema.contains("default")) << path;
+  if (schema.contains("items")) ExpectNoDefaultInLists(schema["items"], path + "[]", true);
+  if (!schema.contains("properties")) return;
+  for (const auto& [name, property] : schema["properties"].items())
+    ExpectNoDefaultInLists(property, path + "." + name, in_list);
+}
+
+// Otherwise a second `kubectl apply` prints "configured", and two managers of the same manifest conflict.
+TEST(CrdTest, NoItemOfAListHasADefault) {
+  for (const Kind& kind : Kinds())
+    ExpectNoDefaultInLists(Schema(CrdOf(kind.resource)), std::string(kind.resource.kind), false);
+  EXPECT_EQ(Listener{}.port, 9092) << "Update kListenersRules.";
+}
+
 // Checks the API server's requirements for structural schemas that our generator could violate.
 void CheckStructural(const Json& schema, const std::string& path) {
   const bool int_or_string = schema.contains("x-kubernetes-int-or-string");

@@ -38,6 +38,7 @@ Json EncodeStatus(TopicStatus status) { return EncodeStatus(FieldsOf(status)); }
 Json EncodeStatus(const BoundFields& status) { return WithoutEmptyObjects(Encode("status", status)); }
 Json EncodeSpec(ClusterSpec spec) { return Encode("spec", FieldsOf(spec)); }
 Json EncodeSpec(TopicSpec spec) { return Encode("spec", FieldsOf(spec)); }
+Json EncodeSpec(const BoundFields& spec) { return Encode("spec", spec); }
 
 Json EncodeRestartFields(ClusterSpec spec) {
   Json all, marked;

@@ -19,6 +19,7 @@ nlohmann::json EncodeStatus(const BoundFields& status);  // This overload works 
 // Return the value of the object's `spec` field, including all defaults.
 nlohmann::json EncodeSpec(ClusterSpec spec);
 nlohmann::json EncodeSpec(TopicSpec spec);
+nlohmann::json EncodeSpec(const BoundFields& spec);  // This overload works for every kind.
 
 inline constexpr const char* kTrialFieldsKey = "podTemplate";
 

@@ -7,7 +7,10 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text_list.h"
+#include "operator/api/decode.h"
+#include "operator/api/encode.h"
 #include "operator/api/string_formats.h"
+#include "operator/api/user.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/certificates/authority.h"
 #include "operator/reconcile/common/message_text.h"
@@ -156,6 +159,15 @@ env::Task<StatusOr<std::string>> FindMissingConsent(k8s::Client* client, std::st
   co_return fmt::format("its namespace lacks the annotation {}={}", kRestoreConsentAnnotation, cluster);
 }
 
+// Returns the spec of `object` in a form that can be compared. A User has the defaults of its ACLs only if it was
+// stored under an earlier CRD.
+k8s::Json ComparableSpec(const k8s::Resource& kind, const k8s::Json& object) {
+  api::UserSpec spec;
+  if (kind == k8s::kUsers && api::DecodeFields(object, api::FieldsOf(spec)).empty())
+    return api::EncodeSpec(api::FieldsOf(spec));
+  return object.value("spec", k8s::Json());
+}
+
 struct CreationOutcome {
   std::string omission;  // Explains why the object differs from the backup, or is "".
   bool belongs_to_cluster = false;
@@ -184,7 +196,7 @@ env::Task<StatusOr<CreationOutcome>> CreateIfAbsent(k8s::Client* client, const D
     if (k8s::FindString(*stored, path) != k8s::FindString(body, path))
       co_return CreationOutcome{"it exists and belongs to another cluster"};
   }
-  bool same = stored->value("spec", k8s::Json()) == body.value("spec", k8s::Json());
+  bool same = ComparableSpec(object->resource, *stored) == ComparableSpec(object->resource, body);
   if (object->resource == k8s::kSecrets) {
     // Comparing the content of a foreign Secret would let the author of the Cluster confirm guesses.
     const bool own = k8s::FindString(*stored, "type") == k8s::FindString(body, "type") &&
