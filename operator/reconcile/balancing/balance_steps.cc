@@ -14,6 +14,7 @@
 #include "operator/reconcile/balancing/balance_summary.h"
 #include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/plan_id.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -226,6 +227,17 @@ Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved
   return {.plan = MakeBalancePlan(topology, goals), .deferred = std::move(approved.plan)};
 }
 
+// The messages have no figures, because each change would rewrite the status.
+BalanceVerdict VerdictOf(const Approved& approval, const RemainingMoves& remaining) {
+  const BalancePlan& plan = approval.plan;
+  if (remaining.partitions > 0) return {kReasonMovingReplicas, "Partitions are being reassigned."};
+  if (approval.unapproved) return {kReasonWaitingForApproval, "The moves in status.plan wait for approval."};
+  if (approval.deferred) return {kReasonWaitingForWindow, "The moves wait for a maintenance window."};
+  if (!plan.load_wait_reason.empty()) return {kReasonWaitingToBalance, AsSentence(plan.load_wait_reason)};
+  if (!plan.blocks.empty()) return {kReasonBlocked, "Some replicas cannot be placed. See status.plan."};
+  return {kReasonNoMovesLeft, "Every broker has its share of the replicas."};
+}
+
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
   if (spec.throttle == api::kNoThrottle) return 0;
   return ThrottleRate({.bytes_per_second = Quantity(spec.throttle),  // It is 0 for kAutoThrottle.
@@ -387,6 +399,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (goals && plan.load_wait_reason.empty())
     planned.pending = PendingMovesOf(topology, approval.deferred ? *approval.deferred : plan);
   planned.remaining = CountRemainingMoves(topology, plan);
+  if (goals && goals->load) planned.verdict = VerdictOf(approval, planned.remaining);
   return planned;
 }
 

@@ -55,6 +55,7 @@ struct BalanceSteps {
   std::set<std::string> permitted;
   // The reassignments in progress and the planned moves, except for moves that still need approval.
   RemainingMoves remaining;
+  BalanceVerdict verdict;
   // The value for BalanceGoals::pending in the next pass. It is unset while balancing is interrupted, and the
   // previous value then stays valid.
   std::optional<PendingMoves> pending;

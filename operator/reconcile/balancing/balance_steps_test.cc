@@ -68,6 +68,16 @@ TEST_F(BalanceStepsTest, MovesForLoadWaitForTheWindow) {
   EXPECT_FALSE(Plan("broker 0\ntopic a\na-0 0\n").waits_for_window);
 }
 
+TEST_F(BalanceStepsTest, IsBalancedOnlyIfNoMoveIsLeftForAnyReason) {
+  EXPECT_EQ(Plan(kUneven).verdict.reason, "MovingReplicas");
+  EXPECT_EQ(Plan(kUneven, R"({"mode":"Approve"})").verdict.reason, "WaitingForApproval");
+  EXPECT_EQ(Plan(kUneven, R"({"mode":"Disabled"})").verdict.reason, "");
+  EXPECT_EQ(Plan("broker 0\nbroker 1 fenced\ntopic a\na-0..3 over=0\n").verdict.reason, "WaitingToBalance");
+  EXPECT_EQ(Plan("broker 0\nbroker 1\ntopic a\na-0..3 over=0,1\n").verdict.reason, "NoMovesLeft");
+  window_blocker_ = "the window is closed";
+  EXPECT_EQ(Plan(kUneven).verdict.reason, "WaitingForWindow");
+}
+
 TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
   const BalanceSteps planned = Plan(kUneven, R"({"maxMovesInFlight":1})");
   EXPECT_EQ(planned.steps[0].request<ReassignPartitions>()->moves.size(), 1U);

@@ -5,6 +5,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/internal_topics.h"
 
@@ -60,6 +61,11 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     DOHLE_CHECK(stable || drains || std::ranges::none_of(planned.steps, MovesReplicasOrLeaders));
   }
   if (!stable) planned.status = cluster.status.balance;
+  if (!stable || std::ssize(membership.brokers()) != cluster.spec.brokers) {
+    planned.verdict = {};
+  } else if (cluster.spec.brokers == 1 && input.topology != nullptr) {
+    planned.verdict = {kReasonNoMovesLeft, "The only broker has all replicas."};
+  }
   // No throttle will be set for a paused Cluster, so topics must not wait for one.
   if (cluster.spec.paused) planned.permitted = input.requested_topics;
   DOHLE_CHECK(std::ranges::includes(input.requested_topics, planned.permitted));

@@ -247,6 +247,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
                   &plan.steps);
   plan.balance = moves.status;
   plan.moves = moves.remaining;
+  plan.balance_verdict = moves.verdict;
   const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
   const bool slowed = foreign_rate > 0 && (moves.throttle == 0 || foreign_rate < moves.throttle);
   plan.throttle_bytes_per_second = slowed ? foreign_rate : moves.throttle;

@@ -45,6 +45,7 @@ struct ClusterPlan {
   api::BalanceStatus balance;
   DeferredWork deferred;  // The work that waits for a maintenance window.
   RemainingMoves moves;
+  BalanceVerdict balance_verdict;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that limits the copies, or 0.
   std::string throttle_warning;           // See ForeignThrottles::warning.
   api::UpgradeStatus upgrade;

@@ -89,6 +89,22 @@ ConditionValue WithLosses(const ClusterObservation& s, ConditionValue degraded, 
   return degraded;
 }
 
+// Returns true if a broker has no replicas yet, because the balancer is still measuring the cluster.
+bool WaitsToFillBroker(const ClusterObservation& s) {
+  if (s.plan.balance_verdict.reason != kReasonWaitingToBalance) return false;
+  for (const PodState& pod : s.brokers()) {
+    if (ReplicasOn(s.topology, pod.id) == 0 && !RejectsNewReplicas(s.topology, pod.id)) return true;
+  }
+  return false;
+}
+
+// Unlike Progressing, this condition never takes its final value merely because the operator cannot continue.
+ConditionValue Balanced(const BalanceVerdict& verdict) {
+  if (!verdict.reason.empty()) return {verdict.reason == kReasonNoMovesLeft, verdict.reason, verdict.message};
+  return {std::nullopt, kReasonNotCompared,
+          "The operator compares the brokers only while all of them are ready and balancing is enabled."};
+}
+
 ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnosis) {
   if (s.cluster->meta.deleting()) return {true, kReasonDeleting, "The Cluster is being deleted."};
   if (!s.cluster->errors.empty())
@@ -132,6 +148,7 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   if (std::ranges::any_of(s.plan.steps, &PlannedStep::needs_user))
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
+  if (WaitsToFillBroker(s)) return {true, kReasonWaitingToBalance, s.plan.balance_verdict.message};
   if (s.plan.deferred.restarts > 0)
     return {false, kReasonWaitingForWindow, "A rolling restart waits for a maintenance window."};
   if (summary == nullptr) return NotObserved(s);
@@ -333,6 +350,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
     status.last_known_voters = s.cluster->status.last_known_voters;
   }
   set(kFaultTolerantCondition, FaultTolerant(s, status.fault_tolerance));
+  set(kBalancedCondition, Balanced(s.plan.balance_verdict));
   status.brokers = BrokersOf(s, diagnosis.summary.get());
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;

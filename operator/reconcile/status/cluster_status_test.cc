@@ -8,12 +8,13 @@
 namespace dohle::reconcile {
 namespace {
 
-// Returns the phase and one line for each condition, except for FaultTolerant, which has its own tests.
+// Returns the phase and one line for each condition, except for those that have their own tests.
 std::string Conditions(const ClusterObservation& observation) {
   const api::ClusterStatus status = StatusOf(observation, 1000);
   std::string text = api::PhaseName(status.phase) + "\n";
   for (const api::Condition& c : status.conditions) {
-    if (c.type != "FaultTolerant") text += c.type + "=" + c.status + " " + c.reason + "\n";
+    if (c.type != "FaultTolerant" && c.type != "Balanced")
+      text += c.type + "=" + c.status + " " + c.reason + "\n";
   }
   return text;
 }
@@ -50,6 +51,19 @@ TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
   EXPECT_THAT(StatusOf(observation_, 1000).conditions,
               testing::Contains(
                   testing::Field(&api::Condition::message, testing::HasSubstr("waiting for broker 2,"))));
+}
+
+TEST_F(ClusterStatusTest, AnEmptyBrokerThatWaitsForReplicasIsReadyButNotUpToDate) {
+  const auto balanced = [&] {
+    return api::FindCondition(StatusOf(observation_, 1000).conditions, "Balanced")->status;
+  };
+  EXPECT_EQ(balanced(), "Unknown");
+  observation_.plan.balance_verdict = {kReasonWaitingToBalance, "Balancing waits."};
+  EXPECT_EQ(balanced(), "False");
+  EXPECT_EQ(Conditions(observation_),
+            "Ready\nReady=True AllBrokersReady\nProgressing=True WaitingToBalance\nDegraded=False Healthy\n");
+  observation_.plan.balance_verdict = {kReasonNoMovesLeft, "Nothing is left."};
+  EXPECT_EQ(balanced(), "True");
 }
 
 TEST_F(ClusterStatusTest, ScaleSubresourceCountsOnlyBrokers) {
