@@ -41,6 +41,7 @@
 #include "broker/server/metrics/request_metrics_table.h"
 #include "broker/server/monitoring/admin_endpoint.h"
 #include "broker/server/monitoring/broker_metrics_source.h"
+#include "broker/server/monitoring/parent_range_reader.h"
 #include "broker/server/node/departed_brokers.h"
 #include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/suspected_brokers.h"
@@ -183,6 +184,7 @@ struct Broker::Parts {
   const server::LagSource group_lag = [this] { return MeasureLag(); };
   // Clients can ask for the lag of share groups before the metrics are served, and even if they never are.
   std::unique_ptr<server::GroupLagMonitor> share_lag;
+  std::unique_ptr<server::ParentRangeReader> parent_ranges;  // It uses `share_lag`.
   const coordinator::EndOffsetReader end_offsets = [this](std::vector<TopicPartition> partitions) {
     return share_lag->ReadEndOffsets(std::move(partitions));
   };
@@ -313,12 +315,15 @@ void Broker::Parts::MakeComponents() {
                                    incarnation_id, rules.share_delivery);
   group_plane = std::make_unique<GroupPlane>(
       env,
-      GroupPlane::Components{live_config, cache, data->partitions(), topic_metrics, server_metrics,
-                             commit_gate, &shares->persister(),
-                             [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); }},
+      GroupPlane::Components{
+          live_config, cache, data->partitions(), topic_metrics, server_metrics, commit_gate,
+          &shares->persister(),
+          [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); },
+          [this](const coordinator::ParentRange& range) { return parent_ranges->HoldsNoRecord(range); }},
       incarnation_id, rules);
   share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
                                                         data->partitions(), nullptr);
+  parent_ranges = std::make_unique<server::ParentRangeReader>(*env.executors.front(), cache, *share_lag);
   restore_plane = std::make_unique<RestorePlane>(
       security.controller_env(),
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),

@@ -100,7 +100,8 @@ TEST(ConsumerHeartbeatTest, FailedWritesCancelTheTimersOfTheMembersThatTheyAdded
   ShardCore core(config, random,
                  std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address));
   ClassicMembership classic(core);
-  ConsumerMembership membership(core, classic, nullptr);
+  const ChildGate children(core, nullptr);
+  ConsumerMembership membership(core, classic, children, nullptr);
   ASSERT_EQ(core.TryCreateGroup(GroupType::kConsumer, "g", {.address = "host"}), ErrorCode::kNone);
   ConsumerGroup& group = *core.Find<ConsumerGroup>("g");
   const auto join = [&](std::string_view member_id) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/coordinator/consumer/consumer_describe.h"
+#include "broker/coordinator/consumer/embedded_protocol.h"
 #include "broker/coordinator/state/group_limits.h"
 
 namespace dohle::coordinator {
@@ -14,6 +15,16 @@ constexpr absl::Duration kExpiryTurnPause = absl::Milliseconds(100);
 // Handling a timer counts as this much work towards kMaxBytesPerTurn.
 constexpr size_t kBytesPerTimer = 1024;
 
+AssignedPartitions PartitionsAssignedIn(const ClassicGroup& group, const TopicLookup& topics) {
+  AssignedPartitions all;
+  for (const Member& member : group.members()) {
+    if (const std::optional<EmbeddedAssignment> assignment =
+            ReadEmbeddedAssignment(member.assignment, topics))
+      all.insert(all.end(), assignment->partitions.begin(), assignment->partitions.end());
+  }
+  return all;
+}
+
 }  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
@@ -23,8 +34,9 @@ GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const Top
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       growth_(core_, topics),
+      children_(core_, topics),
       share_(core_, metadata),
-      consumers_(core_, membership_, metadata),
+      consumers_(core_, membership_, children_, metadata),
       streams_(core_, metadata),
       share_states_(core_, share_, topics) {}
 
@@ -33,9 +45,15 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   return core_.TakeEffects();
 }
 
+void GroupShard::RestartWaits(std::string_view group_id) {
+  Group* group = core_.FindGroup(group_id);
+  if (group != nullptr && group->member_count() == 0) group->withheld = WithheldChildren();
+}
+
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
   const EpochKind::MetadataPin pin(consumers_);
+  RestartWaits(request.group_id);
   if (auto* group = core_.Find<ConsumerGroup>(request.group_id);
       group != nullptr && group->member_count() > 0) {
     // The start offsets come first, so that the join fails if their write fails.
@@ -51,21 +69,49 @@ Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& reques
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
   if (auto* group = core_.Find<ConsumerGroup>(request.group_id)) {
+    growth_.OnAssignment(call, *group);
     mixed_.Sync(call, request, *group);
+  } else if (auto* classic = core_.Find<ClassicGroup>(request.group_id);
+             classic != nullptr && classic->IsLeader(request.member_id)) {
+    SyncLeader(call, request, *classic);
   } else {
-    const auto* classic = core_.Find<ClassicGroup>(request.group_id);
-    if (classic != nullptr && classic->IsLeader(request.member_id)) growth_.OnSync(call, *classic);
     sync_.Sync(call, request);
   }
   return SettleAndTakeEffects(request.group_id);
 }
 
+void GroupShard::SyncLeader(const Call& call, const kafka::SyncGroupRequest& request, ClassicGroup& group) {
+  growth_.OnSync(call, group);
+  if (!group.Is(GroupState::kCompletingRebalance) || request.generation_id != group.generation())
+    return sync_.Sync(call, request);
+  ChildGate::Filter filter(children_, group);
+  const auto is_withheld = [&filter](std::string_view topic, int32_t index) {
+    return filter.Withholds(topic, index);
+  };
+  std::optional<kafka::SyncGroupRequest> edited;
+  for (size_t i = 0; i < request.assignments.size() && group.WaitsForParents(); ++i) {
+    std::optional<std::string> rest =
+        RemoveFromEmbeddedAssignment(request.assignments[i].assignment.view(), is_withheld);
+    if (!rest) continue;
+    if (!edited) edited = request;
+    edited->assignments[i].assignment = kafka::Text(*std::move(rest));
+  }
+  growth_.OnAssignment(call, group);
+  sync_.Sync(call, edited ? *edited : request);
+}
+
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
   core_.now = now;
-  if (auto* group = core_.Find<ConsumerGroup>(request.group_id)) {
+  Group* any = core_.FindGroup(request.group_id);
+  if (auto* group = GroupAs<ConsumerGroup>(any)) {
     mixed_.Heartbeat(call, request, *group);
     return SettleAndTakeEffects(request.group_id);
   }
+  auto* classic = GroupAs<ClassicGroup>(any);
+  const auto assigned = [&] { return PartitionsAssignedIn(*classic, *consumers_.Topics()); };
+  if (classic != nullptr && classic->Is(GroupState::kStable) && children_.HasReleased(*classic, assigned))
+    membership_.Rebalance(*classic,
+                          "it may now read partitions that were withheld to keep the order of keys");
   membership_.Heartbeat(call, request);
   return core_.TakeEffects();
 }
@@ -84,6 +130,7 @@ Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGro
                                       Instant now, std::optional<RegexJob>* job) {
   core_.now = now;
   const EpochKind::MetadataPin pin(consumers_);
+  if (request.member_epoch == kJoinEpoch) RestartWaits(request.group_id);
   std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
   if (job != nullptr) *job = std::move(claimed);
   // Most heartbeats change nothing.
@@ -155,6 +202,10 @@ Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& r
   } else {
     offsets_.Commit(call, request, std::move(transaction));
   }
+  // A classic assignment names its topics, so it may still have the children of the topic that a restore has replaced.
+  ClassicGroup* classic = call.from_restore ? core_.Find<ClassicGroup>(request.group_id) : nullptr;
+  if (classic != nullptr && classic->Is(GroupState::kStable) && !children_.WaitsOf(*classic).empty())
+    membership_.Rebalance(*classic, "a restore has moved its offsets below a barrier");
   return SettleAndTakeEffects(request.group_id);
 }
 
@@ -192,6 +243,12 @@ Effects GroupShard::OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Ins
   for (const DeletedTopic& topic : topics) ids.push_back(topic.id);
   const bool removed_all = offsets_.OnTopicsDeleted(topics) && share_states_.OnTopicsDeleted(ids);
   if (finished != nullptr) *finished = removed_all;
+  return core_.TakeEffects();
+}
+
+Effects GroupShard::OnOrderedGrowth(const std::vector<std::string>& topics, Instant now) {
+  core_.now = now;
+  growth_.OnOrderedGrowth(topics);
   return core_.TakeEffects();
 }
 
@@ -243,6 +300,7 @@ Effects GroupShard::Advance(Instant now) {
 void GroupShard::Resume(std::string_view group_id) {
   Group* group = core_.FindGroup(group_id);
   if (group == nullptr) return;
+  group->withheld.known = false;
   core_.KindOf(group->type()).StartTimers(*group);
   core_.admission.Settle(*group);
 }

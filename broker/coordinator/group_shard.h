@@ -47,14 +47,14 @@ struct GroupView {
   };
   const Group& group;
   std::vector<Offset> offsets;
+  std::vector<WaitingChild> waits = {};  // See ChildGate::WaitsOf().
 };
 
 class GroupShard final : public ReplayTarget {
  public:
   using Response = coordinator::Response;
 
-  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements and
-  // restores.
+  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growths and restores.
   // If `budget` is null, the shard has a budget of its own. `metadata` must outlive the shard too. If it is null,
   // consumer groups see no topics.
   GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
@@ -112,6 +112,8 @@ class GroupShard final : public ReplayTarget {
   Effects DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids, Instant now);
   // Removes a limited number of offsets. If `finished` is set to false, the caller must call it again.
   Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished = nullptr);
+  // Adds start offsets, because these topics, which keep the order of their keys, have begun to grow.
+  Effects OnOrderedGrowth(const std::vector<std::string>& topics, Instant now);
   // Deletes expired offsets and groups. One call stops after about kMaxBytesPerTurn of records. Advance()
   // also does this every offsets.retention.check.interval.ms, and continues until nothing is left to delete.
   Effects Expire(Instant now);
@@ -163,7 +165,7 @@ class GroupShard final : public ReplayTarget {
   bool Visit(std::string_view group_id, Visitor&& visitor) const {
     const Group* group = core_.FindCommittedGroup(group_id);
     if (group == nullptr || kafka::IsGrowthGroup(group_id)) return false;
-    visitor(GroupView{*group, ViewOffsets(group_id)});
+    visitor(GroupView{*group, ViewOffsets(group_id), children_.WaitsOf(*group)});
     return true;
   }
   size_t group_count() const { return core_.groups().size(); }
@@ -175,6 +177,10 @@ class GroupShard final : public ReplayTarget {
 
  private:
   std::vector<GroupView::Offset> ViewOffsets(std::string_view group_id) const;
+  // Serves the SyncGroup request with which the leader of `group` assigns the partitions.
+  void SyncLeader(const Call& call, const kafka::SyncGroupRequest& request, ClassicGroup& group);
+  // Makes a group without members forget how long it has waited for children, because a new member starts again.
+  void RestartWaits(std::string_view group_id);
   // Starts the timers and settles the memory of a group that was loaded or reverted, if it exists.
   void Resume(std::string_view group_id);
   void ScheduleExpiry(absl::Duration delay);
@@ -183,6 +189,7 @@ class GroupShard final : public ReplayTarget {
 
   ShardCore core_;
   GrowthAnnouncements growth_;
+  ChildGate children_;
   GroupOffsets offsets_{core_, growth_};
   GroupReplay replay_{core_};
   TimerId expiry_timer_ = kNoTimer;

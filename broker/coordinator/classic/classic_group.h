@@ -80,6 +80,8 @@ class ClassicGroup final : public Group {
   // Consumers whose subscriptions are malformed or too long count as subscribed to every topic.
   bool IsSubscribedTo(std::string_view topic) const override;
   bool AllowsOffsetDeletion() const override { return Is(GroupState::kEmpty) || MembersAreConsumers(); }
+  // The assignor of Kafka Streams repeats the partitions in its user data, so its assignment cannot be edited.
+  bool WaitsForParents() const override { return MembersAreConsumers() && protocol_name_ != "stream"; }
   bool AllowsExpiry() const override;
   int64_t RetentionStartMs(int64_t commit_ms) const override;
   MemberSummary SummarizeMembers(const SubscriptionParser::Filter& keep) const override;

@@ -53,6 +53,7 @@ class ConsumerGroup final : public MemberGroup<ConsumerMember> {
   explicit ConsumerGroup(std::string id) : MemberGroup(kType, kRecordTypes, std::move(id)) {}
 
   size_t member_bytes() const override { return sizeof(*this) + memory_bytes() + pending_members.bytes(); }
+  bool WaitsForParents() const override { return true; }
   std::set<TimerId> Timers() const override;
   std::vector<Record> Tombstones() const override;
   void Revert(WritePosition last_kept) override;

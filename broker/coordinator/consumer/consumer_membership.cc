@@ -10,11 +10,12 @@ namespace dohle::coordinator {
 
 template class Membership<ConsumerGroup>;
 
-ConsumerMembership::ConsumerMembership(ShardCore& core, ClassicMembership& classic,
+ConsumerMembership::ConsumerMembership(ShardCore& core, ClassicMembership& classic, const ChildGate& children,
                                        const ConsumerMetadata* metadata)
     : Membership(core, metadata,
                  {kCurrentAssignmentRecordType, kTargetRecordType, kTargetEpochRecordType, kMemberRecordType,
                   kRegexRecordType, kPartitionMetadataRecordType, kGroupEpochRecordType}),
+      children_(children),
       converter_(core, classic, *this) {}
 
 StatusOr<ConsumerMemberMetadata> ConsumerMembership::DecodeMetadata(std::string_view value) const {
@@ -123,8 +124,27 @@ size_t ConsumerMembership::TargetSize(ConsumerGroup& group) const { return Subsc
 
 std::optional<TargetChanges<ConsumerMember>> ConsumerMembership::ComputeTarget(ConsumerGroup& group) const {
   const Assignor assignor = group.PreferredAssignor(core_.config);
-  return ComputePartitionTarget(group, core_.now.monotonic,
-                                [assignor](const AssignorInput& input) { return Assign(assignor, input); });
+  auto target = ComputePartitionTarget(
+      group, core_.now.monotonic, [assignor](const AssignorInput& input) { return Assign(assignor, input); });
+  if (!target) return std::nullopt;
+  // A withheld child is in no previous target, so the assignor always gives it to a member whose target changes.
+  ChildGate::Filter filter(children_, group);
+  const auto is_withheld = [&](const AssignedPartition& unit) {
+    return filter.Withholds(group.cache.topic_names.at(unit.topic), unit.partition);
+  };
+  for (auto& change : target->changes) std::erase_if(change.target, is_withheld);
+  std::erase_if(target->changes, [](const auto& change) { return change.target == change.member->target; });
+  return target;
+}
+
+bool ConsumerMembership::PrepareEpoch(ConsumerGroupWriter& writer) {
+  ConsumerGroup& group = writer.group();
+  return children_.HasReleased(group, [&group] {
+    AssignedPartitions all;
+    for (const ConsumerMember* member : group.UnorderedMembers())
+      all.insert(all.end(), member->target.begin(), member->target.end());
+    return all;
+  });
 }
 
 int32_t ConsumerMembership::SessionTimeoutMs(ConsumerGroup& group, const ConsumerMember& member) const {

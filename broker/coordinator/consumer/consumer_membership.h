@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/group_converter.h"
+#include "broker/coordinator/membership/child_gate.h"
 #include "broker/coordinator/membership/membership.h"
 
 namespace dohle::coordinator {
@@ -23,7 +24,8 @@ class ConsumerMembership final : public Membership<ConsumerGroup> {
  public:
   // All arguments must outlive this object. If `metadata` is null, no topic exists and all groups have the
   // default settings.
-  ConsumerMembership(ShardCore& core, ClassicMembership& classic, const ConsumerMetadata* metadata);
+  ConsumerMembership(ShardCore& core, ClassicMembership& classic, const ChildGate& children,
+                     const ConsumerMetadata* metadata);
 
   void StartTimers(Group& any) override;
   size_t OnTimer(Group& any, const TimerQueue::Due& due) override;
@@ -52,6 +54,7 @@ class ConsumerMembership final : public Membership<ConsumerGroup> {
   int32_t MaxSize() const override { return core_.config.group_consumer_max_size; }
   size_t TargetSize(ConsumerGroup& group) const override;
   std::optional<TargetChanges<ConsumerMember>> ComputeTarget(ConsumerGroup& group) const override;
+  bool PrepareEpoch(ConsumerGroupWriter& writer) override;
   void RemoveMember(ConsumerGroupWriter& writer, const ConsumerMember& member) override;
   bool ReplaceGroup(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving) override {
     return converter_.TryDowngrade(group, leaving);
@@ -63,6 +66,7 @@ class ConsumerMembership final : public Membership<ConsumerGroup> {
 
   void RemoveUnusedRegex(ConsumerGroupWriter& writer, const std::string& regex);
 
+  const ChildGate& children_;
   GroupConverter converter_;
 };
 

@@ -60,6 +60,21 @@ std::optional<EmbeddedAssignment> ReadEmbeddedAssignment(std::string_view bytes,
                             message.user_data && !message.user_data->empty()};
 }
 
+std::optional<std::string> RemoveFromEmbeddedAssignment(
+    std::string_view bytes, absl::FunctionRef<bool(std::string_view topic, int32_t partition)> remove) {
+  kafka::ConsumerProtocolAssignment message;
+  if (!DecodeEmbedded(bytes, &message)) return std::nullopt;
+  size_t removed = 0;
+  for (auto& entry : message.assigned_partitions)
+    removed +=
+        std::erase_if(entry.partitions, [&](int32_t index) { return remove(entry.topic.view(), index); });
+  if (removed == 0) return std::nullopt;
+  std::erase_if(message.assigned_partitions, [](const auto& entry) { return entry.partitions.empty(); });
+  kafka::Reader version(bytes);
+  return kafka::EncodeVersionPrefixed(
+      message, std::min(version.Int16(), kafka::ConsumerProtocolAssignment::kVersions.max));
+}
+
 std::string WriteEmbeddedAssignment(const ConsumerMember& member, const TopicLookup& topics) {
   DOHLE_CHECK(member.is_classic() && !member.metadata.classic->protocols.empty());
   kafka::ConsumerProtocolAssignment message;

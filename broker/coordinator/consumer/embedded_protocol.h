@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/coordinator/consumer/consumer_member.h"
 #include "broker/coordinator/state/partition_log.h"
 
@@ -33,6 +34,11 @@ struct EmbeddedAssignment {
 std::optional<EmbeddedSubscription> ReadEmbeddedSubscription(std::string_view bytes,
                                                              const TopicLookup& topics);
 std::optional<EmbeddedAssignment> ReadEmbeddedAssignment(std::string_view bytes, const TopicLookup& topics);
+
+// Returns the assignment `bytes` without the partitions that `remove` selects, and with its user data. Returns nullopt
+// if it selects none, or if `bytes` is malformed.
+std::optional<std::string> RemoveFromEmbeddedAssignment(
+    std::string_view bytes, absl::FunctionRef<bool(std::string_view topic, int32_t partition)> remove);
 
 // Encodes the assigned partitions of the classic `member`, in the version of its subscription.
 std::string WriteEmbeddedAssignment(const ConsumerMember& member, const TopicLookup& topics);

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -52,6 +54,21 @@ struct MemberSummary {
   std::string_view client_host;  // The address of one of the members.
 };
 
+// The partitions that were removed from a group's assignment. ChildGate maintains it, and it is not written to the log.
+struct WithheldChildren {
+  struct Topic {
+    Uuid id;
+    std::set<int32_t> partitions;
+    // For each child, the time since which the group may read its parent and has committed nothing there.
+    std::map<int32_t, env::MonotonicTime> without_offset_since;
+  };
+  // The topics that keep the order of their keys, even those of which nothing is withheld.
+  std::map<std::string, Topic, std::less<>> topics;
+  bool known = false;  // False if the partitions must be derived from the assignment again.
+  env::MonotonicTime next_check;
+  std::optional<env::MonotonicTime> free_since;  // The time at which the first of the partitions became free.
+};
+
 // The default implementations of the virtual methods are right for a group without members.
 class Group {
  public:
@@ -77,6 +94,8 @@ class Group {
   virtual bool IsSubscribedTo(std::string_view /*topic*/) const { return false; }
   // Returns the subscribed topics that the filter accepts, including those of members that are still joining.
   virtual std::vector<std::string_view> Subscriptions(const SubscriptionParser::Filter&) const { return {}; }
+  // Returns whether the group gets a new partition only after its parent, if the topic keeps the order of its keys.
+  virtual bool WaitsForParents() const { return false; }
   // Returns kNone, or the error for an OffsetFetch request. Tools send no member ID and a negative epoch.
   virtual ErrorCode ValidateFetch(std::string_view /*member_id*/, int32_t /*epoch*/) const {
     return ErrorCode::kNone;
@@ -107,6 +126,7 @@ class Group {
   bool HasUncommittedChanges() const { return !undo_.empty(); }
 
   GroupReservation reservation;  // GroupAdmission maintains it.
+  WithheldChildren withheld;
   // The keys of records in the log that Tombstones() omits, such as those of an earlier kind of the group.
   std::set<std::string> other_record_keys;
   // True if the log has records of an unknown type for this group. A newer broker may need its offsets.

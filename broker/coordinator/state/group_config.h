@@ -31,6 +31,9 @@ struct ConsumerGroupRules {
   bool expire_sessions = true;       // The session timer removes a silent member.
   bool expire_revocations = true;    // The rebalance timer removes a member that does not revoke.
   bool notice_topic_changes = true;  // A changed metadata hash raises the group epoch.
+  // These two rules apply to topics that keep the order of their keys, and also to classic groups.
+  bool withhold_children = true;       // A group gets a child only after it has finished the parent.
+  bool start_children_at_zero = true;  // A growth that nobody has announced adds start offsets too.
 };
 
 // The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <utility>
 
+#include "broker/coordinator/state/child_admission.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "lib/kafka/growth_announcement.h"
 
@@ -115,7 +117,6 @@ void GrowthAnnouncements::OnSync(const Call& call, const Group& group) {
 }
 
 void GrowthAnnouncements::OnCommit(const Call& call, const kafka::OffsetCommitRequest& request) {
-  if (reserved_groups_.empty()) return;
   TopicNames topics;
   for (const auto& topic : request.topics) topics.insert(topic.name.view());
   for (const std::string_view topic : topics) AddStartOffsets(call, request.group_id, topic);
@@ -123,6 +124,9 @@ void GrowthAnnouncements::OnCommit(const Call& call, const kafka::OffsetCommitRe
 
 void GrowthAnnouncements::OnAssignment(const Call& call, const Group& group) {
   std::set<std::string> topics;
+  for (const auto& [topic, withheld] : group.withheld.topics) {
+    if (group.IsSubscribedTo(topic)) topics.insert(topic);
+  }
   for (const std::string& reserved : reserved_groups_) {
     const OffsetStore::Topics* announced = core_.offsets.Find(reserved);
     if (announced == nullptr) continue;
@@ -131,6 +135,11 @@ void GrowthAnnouncements::OnAssignment(const Call& call, const Group& group) {
     }
   }
   for (const std::string& topic : topics) AddStartOffsets(call, group.id(), topic);
+}
+
+void GrowthAnnouncements::OnOrderedGrowth(const std::vector<std::string>& topics) {
+  // A group that a limit leaves out gets its offsets with its next assignment or commit.
+  AddStartOffsetsToAllGroups(Call(), TopicNames(topics.begin(), topics.end()));
 }
 
 void GrowthAnnouncements::RemoveCompleted() {
@@ -187,12 +196,12 @@ bool GrowthAnnouncements::AddStartOffsetsToAllGroups(const Call& call, const Top
       for (const auto& [topic, partitions] : *offsets) {
         const auto name = growing.find(topic);
         if (name == growing.end()) continue;
-        const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
-        const auto is_of_topic = [&future](const auto& entry) {
-          return BelongsToTopic(entry.second.Latest(), future->topic_id);
+        const std::optional<TopicLookup::Topic> found = topics_->Find(topic);
+        const auto is_of_topic = [&found](const auto& entry) {
+          return BelongsToTopic(entry.second.Latest(), found->id);
         };
         // The key of `offsets` may move when offsets are added, but the name in `growing` does not.
-        if (future && std::any_of(partitions.begin(), partitions.end(), is_of_topic)) consumed.insert(*name);
+        if (found && std::any_of(partitions.begin(), partitions.end(), is_of_topic)) consumed.insert(*name);
       }
     }
     for (const std::string_view topic : consumed) {
@@ -205,8 +214,21 @@ bool GrowthAnnouncements::AddStartOffsetsToAllGroups(const Call& call, const Top
 bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view group_id,
                                           std::string_view topic) {
   const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
+  std::optional<TopicLookup::OrderedTopic> ordered;
+  if (topics_ != nullptr && core_.config.consumer_rules.start_children_at_zero)
+    ordered = topics_->FindOrdered(topic);
+  if (!future && !ordered) return true;
   Group* group = core_.FindGroup(group_id);
-  if (!future || kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;
+  if (kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;
+  if (ordered) {
+    const auto committed = [&](int32_t partition) {
+      return core_.offsets.PositionOf(group_id, topic, ordered->id, partition);
+    };
+    if (!PutStartOffsets(call, *group, topic, ordered->id,
+                         ChildrenToStartAtZero(ordered->growths, committed)))
+      return false;
+  }
+  if (!future) return true;
   DOHLE_CHECK(int64_t{future->end} - future->first <= kMaxAnnouncedPartitions);
   // Start offsets are written in ascending order, so a group that has the first and the last one has all of
   // them.
@@ -214,23 +236,32 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
       HasOffset(group_id, topic, future->topic_id, future->end - 1)) {
     return true;
   }
+  std::vector<int32_t> partitions(static_cast<size_t>(future->end - future->first));
+  std::iota(partitions.begin(), partitions.end(), future->first);
+  return PutStartOffsets(call, *group, topic, future->topic_id, partitions);
+}
+
+bool GrowthAnnouncements::PutStartOffsets(const Call& call, Group& group, std::string_view topic,
+                                          const Uuid& topic_id, const std::vector<int32_t>& partitions) {
+  const std::string& group_id = group.id();
   std::vector<Record> records;
   size_t write_bytes = 0;
-  int32_t partition = future->first;
-  for (; partition < future->end && core_.appended_bytes() < kMaxStartOffsetBytesPerRequest; ++partition) {
-    if (HasOffset(group_id, topic, future->topic_id, partition)) continue;
+  size_t done = 0;
+  for (; done < partitions.size() && core_.appended_bytes() < kMaxStartOffsetBytesPerRequest; ++done) {
+    const int32_t partition = partitions[done];
+    if (HasOffset(group_id, topic, topic_id, partition)) continue;
     GroupGrowth growth{.address = call.client_host, .unsolicited = true};
     growth.offset_bytes = core_.offsets.TopicGrowthBytes(group_id, topic) +
                           core_.offsets.OffsetGrowthBytes(group_id, topic, partition, 0);
-    if (core_.Reserve(*group, growth) != ErrorCode::kNone) break;
-    Put(group_id, topic, partition, future->topic_id, 0, records);
+    if (core_.Reserve(group, growth) != ErrorCode::kNone) break;
+    Put(group_id, topic, partition, topic_id, 0, records);
     write_bytes += records.back().size();
     if (write_bytes < kSplitWriteBytes) continue;
     core_.AppendRecords(std::exchange(records, {}));
     write_bytes = 0;
   }
   if (!records.empty()) core_.AppendRecords(std::move(records));
-  return partition == future->end;
+  return done == partitions.size();
 }
 
 void GrowthAnnouncements::Put(std::string_view group_id, std::string_view topic, int32_t partition,

@@ -6,6 +6,9 @@
 // with the shard. Until the partitions exist, groups that begin to consume the topic get the same offsets.
 // Offsets are only added for partitions that do not exist yet, and an existing offset is never replaced.
 //
+// A topic that keeps the order of its keys needs no announcement, because its growths are in the metadata. Its groups
+// get the offsets that ChildrenToStartAtZero() names, even after the partitions have been added.
+//
 // A shard stores all announcements in one reserved group, with one entry for each topic. The entries and the
 // start offsets are charged to the memory budget, and one request writes only a few megabytes of them.
 //
@@ -49,9 +52,11 @@ class GrowthAnnouncements {
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
   void OnSync(const Call& call, const Group& group);  // Only for the leader's request.
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
-  // Does the same for a consumer group (KIP-848). Call it before a response with an assignment is held until
-  // the shard's writes are committed.
+  // Does the same for an assignment that has passed the ChildGate. Call it before a response with the assignment is
+  // held until the shard's writes are committed.
   void OnAssignment(const Call& call, const Group& group);
+  // Adds the offsets for all groups, because these topics, which keep the order of their keys, have begun to grow.
+  void OnOrderedGrowth(const std::vector<std::string>& topics);
 
   // Deletes the announcements of topics that have reached the announced number of partitions or no longer
   // exist.
@@ -74,9 +79,11 @@ class GrowthAnnouncements {
   std::optional<FuturePartitions> FindFuturePartitions(std::string_view topic) const;
   bool HasOffset(std::string_view group_id, std::string_view topic, const Uuid& topic_id,
                  int32_t partition) const;
-  // Both functions return false if a limit kept them from adding all offsets.
+  // These functions return false if a limit kept them from adding all offsets.
   bool AddStartOffsetsToAllGroups(const Call& call, const TopicNames& growing);
   bool AddStartOffsets(const Call& call, std::string_view group_id, std::string_view topic);
+  bool PutStartOffsets(const Call& call, Group& group, std::string_view topic, const Uuid& topic_id,
+                       const std::vector<int32_t>& partitions);
   void Put(std::string_view group_id, std::string_view topic, int32_t partition, const Uuid& topic_id,
            int64_t value, std::vector<Record>& records);
 

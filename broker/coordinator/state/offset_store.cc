@@ -101,6 +101,14 @@ const CommittedOffset* OffsetStore::Latest(std::string_view group, std::string_v
   return slot == nullptr ? nullptr : slot->Latest();
 }
 
+std::optional<int64_t> OffsetStore::PositionOf(std::string_view group, std::string_view topic,
+                                               const Uuid& topic_id, int32_t partition) const {
+  const CommittedOffset* latest = Latest(group, topic, partition);
+  if (latest == nullptr || latest->offset < 0) return std::nullopt;
+  if (!latest->topic_id.is_zero() && latest->topic_id != topic_id) return std::nullopt;
+  return latest->offset;
+}
+
 bool OffsetStore::HasAny(std::string_view group) const {
   const Topics* topics = Find(group);
   if (topics == nullptr) return false;

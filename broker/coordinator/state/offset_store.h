@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,9 @@ class OffsetStore {
   // must check each Versioned.
   const Topics* Find(std::string_view group) const;
   const CommittedOffset* Latest(std::string_view group, std::string_view topic, int32_t partition) const;
+  // Returns the value of Latest(), unless it is negative or belongs to a deleted topic with the same name.
+  std::optional<int64_t> PositionOf(std::string_view group, std::string_view topic, const Uuid& topic_id,
+                                    int32_t partition) const;
   // Returns the versions of one offset in `topics`, which is a result of Find(). Returns null if there are
   // none.
   static const Versioned<CommittedOffset>* FindIn(const Topics* topics, std::string_view topic,

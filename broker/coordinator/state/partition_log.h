@@ -9,8 +9,18 @@
 
 #include "broker/coordinator/runtime/partition_log.h"
 #include "lib/base/uuid.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::coordinator {
+
+// The offsets of a parent from a group's position up to a barrier, which is not included.
+struct ParentRange {
+  std::string topic;
+  Uuid topic_id;
+  int32_t partition = 0;
+  int64_t position = 0;
+  int64_t barrier = 0;
+};
 
 // Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an
 // unknown topic. Two calls can see different metadata, so a decision that needs several lookups must use Pin().
@@ -23,9 +33,20 @@ class TopicLookup {
     int32_t partition_count = 0;
     bool restoring = false;        // True while a restore may still import offsets for the topic.
     bool may_be_replaced = false;  // True if a restore has announced that it will replace the topic.
+    bool keeps_key_order = false;  // True if FindOrdered() finds the topic.
   };
   virtual std::optional<Topic> Find(std::string_view name) const = 0;
   virtual std::optional<std::string> NameOf(const Uuid& id) const = 0;
+
+  struct OrderedTopic : Topic {
+    kafka::KeyGrowths growths;
+  };
+  // Finds only the topics that keep the order of their keys. Its cost grows with the number of partitions.
+  virtual std::optional<OrderedTopic> FindOrdered(std::string_view /*name*/) const { return std::nullopt; }
+  // Returns true if the range is known to hold only transaction markers, aborted records and deleted records. It does
+  // not wait for the partition's leader, so a later call may know more.
+  virtual bool HoldsNoRecord(const ParentRange& /*range*/) const { return false; }
+
   // Returns a lookup whose results never change. It must not outlive this object. The default implementation returns
   // this object itself, so a lookup whose results can change concurrently must override it.
   virtual std::shared_ptr<const TopicLookup> Pin() const { return {std::shared_ptr<const void>(), this}; }

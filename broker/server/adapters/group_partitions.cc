@@ -20,8 +20,18 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
     const metadata::TopicImage* topic = image_->topics.Find(name);
     if (topic == nullptr) return std::nullopt;
     const metadata::ConfigMap& settings = image_->configs.Topic(name);
+    const auto partitioner = settings.find(kafka::kPartitionerProperty);
     return Topic{topic->id, topic->partition_count(), settings.contains(kafka::kRestoreSourceProperty),
-                 settings.contains(kafka::kRestorePendingProperty)};
+                 settings.contains(kafka::kRestorePendingProperty),
+                 partitioner != settings.end() && kafka::KeyOrder::IsEnabledBy(partitioner->second)};
+  }
+
+  std::optional<OrderedTopic> FindOrdered(std::string_view name) const override {
+    const std::optional<Topic> topic = Find(name);
+    if (!topic || !topic->keeps_key_order) return std::nullopt;
+    std::optional<kafka::KeyOrder> order =
+        kafka::KeyOrder::Of(image_->configs.Topic(name), topic->partition_count);
+    return OrderedTopic{*topic, order ? std::move(order->growths) : kafka::KeyGrowths()};
   }
 
   std::optional<std::string> NameOf(const Uuid& id) const override {
@@ -34,6 +44,20 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
   const metadata::ImagePtr image_;
 };
 
+// Returns the topics that keep the order of their keys, and whose growth `update` announces or begins.
+std::vector<std::string> OrderedGrowthsIn(const metadata::MetadataUpdate& update) {
+  const PinnedTopicLookup before(update.before), after(update.after);
+  std::vector<std::string> names;
+  for (const metadata::ConfigResource& changed : update.changes.configs) {
+    if (changed.type != metadata::ConfigResourceType::kTopic) continue;
+    const auto now = after.FindOrdered(changed.name);
+    if (!now || now->growths.stage() == kafka::KeyGrowth::Stage::kDone) continue;
+    const auto earlier = before.FindOrdered(changed.name);
+    if (!earlier || earlier->growths.stage() != now->growths.stage()) names.push_back(changed.name);
+  }
+  return names;
+}
+
 }  // namespace
 
 std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::string_view name) const {
@@ -42,6 +66,11 @@ std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::strin
 
 std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
   return PinnedTopicLookup(metadata_.Current()).NameOf(id);
+}
+
+std::optional<coordinator::TopicLookup::OrderedTopic> ImageTopicLookup::FindOrdered(
+    std::string_view name) const {
+  return PinnedTopicLookup(metadata_.Current()).FindOrdered(name);
 }
 
 std::shared_ptr<const coordinator::TopicLookup> ImageTopicLookup::Pin() const {
@@ -53,6 +82,8 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
   std::vector<coordinator::DeletedTopic> deleted;
   for (const auto& [id, name] : DeletedTopicsOf(update)) deleted.push_back({id, name});
   if (!deleted.empty()) groups_.OnTopicsDeleted(std::move(deleted));
+  const std::vector<std::string> growing = OrderedGrowthsIn(update);
+  if (!growing.empty()) groups_.OnOrderedGrowth(growing);
   co_return;
 }
 

@@ -2,7 +2,9 @@
 // topic metadata, and they notify it of leadership changes.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <utility>
 
 #include "broker/coordinator/state/partition_log.h"
 #include "broker/metadata/publisher.h"
@@ -15,23 +17,33 @@ class GroupCoordinator;
 
 namespace dohle::server {
 
+// Implements TopicLookup::HoldsNoRecord(). It must be thread-safe and must not block.
+using ParentRangeCheck = std::function<bool(const coordinator::ParentRange& range)>;
+
 // Implements the coordinator's TopicLookup on the current metadata image. `metadata` must outlive this
-// object.
+// object. Without `holds_no_record`, every offset counts as a record.
 class ImageTopicLookup : public coordinator::TopicLookup {
  public:
-  explicit ImageTopicLookup(const metadata::MetadataCache& metadata) : metadata_(metadata) {}
+  explicit ImageTopicLookup(const metadata::MetadataCache& metadata,
+                            ParentRangeCheck holds_no_record = nullptr)
+      : metadata_(metadata), holds_no_record_(std::move(holds_no_record)) {}
 
   std::optional<Topic> Find(std::string_view name) const override;
   std::optional<std::string> NameOf(const Uuid& id) const override;
+  std::optional<OrderedTopic> FindOrdered(std::string_view name) const override;
+  bool HoldsNoRecord(const coordinator::ParentRange& range) const override {
+    return holds_no_record_ && holds_no_record_(range);
+  }
   std::shared_ptr<const TopicLookup> Pin() const override;
 
  private:
   const metadata::MetadataCache& metadata_;
+  const ParentRangeCheck holds_no_record_;
 };
 
 // Notifies the coordinator when this broker gains or loses the leadership of a partition of
-// __consumer_offsets, and when topics are deleted. This publisher must be added after the one that updates
-// the replicas, so that a partition can be read as soon as the coordinator is elected for it.
+// __consumer_offsets, and when topics are deleted or grow in the order of their keys. This publisher must be added
+// after the one that updates the replicas, so that a partition can be read as soon as it has a coordinator.
 class GroupPublisher : public metadata::MetadataPublisher {
  public:
   // `incarnation` is the incarnation id with which this process registers. Leaderships are ignored until the

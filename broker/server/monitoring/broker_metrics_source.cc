@@ -75,6 +75,11 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
     if (topic == group.topics.end()) topic = group.topics.try_emplace(std::string(offset.topic)).first;
     topic->second[offset.partition] = offset.committed->offset;
   }
+  for (const coordinator::WaitingChild& child : view.waits) {
+    const std::optional<int32_t>& parent = child.admission.waits_for;
+    (parent ? group.withheld : group.released_without_offset)[child.topic][child.partition] =
+        parent.value_or(0);
+  }
   // Members can name any number of topics, but only those that exist have a lag.
   const coordinator::MemberSummary members = view.group.SummarizeMembers(
       [&image](std::string_view topic) { return image.topics.Find(topic) != nullptr; });
@@ -121,7 +126,11 @@ void WriteLag(const GroupsSample& groups, MetricsView view, Exposition& out) {
     out.Sample(labels, value);
   };
   for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
-    if (view == MetricsView::kOperator && family.series != kafka::lag::LagSeries::kStartOffset) continue;
+    using kafka::lag::LagSeries;
+    const bool only_known_here = family.series == LagSeries::kStartOffset ||
+                                 family.series == LagSeries::kWithheld ||
+                                 family.series == LagSeries::kReleasedWithoutOffset;
+    if (view == MetricsView::kOperator && !only_known_here) continue;
     BeginFamily(out, family.name);
     kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
   }
@@ -480,10 +489,10 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
     }
   }
   // A measurement sends requests to all other brokers. The operator measures the lag itself, and needs only the
-  // start offsets. One more measurement follows after they have become unnecessary, because the monitor would
-  // otherwise apply them to a later group of the same name.
+  // start offsets and the withheld partitions. One more measurement follows after they have become unnecessary, because
+  // the monitor would otherwise apply them to a later group of the same name.
   const auto lacks_commit = [&](const kafka::lag::ConsumerGroup& group) {
-    return LacksCommit(group, *image);
+    return LacksCommit(group, *image) || !group.withheld.empty() || !group.released_without_offset.empty();
   };
   const bool had_start_offsets = has_start_offsets_.exchange(std::ranges::any_of(groups, lacks_commit));
   if (metrics_view == MetricsView::kOperator && !had_start_offsets && !has_start_offsets_) co_return sample;

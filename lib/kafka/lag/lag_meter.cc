@@ -194,7 +194,10 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
       budget.budget_bytes -= static_cast<double>(fetched->bytes.size());
       const bool advanced = ContinueSearch(*fetched, &read.search);
       // The first partition is not limited in size. If it returns nothing, compaction has emptied its tail.
-      if (std::exchange(first, false) && fetched->bytes.empty()) read.search.next_offset = read.search.end;
+      if (std::exchange(first, false) && fetched->bytes.empty()) {
+        read.search.next_offset = read.search.end;
+        read.search.guessed = true;
+      }
       if (read.search.finished()) {
         state.tracker.SetResult(read.search, state.clock.WallTimeMs());
       } else {

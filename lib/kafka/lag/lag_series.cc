@@ -33,6 +33,10 @@ constexpr LagFamily kLagFamilies[] = {
      "The age of the oldest unread record according to its own timestamp, which retention uses."},
     {LagSeries::kStartOffset, "dohle_consumergroup_start_offset",
      "The offset from which the lag is counted while the group has not committed an offset."},
+    {LagSeries::kWithheld, "dohle_consumergroup_withheld_partition",
+     "The partition that the group must read up to its barrier before it gets this one."},
+    {LagSeries::kReleasedWithoutOffset, "dohle_consumergroup_released_without_offset",
+     "1 if the group has got the partition although it has committed no offset in the parent."},
     {LagSeries::kLeftOut, "dohle_cluster_lags_left_out",
      "The number of pairs of group and partition that exceed the limit on series."},
 };
@@ -72,6 +76,8 @@ std::optional<double> PartitionValue(const PartitionLag& lag, LagSeries series) 
   if (series == LagSeries::kLag) return ValueOrNan(lag.records);
   if (series == LagSeries::kLagSeconds) return ValueOrNan(lag.seconds);
   if (series == LagSeries::kRecordAge) return lag.record_age_seconds;
+  if (series == LagSeries::kWithheld && lag.waits_for) return *lag.waits_for;
+  if (series == LagSeries::kReleasedWithoutOffset && lag.released_without_offset) return 1;
   if (series == LagSeries::kStartOffset && !lag.committed && lag.records)
     return static_cast<double>(lag.position);
   if (series == LagSeries::kCurrentOffset && lag.committed) return static_cast<double>(*lag.committed);

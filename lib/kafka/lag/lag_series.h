@@ -24,11 +24,13 @@ enum class LagSeries {
   kLagSeconds,        // The time since the oldest unread record arrived, for each group and partition.
   kRecordAge,         // The age of that record by its timestamp, for each group and partition that has one.
   kStartOffset,       // The position, for each group and partition without a committed offset.
-  kLagSum,            // The number of unread records, for each group and topic.
-  kMembers,           // The number of members, for each group.
-  kIdleMembers,       // The number of members without partitions, for each group.
-  kGroupInfo,         // The value 1 for each group, with the group's type as the label "type".
-  kStalePartitions,   // The number of partitions whose lag is stale, for each group and topic.
+  kWithheld,  // The partition that the group must finish first, for each group and withheld partition.
+  kReleasedWithoutOffset,  // The value 1 for each group and partition that was released without an offset.
+  kLagSum,                 // The number of unread records, for each group and topic.
+  kMembers,                // The number of members, for each group.
+  kIdleMembers,            // The number of members without partitions, for each group.
+  kGroupInfo,              // The value 1 for each group, with the group's type as the label "type".
+  kStalePartitions,        // The number of partitions whose lag is stale, for each group and topic.
   kBeyondEnd,  // The number of partitions whose offset is beyond the log end, for each group and topic.
   kLeftOut,    // One sample with the number of pairs of group and partition that have no series.
 };

@@ -71,6 +71,11 @@ struct PartitionLag {
   // The result of LogBounds::BeyondEnd() for `committed`. If it is positive, `records` and `seconds` are empty.
   int64_t beyond_end = 0;
   bool carried_over = false;  // True if the bounds or the committed offset come from an earlier measurement.
+  // It is certain that the group has no record to read below this offset. It is 0 if nothing is known.
+  int64_t next_record = 0;
+  // These two repeat ConsumerGroup::withheld and ConsumerGroup::released_without_offset.
+  std::optional<int32_t> waits_for = std::nullopt;
+  bool released_without_offset = false;
 };
 
 // The lag of one group in one topic.

@@ -268,6 +268,7 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
       if (result != partition->results.end() && now_ms - result->second.searched_ms < kSearchLifetimeMs) {
         search.next_offset = result->second.next_offset;
         search.timestamp_ms = result->second.timestamp_ms;
+        search.guessed = result->second.guessed;
       }
       if (!search.finished()) by_last_search.emplace(partition->searched_ms, std::move(search));
     }
@@ -280,9 +281,12 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
 void LagTracker::SetResult(const RecordSearch& search, int64_t now_ms) {
   Partition* partition = Find(search.partition);
   if (partition == nullptr || !partition->bounds) return;
-  partition->results[search.position] = {search.next_offset, search.timestamp_ms, now_ms,
+  partition->results[search.position] = {search.next_offset,
+                                         search.timestamp_ms,
+                                         now_ms,
                                          search.is_append_time,
-                                         std::max(search.record_offset, search.next_offset)};
+                                         std::max(search.record_offset, search.next_offset),
+                                         search.guessed};
   partition->searched_ms = now_ms;
 }
 
@@ -322,6 +326,7 @@ void LagTracker::FillLag(const Partition& partition, int64_t end, const Partitio
     return;
   }
   lag->position = partition.bounds->FirstUnread(lag->position);
+  lag->next_record = lag->position;
   lag->records = std::max<int64_t>(end - lag->position, 0);
   if (*lag->records == 0) {
     lag->seconds = 0;
@@ -333,6 +338,7 @@ void LagTracker::FillLag(const Partition& partition, int64_t end, const Partitio
   int64_t searched_to = lag->position;
   if (const auto found = partition.results.find(lag->position); found != partition.results.end()) {
     const SearchResult& result = found->second;
+    if (!result.guessed) lag->next_record = result.record_offset;
     lag->records = std::max<int64_t>(end - result.next_offset, 0);
     if (result.timestamp_ms) {
       if (*result.timestamp_ms >= 0) lag->record_age_seconds = SecondsBetween(*result.timestamp_ms, now_ms);
@@ -382,6 +388,9 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
         PartitionLag& lag = lags.partitions[i];
         lag.partition = static_cast<int32_t>(i);
         lag.stale = group.stale;
+        if (const std::optional<int64_t> parent = EntryIn(group.withheld, name, i))
+          lag.waits_for = static_cast<int32_t>(*parent);
+        lag.released_without_offset = EntryIn(group.released_without_offset, name, i).has_value();
         const Partition& partition = topic->second.partitions[i];
         lag.carried_over = group.stale || !partition.bounds_are_current;
         lag.position = partition.positions[group_index].offset;

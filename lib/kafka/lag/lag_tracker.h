@@ -70,6 +70,12 @@ struct ConsumerGroup {
   // group has other offsets for the topic and no members. Set it if the coordinator's knowledge is unavailable.
   bool estimate_start = true;
   bool incomplete = false;  // See GroupSize::incomplete.
+
+  // Maps each partition that the coordinator withholds to keep the order of keys to the partition that the group must
+  // finish first.
+  TopicOffsets withheld = {};
+  // Has an entry for each such partition that the group has got only because it commits no offset in the parent.
+  TopicOffsets released_without_offset = {};
 };
 
 // The search for the oldest record that a group has not read.
@@ -84,6 +90,7 @@ struct RecordSearch {
   bool is_append_time = false;          // True if the broker has set `timestamp_ms`.
   // The offset of the record, if it was decoded. Compaction can leave a gap before it.
   int64_t record_offset = 0;
+  bool guessed = false;  // True if `next_offset` has passed offsets that the leader did not return.
 
   bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }
 };
@@ -129,6 +136,7 @@ class LagTracker {
     int64_t searched_ms = 0;
     bool is_append_time = false;
     int64_t record_offset = 0;
+    bool guessed = false;
   };
   // The position of one group in one partition.
   struct Position {
