@@ -100,6 +100,7 @@ struct Operator::Parts {
         topics(context, {.locate = Lookup(),
                          .metrics = std::bind_front(&Measurements::Of, &measurements),
                          .scaling = std::bind_front(&PartitionScaler::Of, &partition_scaler),
+                         .samples = Samples(),
                          .copies = &copies,
                          .bootstrap_servers_namespaces = options.bootstrap_servers_namespaces,
                          .own_ns = options.own_ns,

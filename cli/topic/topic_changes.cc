@@ -282,7 +282,9 @@ CommandSpec TopicAlterCommand() {
        {"--delete-config", "KEY", "Returns a setting to its default. It may be repeated."}},
       "The command asks before it adds partitions or makes a change that may delete records. "
       "Partitions cannot be removed again. Adding them sends most keys to another partition, and a consumer "
-      "with auto.offset.reset=latest may skip the first records of a new partition.\n\n"
+      "with auto.offset.reset=latest may skip the first records of a new partition. A topic with "
+      "dohle.key.order.partitioner keeps the order of its keys and skips nothing, but grows only to a "
+      "multiple of its partitions.\n\n"
       "  dohle topic alter orders --config retention.ms=3600000"};
 }
 

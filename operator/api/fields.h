@@ -211,6 +211,7 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
 // Returns the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();
 // Returns the spelling in a manifest or a status.
+std::string_view Name(KeyPartitioner partitioner);
 std::string_view Name(ListenerType type);
 
 }  // namespace dohle::api

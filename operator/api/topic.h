@@ -25,6 +25,18 @@ enum class KeyOrder {
   kRelaxed,  // Autoscaling may add partitions unless the topic is compacted.
 };
 
+// The function with which producers choose the partition of a key. The order is that of kafka::Partitioner.
+enum class KeyPartitioner { kMurmur2, kCrc32, kFnv1a };
+
+// Selects what happens to a record that a producer sends to the former partition of its key.
+enum class LateRecords { kRefuse, kAccept };
+
+// Makes every growth of a topic keep the order of its keys.
+struct PreserveKeyOrder {
+  std::optional<KeyPartitioner> partitioner;  // If it is unset, the operator adopts the one that matches.
+  LateRecords late_records = LateRecords::kRefuse;
+};
+
 // Records how a Topic came to manage its Kafka topic.
 enum class TopicOrigin { kCreated, kAdopted };
 
@@ -70,7 +82,8 @@ struct TopicSpec {
   std::optional<int32_t> deletion_grace_period_seconds;  // Defaults to kDefaultDeletionGraceSeconds.
   AdoptionPolicy adoption_policy = AdoptionPolicy::kAdopt;
   std::optional<TopicAutoscaling> autoscaling;
-  std::optional<TopicRestore> restore;  // It applies only with `cluster`.
+  std::optional<PreserveKeyOrder> preserve_key_order;  // It applies only with `cluster`.
+  std::optional<TopicRestore> restore;                 // It applies only with `cluster`.
   // These two fields apply only with `bootstrap_servers`.
   std::optional<TopicTls> tls;
   std::optional<TopicAuthentication> authentication;
@@ -109,6 +122,28 @@ struct TopicMetrics {
   void SetMetrics(const TopicMetrics& metrics) { *this = metrics; }
 };
 
+// topic_fields.cc describes the phases.
+enum class KeyOrderPhase { kVerifying, kMismatch, kReady, kPreparing, kSwitching, kDraining };
+
+// A partition that a group gets only after it has read the partition `waits_for` up to its barrier.
+struct WithheldPartition {
+  std::string group;
+  int32_t partition = 0;
+  int32_t waits_for = 0;
+
+  bool operator==(const WithheldPartition&) const = default;
+};
+
+struct KeyOrderStatus {
+  std::optional<KeyPartitioner> partitioner;  // Unset until one is declared or adopted.
+  KeyOrderPhase phase = KeyOrderPhase::kVerifying;
+  std::optional<int64_t> late_records;  // Unset until it has been measured.
+  std::vector<WithheldPartition> waiting;
+  std::vector<std::string> groups_without_offsets;
+
+  bool operator==(const KeyOrderStatus&) const = default;
+};
+
 struct TopicStatus : TopicMetrics {
   int64_t observed_generation = 0;
   std::vector<Condition> conditions;
@@ -122,6 +157,7 @@ struct TopicStatus : TopicMetrics {
   // the JSON form, until the topic has been observed.
   int32_t partitions = 0, replicas = 0;
   std::optional<AutoscalingStatus> autoscaling;
+  std::optional<KeyOrderStatus> key_order;
   std::optional<RestoreStatus> restore;
 };
 

@@ -16,6 +16,10 @@ namespace {
 constexpr std::array<std::string_view, 2> kTopicOrigins = {"Created", "Adopted"};
 constexpr std::array<std::string_view, 2> kAdoptionPolicies = {"Adopt", "Refuse"};
 constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
+constexpr std::array<std::string_view, 3> kKeyPartitioners = {"Murmur2", "CRC32", "FNV1a"};
+constexpr std::array<std::string_view, 2> kLateRecordPolicies = {"Refuse", "Accept"};
+constexpr std::array<std::string_view, 6> kKeyOrderPhases = {"Verifying", "Mismatch",  "Ready",
+                                                             "Preparing", "Switching", "Draining"};
 constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"TLS", "Plain", "SCRAMSHA256",
                                                                        "SCRAMSHA512"};
 
@@ -37,6 +41,9 @@ constexpr CelRule kSpecRules[] = {
      "credentials for a Cluster."},
     {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
      "The authentication types TLS and Plain require encryption. Add tls: {}."},
+    {"has(self.cluster) || !has(self.preserveKeyOrder)",
+     "preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of "
+     "bootstrapServers."},
     {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
      "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
 
@@ -88,8 +95,23 @@ void DescribeTopicAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
               "not add partitions unless the brokers confirm that no record of the topic has a key, and the "
               "status shows how many the load would need. With `Relaxed`, new records of a key may go to "
               "another partition than its older records. A compacted topic never grows automatically. If "
-              "omitted, it is `Strict`."},
+              "omitted, it is `Strict`. It has no effect with `spec.preserveKeyOrder`."},
       kKeyOrders, a.key_order);
+}
+
+void DescribePreserveKeyOrder(FieldVisitor& v, PreserveKeyOrder& order) {
+  v.OptionalEnumChoice(
+      {.name = "partitioner",
+       .doc = "The producers' hash function. `Murmur2` is the default of the Java client, `CRC32` that of "
+              "librdkafka, and `FNV1a` that of Sarama. If omitted, the operator adopts the one that matches "
+              "the keys."},
+      kKeyPartitioners, order.partitioner);
+  v.EnumChoice(
+      {.name = "lateRecords",
+       .doc = "Selects what happens if a producer has missed a growth and sends a key to its former "
+              "partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read "
+              "out of order. If omitted, it is `Refuse`."},
+      kLateRecordPolicies, order.late_records);
 }
 
 void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
@@ -200,6 +222,12 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
                     .rules = kAutoscalingRules},
                    s.autoscaling, DescribeTopicAutoscaling);
+  v.OptionalObject(
+      {.name = "preserveKeyOrder",
+       .doc = "Makes consumer groups read the records of each key in order although the topic grows. "
+              "The topic can then grow only to a multiple of its partitions. If omitted, a key that moves "
+              "to a new partition may be read out of order."},
+      s.preserve_key_order, DescribePreserveKeyOrder);
   DescribeRestore(v, s.restore);
 }
 
@@ -230,6 +258,40 @@ void DescribeQueue(FieldVisitor& v, TopicQueue& queue) {
   v.Scalar({.name = "recordsAtDeliveryLimit",
             .doc = "The number of records that were given up because they reached the delivery limit."},
            queue.records_at_delivery_limit);
+}
+
+void DescribeWithheldPartition(FieldVisitor& v, WithheldPartition& withheld) {
+  v.Scalar({.name = "group", .doc = "The name of the group."}, withheld.group);
+  v.Scalar({.name = "partition", .doc = "The new partition that the group does not get yet."},
+           withheld.partition);
+  v.Scalar({.name = "waitsFor", .doc = "The partition whose older records the group must commit first."},
+           withheld.waits_for);
+}
+
+void DescribeKeyOrderStatus(FieldVisitor& v, KeyOrderStatus& order) {
+  v.OptionalEnumChoice(
+      {.name = "partitioner", .doc = "The partitioner in effect. It is absent while none is known."},
+      kKeyPartitioners, order.partitioner);
+  v.EnumChoice(
+      {.name = "phase",
+       .doc = "`Verifying` until the brokers have seen enough keys, and then `Ready`, or `Mismatch` if a "
+              "recent key contradicts the partitioner. A growth is `Preparing` until the partitions exist, "
+              "`Switching` while the keys that move are paused, and `Draining` until no group waits."},
+      kKeyOrderPhases, order.phase);
+  v.Scalar(
+      {.name = "lateRecords",
+       .doc =
+           "The number of late records that were refused or accepted. It falls when a partition changes its "
+           "leader."},
+      order.late_records);
+  v.ListOf(
+      {.name = "waiting", .doc = "Up to 20 partitions that are withheld from running or stopped groups."},
+      order.waiting, DescribeWithheldPartition);
+  DescribeNameList(
+      v,
+      {.name = "groupsWithoutOffsets",
+       .doc = "Up to 20 groups for which the order is not guaranteed, because they commit no offset."},
+      order.groups_without_offsets);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
@@ -296,10 +358,16 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) { DescribeSummary(w, s); });
   DescribeAutoscaling(v, s.autoscaling);
+  v.OptionalObject({.name = "keyOrder", .doc = "The state of `spec.preserveKeyOrder`."}, s.key_order,
+                   DescribeKeyOrderStatus);
   DescribeRestoreStatus(v, s.restore);
 }
 
 }  // namespace
+
+std::string_view Name(KeyPartitioner partitioner) {
+  return kKeyPartitioners[static_cast<size_t>(partitioner)];
+}
 
 void Describe(FieldVisitor& visitor, TopicSpec& spec) {
   visitor.Group(

@@ -248,6 +248,12 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
     AddError(errors, "spec.authentication.type", "requires encryption. Add spec.tls");
   }
   if (spec.autoscaling) ValidateAutoscaling(spec, errors);
+  if (spec.preserve_key_order && spec.bootstrap_servers)
+    AddError(errors, "spec.preserveKeyOrder", "needs the brokers of a Cluster. Remove it");
+  for (const auto& [key, value] : spec.config) {
+    if (key.starts_with("dohle.key.order."))
+      AddError(errors, "spec.config", "must not contain {}. Use spec.preserveKeyOrder instead", key);
+  }
   CheckTopicRestore(spec, errors);
   if (!spec.topic_name) {
     if (name.size() > kMaxTopicNameBytes) {

@@ -29,6 +29,17 @@ StringMap<api::TopicQueue> QueuesOf(const kafka::lag::LagSnapshot& snapshot,
   return queues;
 }
 
+void AddWithheldPartitions(const reconcile::BrokerPage& page,
+                           std::vector<kafka::lag::ConsumerGroup>& groups) {
+  StringMap<kafka::lag::TopicOffsets> by_group;
+  for (const auto& [name, topic] : page.topics) {
+    for (const auto& [key, parent] : topic.key_order.withheld) by_group[key.second][name][key.first] = parent;
+  }
+  for (kafka::lag::ConsumerGroup& group : groups) {
+    if (const auto found = by_group.find(group.id); found != by_group.end()) group.withheld = found->second;
+  }
+}
+
 }  // namespace
 
 env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClient> client,
@@ -57,6 +68,7 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
       const auto found = broker.page->start_offsets.find(group.id);
       if (found != broker.page->start_offsets.end()) group.start_offsets = found->second;
     }
+    AddWithheldPartitions(*broker.page, groups);
   }
   const auto lag =
       co_await lag_meter_.Measure(std::move(reader), std::move(topics), std::move(groups), kLeaderTimeout);

@@ -8,6 +8,7 @@
 
 #include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
+#include "lib/kafka/key_order.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
 #include "operator/reconcile/common/message_text.h"
@@ -188,7 +189,8 @@ std::optional<PartitionDecision> DecideByLag(const PartitionObservation& observe
 }
 
 bool RespectsKeys(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return observed.compacted == false && (observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
+  return observed.compacted == false &&
+         (limits.preserves_key_order || observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
 }
 
 // Applies the key order and the limits to a decision to grow.
@@ -214,11 +216,22 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
   if (!RespectsKeys(limits, observed)) {
     return blocked(partition_reason::kKeyOrder,
                    "keyOrder is Strict, and the topic has records with keys or its brokers have not ruled "
-                   "that out. Set keyOrder to Relaxed if no consumer relies on the order of keys.");
+                   "that out. Add spec.preserveKeyOrder, or set keyOrder to Relaxed if no consumer relies on "
+                   "the order of keys.");
   }
-  const int32_t max_partitions = std::min(limits.max_partitions, observed.max_partitions_that_fit);
+  // Only a multiple of the count lets each new partition take all of its keys from one old partition.
+  const int32_t step = limits.preserves_key_order ? std::max(observed.partitions, 1) : 1;
+  decision.wanted = (decision.wanted + step - 1) / step * step;
+  const int32_t allowed =
+      std::min(limits.max_partitions, limits.preserves_key_order ? kafka::kMaxOrderedPartitions : INT32_MAX);
+  const int32_t max_partitions = std::min(allowed, observed.max_partitions_that_fit) / step * step;
   if (observed.partitions >= max_partitions) {
-    if (max_partitions == limits.max_partitions)
+    if (allowed <= observed.max_partitions_that_fit && limits.preserves_key_order) {
+      return blocked(partition_reason::kMaxPartitions,
+                     fmt::format("preserveKeyOrder requires a multiple of {}, and at most {} are allowed.",
+                                 step, allowed));
+    }
+    if (allowed <= observed.max_partitions_that_fit)
       return blocked(partition_reason::kMaxPartitions, fmt::format("maxPartitions is {}.", max_partitions));
     return blocked(partition_reason::kClusterFull,
                    fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
@@ -282,12 +295,14 @@ PartitionDecision KeepBlockedDecision(const PartitionObservation& observed, Part
 
 }  // namespace
 
-PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling) {
+PartitionLimits LimitsOf(const api::TopicSpec& spec) {
+  const api::TopicAutoscaling& autoscaling = *spec.autoscaling;
   const int64_t bytes = api::ParseQuantity(autoscaling.target_bytes_per_second.value_or("0")).value_or(0);
   return {.max_partitions = autoscaling.max_partitions,
           .bytes_per_second = static_cast<double>(bytes),
           .lag_seconds = static_cast<double>(autoscaling.target_lag_seconds.value_or(0)),
-          .key_order = autoscaling.key_order};
+          .key_order = autoscaling.key_order,
+          .preserves_key_order = spec.preserve_key_order.has_value()};
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {

@@ -36,8 +36,11 @@ struct PartitionLimits {
   // With kStrict, the topic grows only if it is known to have no record with a key, because adding partitions
   // changes the partition of a key.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
+  // If true, the brokers keep the order of the keys, so `key_order` has no effect. The topic grows by whole factors.
+  bool preserves_key_order = false;
 };
-PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling);
+// `spec` must have autoscaling.
+PartitionLimits LimitsOf(const api::TopicSpec& spec);
 
 // The lag of one consumer group on the topic.
 struct GroupLag {

@@ -125,6 +125,17 @@ TEST(PartitionDecider, SlightOverloadNeedsAMinute) {
   EXPECT_LE(topic.growths_[0].time_ms - kMinuteMs, 70 * kSecondMs);
 }
 
+TEST(PartitionDecider, ATopicThatPreservesKeyOrderGrowsByWholeFactors) {
+  TopicRun topic(6, 20);
+  topic.limits_.key_order = api::KeyOrder::kStrict;
+  topic.limits_.preserves_key_order = true;
+  topic.Run(10 * kMinuteMs, Step(3, 7, kMinuteMs));
+  EXPECT_EQ(topic.partitions_, 12);
+  topic.Run(kHourMs, Step(3, 19, kMinuteMs));
+  EXPECT_EQ(topic.partitions_, 12);
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kMaxPartitions);
+}
+
 TEST(PartitionDecider, IgnoresSpikes) {
   TopicRun topic(4);
   // One second in ten is seven times as busy.

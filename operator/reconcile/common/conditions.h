@@ -187,6 +187,7 @@ inline constexpr char kReplicasBlocked[] = "ReplicasBlocked";
 inline constexpr char kWaitingForBrokers[] = "WaitingForBrokers";
 inline constexpr char kCountInUse[] = "PartitionCountInUse";
 inline constexpr char kUnknownReaders[] = "ReadersUnknown";
+inline constexpr char kKeyOrderAtRisk[] = "KeyOrderAtRisk";
 }  // namespace topic_reason
 
 namespace user_reason {

@@ -50,7 +50,8 @@ ManagerMark MarkOfCluster(const MarkInput& input) {
 
 ManagerMark MarkOfTopic(const MarkInput& input, const TopicResource& topic) {
   ManagerMark mark = NewMark(input, "Topic", topic.meta, topic.file);
-  for (const auto& [key, value] : topic.spec.config) mark.fields[ManagerMark::kSetting + key] = value;
+  for (const auto& [key, value] : WantedTopicConfig(topic.spec, topic.status.key_order))
+    mark.fields[ManagerMark::kSetting + key] = value;
   mark.fields[ManagerMark::kReplicas] =
       std::to_string(topic.spec.replicas.value_or(resources::DefaultTopicReplicas(input.cluster->spec)));
   if (topic.spec.restore) mark.fields[ManagerMark::kKeepsDeleted] = "";

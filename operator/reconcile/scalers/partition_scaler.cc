@@ -82,11 +82,11 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
   kafka::client::Admin* const admin = &input.client->admin;
   Names names;
   for (const TopicRef& resource : input.resources)
-    names.emplace(resource->KafkaName(), &*resource->spec.autoscaling);
+    names.emplace(resource->KafkaName(), LimitsOf(resource->spec));
   Cluster& cluster = clusters_[key];
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
   std::vector<std::string> requested;
-  for (const auto& [name, autoscaling] : names) requested.push_back(name);
+  for (const auto& [name, limits] : names) requested.push_back(name);
   const auto described = co_await admin->DescribeTopics(requested);
   const auto policies = co_await input.client->cluster_admin.DescribeTopicConfig(requested, "cleanup.policy");
   const auto view = co_await input.client->client.View();
@@ -112,11 +112,10 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (const auto found = groups.find(topic.name); found != groups.end()) {
       observed.groups = std::move(found->second);
     }
-    co_await CheckReaders(input.client.get(), &cluster, topic.name, LimitsOf(*names.at(topic.name)),
-                          &observed);
-    changed = Decide(known, *names.at(topic.name), observed) || changed;
-    known.report = PartitionReport(LimitsOf(*names.at(topic.name)), observed, known.state,
-                                   known.scaling.decision, known.report);
+    co_await CheckReaders(input.client.get(), &cluster, topic.name, names.at(topic.name), &observed);
+    changed = Decide(known, names.at(topic.name), observed) || changed;
+    known.report =
+        PartitionReport(names.at(topic.name), observed, known.state, known.scaling.decision, known.report);
   }
   cluster.busy = false;
   if (changed && !stop->stopped()) topics->ScalingChanged(key);
@@ -133,8 +132,8 @@ PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, C
   const std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
   if (lag == nullptr || lag == cluster.lag) return groups;
   cluster.lag = lag;
-  for (const auto& [name, autoscaling] : names) {
-    if (autoscaling->target_lag_seconds) groups[name] = GroupsThatNeedPartitions(*lag, name);
+  for (const auto& [name, limits] : names) {
+    if (limits.lag_seconds > 0) groups[name] = GroupsThatNeedPartitions(*lag, name);
   }
   return groups;
 }
@@ -146,7 +145,7 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
   std::vector<std::string> requested;
   for (auto& [topic, groups] : *topics) {
     for (GroupLag& group : groups) {
-      if (!IsBehind(group, names->find(topic)->second->target_lag_seconds.value_or(0))) continue;
+      if (!IsBehind(group, names->find(topic)->second.lag_seconds)) continue;
       behind.push_back(&group);
       requested.push_back(group.group);
     }
@@ -181,18 +180,17 @@ env::Task<void> PartitionScaler::CheckReaders(KafkaClient* kafka, Cluster* clust
   if (observed->obstacle) topic.state.grown_ms.reset();
 }
 
-bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscaling,
+bool PartitionScaler::Decide(Topic& topic, const PartitionLimits& limits,
                              const PartitionObservation& observed) {
   const PartitionDecision before = std::move(topic.scaling.decision);
-  topic.scaling.decision = DecidePartitions(LimitsOf(autoscaling), observed, topic.state);
+  topic.scaling.decision = DecidePartitions(limits, observed, topic.state);
   const PartitionDecision& now = topic.scaling.decision;
   if (now.grow) {
     topic.scaling.partitions = std::max(topic.scaling.partitions, now.wanted);
     topic.requested_ms = observed.time_ms;
     log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted,
               observed.partitions, now.note);
-  } else if (topic.scaling.partitions > observed.partitions &&
-             IsSafeToGrow(LimitsOf(autoscaling), observed) &&
+  } else if (topic.scaling.partitions > observed.partitions && IsSafeToGrow(limits, observed) &&
              observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs) {
     // The partitions have not been added yet, so keep the decision that requested them.
     topic.scaling.decision = before;

@@ -69,7 +69,7 @@ class PartitionScaler {
     bool busy = false;  // True while this cluster is being evaluated.
   };
   using GroupsByTopic = std::map<std::string, std::vector<GroupLag>, std::less<>>;
-  using Names = std::map<std::string, const api::TopicAutoscaling*, std::less<>>;
+  using Names = std::map<std::string, PartitionLimits, std::less<>>;
 
   // The input of one evaluation of a Kafka cluster.
   struct EvaluationInput {
@@ -86,7 +86,7 @@ class PartitionScaler {
   // Sets `observed->obstacle` if the topic `name` is about to grow.
   env::Task<void> CheckReaders(KafkaClient* kafka, Cluster* cluster, std::string name, PartitionLimits limits,
                                PartitionObservation* observed);
-  bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
+  bool Decide(Topic& topic, const PartitionLimits& limits, const PartitionObservation& observed);
 
   const Dependencies dependencies_;
   std::map<std::string, Cluster> clusters_;

@@ -17,6 +17,10 @@ constexpr std::string_view kPartitionBytesInMetric = "dohle_partition_bytes_in_t
 constexpr std::string_view kPartitionBytesOutMetric = "dohle_partition_bytes_out_total";
 constexpr std::string_view kPartitionKeysMetric = "dohle_partition_keys";
 constexpr std::string_view kGroupStartMetric = "dohle_consumergroup_start_offset";
+constexpr std::string_view kWithheldMetric = "dohle_consumergroup_withheld_partition";
+constexpr std::string_view kReleasedMetric = "dohle_consumergroup_released_without_offset";
+constexpr std::string_view kGroupShardsMetric = "dohle_group_coordinator_partitions";
+constexpr std::string_view kLoadedShardMetric = "dohle_group_coordinator_partition_loaded";
 constexpr std::string_view kRedeliveriesMetric = "dohle_sharegroup_redeliveries_total";
 constexpr std::string_view kDeliveryLimitMetric = "dohle_sharegroup_delivery_limit_reached_total";
 constexpr std::string_view kRemoteBytesMetric = "kafka_server_brokertopicmetrics_remotelogsizebytes";
@@ -47,8 +51,25 @@ BrokerPage::Problem ProblemIn(const MetricSample& sample) {
   return {std::string(sample.Label("kind")), std::move(message)};
 }
 
+void AddKeyOrderValue(const MetricSample& sample, int32_t partition, KeyOrderMeasurement& order) {
+  // No useful value is larger, and the limit keeps the sums from overflowing.
+  const auto value = static_cast<int32_t>(
+      std::min<double>(sample.value.value_or(kafka::kKeysMismatch), kafka::kMaxOrderedPartitions));
+  if (sample.name == kafka::kLateRecordsMetric) AddToCount(*sample.value, order.late_records);
+  if (sample.name == kWithheldMetric)
+    order.withheld[{partition, std::string(sample.Label("consumergroup"))}] = value;
+  if (sample.name == kReleasedMetric) order.groups_without_offsets.emplace(sample.Label("consumergroup"));
+  if (sample.name != kafka::kMatchingKeysMetric || order.partitions > kafka::kMaxOrderedPartitions) return;
+  const std::optional<kafka::Partitioner> partitioner = kafka::ParsePartitioner(sample.Label("partitioner"));
+  if (!partitioner) return;
+  int32_t& keys = order.matching_keys[static_cast<size_t>(*partitioner)];
+  keys = std::min(kafka::AddMatchingKeys(keys, value), kafka::kMaxOrderedPartitions);
+  order.partitions += partitioner == kafka::kPartitioners.back();
+}
+
 void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
   if (metric == kCpuMetric) page.cpu_seconds = value;
+  if (metric == kGroupShardsMetric) page.group_shards = ReportedBytes(value);
   if (metric == kBytesInMetric) page.bytes_in = value;
   if (metric == kBytesOutMetric) page.bytes_out = value;
   // A broker with object storage omits its health while it starts, but it has found no problem then.
@@ -60,9 +81,12 @@ void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
 }
 
 void AddToPage(const MetricSample& sample, BrokerPage& page) {
-  if (!sample.value) return;
-  const double value = *sample.value;
+  // The parser rejects negative values, of which only kKeysMismatch has a meaning.
+  const bool is_mismatch = !sample.value && sample.name == kafka::kMatchingKeysMetric;
+  if (!sample.value && !is_mismatch) return;
+  const double value = sample.value.value_or(kafka::kKeysMismatch);
   if (sample.labels.empty()) return AddBrokerValue(sample.name, value, page);
+  if (sample.name == kLoadedShardMetric) ++page.loaded_group_shards;
   // The broker lists the most severe problem first.
   if (sample.name == kStoreProblemMetric && value > 0 && !page.object_storage_problem)
     page.object_storage_problem = ProblemIn(sample);
@@ -82,6 +106,7 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (sample.name == kPartitionBytesOutMetric) topic.partitions[index].bytes.out = value;
   if (sample.name == kPartitionKeysMetric) topic.partitions[index].keyless = value == 0;
   if (sample.name == kUploadedMetric) topic.uploaded_local_bytes[index] = ReportedBytes(value);
+  AddKeyOrderValue(sample, index, topic.key_order);
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
 }
@@ -99,12 +124,29 @@ bool BrokerPage::IsSameProcess(const BrokerPage& other) const {
 }
 
 MetricsParser BrokerPageParser(BrokerPage* page) {
-  return MetricsParser(
-      {kStartTimeMetric, kCpuMetric, kBytesInMetric, kBytesOutMetric, kPartitionBytesInMetric,
-       kPartitionBytesOutMetric, kPartitionKeysMetric, kGroupStartMetric, kRemoteBytesMetric, kBacklogMetric,
-       kUploadedMetric, kStoreCacheMetric, kStoreHealthyMetric, kStoreProblemMetric, kRedeliveriesMetric,
-       kDeliveryLimitMetric},
-      [page](const MetricSample& sample) { AddToPage(sample, *page); });
+  return MetricsParser({kStartTimeMetric,
+                        kCpuMetric,
+                        kBytesInMetric,
+                        kBytesOutMetric,
+                        kPartitionBytesInMetric,
+                        kPartitionBytesOutMetric,
+                        kPartitionKeysMetric,
+                        kGroupStartMetric,
+                        kRemoteBytesMetric,
+                        kBacklogMetric,
+                        kUploadedMetric,
+                        kStoreCacheMetric,
+                        kStoreHealthyMetric,
+                        kStoreProblemMetric,
+                        kRedeliveriesMetric,
+                        kDeliveryLimitMetric,
+                        kWithheldMetric,
+                        kReleasedMetric,
+                        kGroupShardsMetric,
+                        kLoadedShardMetric,
+                        kafka::kMatchingKeysMetric,
+                        kafka::kLateRecordsMetric},
+                       [page](const MetricSample& sample) { AddToPage(sample, *page); });
 }
 
 }  // namespace dohle::reconcile

@@ -1,12 +1,15 @@
 // The values that the operator takes from the metrics page of a broker. The code does no I/O.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "lib/base/string_map.h"
+#include "lib/kafka/key_order.h"
 #include "operator/reconcile/scraping/metrics_parser.h"
 
 namespace dohle::reconcile {
@@ -23,6 +26,16 @@ struct TieredSizes {
   std::optional<int64_t> backlog;  // The closed segments that are not uploaded.
 };
 
+// What one broker, or all of them, report about a topic that keeps the order of its keys (lib/kafka/key_order.h).
+struct KeyOrderMeasurement {
+  int32_t partitions = 0;  // The number of partitions that have reported their keys.
+  std::array<int32_t, kafka::kPartitioners.size()> matching_keys = {};  // The index is the partitioner.
+  int64_t late_records = 0;
+  // Maps a withheld partition and a group to the partition that the group must finish first.
+  std::map<std::pair<int32_t, std::string>, int32_t> withheld;
+  std::set<std::string> groups_without_offsets;
+};
+
 // The state of one broker at one moment. Counters start at zero when the broker starts.
 struct BrokerPage {
   struct Partition {
@@ -37,6 +50,7 @@ struct BrokerPage {
     std::map<int32_t, int64_t> uploaded_local_bytes;
     // The counters of all share groups together. They are zero if no share group fetches from this broker.
     int64_t redeliveries = 0, records_at_delivery_limit = 0;
+    KeyOrderMeasurement key_order;
   };
   struct Problem {
     std::string kind;
@@ -54,6 +68,8 @@ struct BrokerPage {
   StringMap<Topic> topics;
   // The positions of the groups that have not committed an offset, by group, topic and partition.
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
+  // The number of partitions of __consumer_offsets, and the number of those whose groups this page covers.
+  int64_t group_shards = 0, loaded_group_shards = 0;
   // These are unset for a broker without object storage.
   TieredSizes tiered;
   std::optional<bool> object_storage_healthy;

@@ -13,6 +13,22 @@ BrokerPage ParsePage(std::string_view text, size_t piece_size = 7) {
   return page;
 }
 
+TEST(BrokerPageTest, ReadsTheOrderOfKeys) {
+  const BrokerPage page =
+      ParsePage(R"(dohle_partition_matching_keys{topic="t",partition="0",partitioner="fnv1a"} 5
+dohle_partition_matching_keys{topic="t",partition="1",partitioner="fnv1a"} 7
+dohle_partition_matching_keys{topic="t",partition="0",partitioner="crc32"} -1
+dohle_partition_matching_keys{topic="t",partition="1",partitioner="crc32"} 7
+dohle_partition_late_records_total{topic="t",partition="1"} 4000
+dohle_consumergroup_withheld_partition{consumergroup="g",topic="t",partition="3"} 1
+)");
+  const KeyOrderMeasurement& order = page.TopicOrEmpty("t").key_order;
+  EXPECT_EQ(order.partitions, 2);
+  EXPECT_EQ(order.matching_keys, (std::array{0, kafka::kKeysMismatch, 12}));
+  EXPECT_EQ(order.late_records, 4000);
+  EXPECT_EQ(order.withheld.at({3, "g"}), 1);
+}
+
 TEST(BrokerPageTest, ReadsAPageThatIsSplitAtAnyPosition) {
   constexpr std::string_view kText = R"(# TYPE process_cpu_seconds_total counter
 process_cpu_seconds_total 12.5

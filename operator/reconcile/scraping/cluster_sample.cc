@@ -1,5 +1,6 @@
 #include "operator/reconcile/scraping/cluster_sample.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -16,6 +17,24 @@ bool ClusterSample::IsKeyless(std::string_view topic, int32_t partitions) const 
     }
   }
   return std::ssize(seen) == partitions;
+}
+
+std::optional<KeyOrderMeasurement> ClusterSample::KeyOrderOf(std::string_view topic) const {
+  KeyOrderMeasurement all;
+  int64_t shards = 0, loaded_shards = 0;
+  for (const auto& [host, broker] : brokers) {
+    shards = std::max(shards, broker.page->group_shards);
+    loaded_shards += broker.page->loaded_group_shards;
+    const KeyOrderMeasurement& one = broker.page->TopicOrEmpty(topic).key_order;
+    all.partitions += one.partitions;
+    for (size_t i = 0; i < all.matching_keys.size(); ++i)
+      all.matching_keys[i] = kafka::AddMatchingKeys(all.matching_keys[i], one.matching_keys[i]);
+    all.late_records += one.late_records;
+    all.withheld.insert(one.withheld.begin(), one.withheld.end());
+    all.groups_without_offsets.insert(one.groups_without_offsets.begin(), one.groups_without_offsets.end());
+  }
+  if (!complete || loaded_shards < shards) return std::nullopt;
+  return all;
 }
 
 TieredSizes ClusterSample::TieredSizesOf(std::string_view topic, size_t partitions) const {

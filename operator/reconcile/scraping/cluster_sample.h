@@ -29,6 +29,9 @@ struct ClusterSample {
 
   // Returns true if all `partitions` partitions of `topic` are known to have no record with a key.
   bool IsKeyless(std::string_view topic, int32_t partitions) const;
+  // Returns what all brokers report about the order of the keys of `topic`. Returns nothing if a broker has not
+  // responded, or if a group coordinator is missing, because some groups would then seem not to wait.
+  std::optional<KeyOrderMeasurement> KeyOrderOf(std::string_view topic) const;
   // Returns the sizes of `topic`. They are unset unless it is tiered, and each of its `partitions` partitions
   // has exactly one leader that has reported them.
   TieredSizes TieredSizesOf(std::string_view topic, size_t partitions) const;

@@ -53,6 +53,15 @@ TEST_F(SampleWindowTest, RateOfAMissingOrFallingTotalIsUnknown) {
   EXPECT_EQ(window_.brokers().at(0).Rate(&BrokerPage::bytes_in), std::nullopt);
 }
 
+TEST(ClusterSampleTest, TheOrderOfKeysIsUnknownWhileACoordinatorIsMissing) {
+  BrokerPage page;
+  page.group_shards = 2;
+  page.loaded_group_shards = 1;
+  page.topics["t"].key_order.partitions = 3;
+  EXPECT_FALSE(TestSample({}, {{"a", page}})->KeyOrderOf("t").has_value());
+  EXPECT_EQ(TestSample({}, {{"a", page}, {"b", page}})->KeyOrderOf("t")->partitions, 6);
+}
+
 TEST(ClusterSampleTest, TopicIsKeylessOnlyIfAllLeadersConfirmIt) {
   BrokerPage first, second, rival;
   first.topics["t"].partitions[0].keyless = true;

@@ -5,8 +5,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "lib/base/check.h"
+#include "lib/kafka/key_order.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/topic/topic_status.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -41,6 +44,23 @@ void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const
   api::SetCondition(decision.status.conditions, std::move(blocked), observed.now_ms);
 }
 
+// The brokers' remedy names a topic setting, which the operator would overwrite.
+std::string ExplainRefusedGrowth(const TopicDecision& decision, const TopicInput& input,
+                                 const Status& refusal) {
+  const std::optional<api::KeyOrderStatus>& order = decision.status.key_order;
+  const std::string setting(kafka::kPartitionerProperty);
+  std::string cause = StatusText(Message(refusal));
+  absl::StrReplaceAll({{"POLICY_VIOLATION: ", ""}, {setting, "spec.preserveKeyOrder.partitioner"}}, &cause);
+  absl::StrReplaceAll({{"murmur2", "Murmur2"}, {"crc32", "CRC32"}, {"fnv1a", "FNV1a"}}, &cause);
+  if (order && !order->partitioner && input.topic->partitions > 1) {
+    cause =
+        "No partitioner is known to match the keys. The operator adopts one when the producers have written "
+        "enough keys with the same standard partitioner.";
+  }
+  return fmt::format("Topic {} keeps its {}. {}", input.resource->KafkaName(),
+                     CountText(input.topic->partitions, "partition"), cause);
+}
+
 }  // namespace
 
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
@@ -67,6 +87,40 @@ ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
     api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
   }
   return growth;
+}
+
+void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                         const Status& refusal) {
+  DOHLE_CHECK(decision.grow && input.topic != nullptr);
+  const api::TopicSpec& spec = input.resource->spec;
+  const int32_t wanted = std::exchange(decision.grow, std::nullopt)->partitions;
+  const std::string cause = topic_reason::kKeyOrderAtRisk;
+  const std::string message = ExplainRefusedGrowth(decision, input, refusal);
+  api::TopicStatus& status = decision.status;
+  status.partitions = input.topic->partitions;
+  std::erase_if(decision.events,
+                [](const ResourceEvent& event) { return event.reason == "PartitionsGrown"; });
+  decision.requeue_after = std::min(decision.requeue_after.value_or(kApprovalPoll), kApprovalPoll);
+  const api::Condition* before = api::FindCondition(input.status->conditions, kGrowthBlockedCondition);
+  bool is_known = before != nullptr && before->message == message;
+  if (wanted > spec.MinPartitions()) {
+    const std::optional<api::AutoscalingStatus>& stored = input.status->autoscaling;
+    is_known = is_known || (stored && stored->message == message);
+    status.autoscaling =
+        ScalingStatus(spec, stored, TopicScaling{0, {false, wanted, cause, message}}, observed.now_ms);
+  }
+  if (!is_known) decision.Warn(cause, "{}", message);
+  if (status.partitions >= spec.MinPartitions()) return;
+  // While the replicas change, the next pass depends on the reason of the Ready condition.
+  const std::string_view ready = ReadyReason(status);
+  if (ready != topic_reason::kReplicasChanging && ready != topic_reason::kReplicasBlocked) {
+    status.conditions = input.status->conditions;  // This keeps the times of their transitions.
+    SetReady(decision, input, observed, false, cause, message);
+  }
+  api::SetCondition(
+      status.conditions,
+      {std::string(kGrowthBlockedCondition), "True", cause, message, input.resource->meta.generation},
+      observed.now_ms);
 }
 
 }  // namespace dohle::reconcile

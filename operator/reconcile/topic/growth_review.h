@@ -1,6 +1,8 @@
 // Decides how far a topic may grow if an application could depend on its number of partitions
 // (lib/kafka/client/topic_readers.h). Every growth by the operator passes this review. The autoscaler never
-// overrules an obstacle, and spec.partitions does so only with kApprovePartitionsAnnotation. All functions are pure.
+// overrules an obstacle, and spec.partitions does so only with kApprovePartitionsAnnotation. The brokers
+// themselves review the growth of a topic that keeps the order of its keys, and nothing overrules them.
+// All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -25,5 +27,10 @@ struct ReviewedGrowth {
 // and adds a warning if the user has to decide.
 ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
                             const ObservedCluster& observed);
+
+// Withdraws `decision.grow`, which the brokers have refused with `refusal` to keep the order of the keys. Reports their
+// reason in the condition or in the status of autoscaling, and makes the Topic try again.
+void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                         const Status& refusal);
 
 }  // namespace dohle::reconcile

@@ -2,6 +2,10 @@
 
 #include <utility>
 
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/key_order.h"
+#include "operator/reconcile/topic/growth_review.h"
+#include "operator/reconcile/topic/key_order_plan.h"
 #include "operator/reconcile/topic/partition_growth.h"
 #include "operator/reconcile/topic/topic_plan.h"
 #include "operator/reconcile/topic/topic_restore.h"
@@ -111,8 +115,17 @@ env::Task<void> ExecuteGrowths(KafkaClient* kafka, const ObservedCluster* observ
   const std::vector<GrowthOutcome> outcomes =
       co_await GrowTopics(kafka, std::move(batch.actions), std::move(can_act));
   for (size_t i = 0; i < batch.changes.size(); ++i) {
-    if (!outcomes[i].status.ok()) FailChange(*batch.changes[i], *observed, outcomes[i].status);
-    if (outcomes[i].warning) batch.changes[i]->decision.events.push_back(*outcomes[i].warning);
+    TopicChange& change = *batch.changes[i];
+    const Status& status = outcomes[i].status;
+    if (status.ok()) {
+      ReportKeySwitch(change.decision);
+    } else if (change.decision.grow && change.input.resource->spec.preserve_key_order &&
+               kafka::client::KafkaError(status) == kafka::kGrowthRefused) {
+      ReportRefusedGrowth(change.decision, change.input, *observed, status);
+    } else {
+      FailChange(change, *observed, status);
+    }
+    if (outcomes[i].warning) change.decision.events.push_back(*outcomes[i].warning);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "lib/base/check.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
 #include "operator/api/config_value.h"
@@ -110,6 +111,21 @@ kafka::client::TopicConfigs InheritedRetention(const BrokerConfig& broker) {
   return inherited;
 }
 
+api::StringPairs WantedTopicConfig(const api::TopicSpec& spec,
+                                   const std::optional<api::KeyOrderStatus>& order) {
+  api::StringPairs wanted = spec.config;
+  if (!spec.preserve_key_order) return wanted;
+  std::optional<api::KeyPartitioner> partitioner = spec.preserve_key_order->partitioner;
+  if (!partitioner && order) partitioner = order->partitioner;
+  const bool accepts = spec.preserve_key_order->late_records == api::LateRecords::kAccept;
+  wanted.emplace_back(kafka::kLateRecordsProperty,
+                      accepts ? kafka::kAcceptLateRecords : kafka::kRefuseLateRecords);
+  wanted.emplace_back(
+      kafka::kPartitionerProperty,
+      partitioner ? kafka::Name(static_cast<kafka::Partitioner>(*partitioner)) : kafka::kUnknownPartitioner);
+  return wanted;
+}
+
 bool OmitsRetention(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides) {
   return std::any_of(overrides.begin(), overrides.end(), [&](const auto& pair) {
     return IsRetentionKey(pair.first) && !HasConfigKey(wanted, pair.first);
@@ -126,7 +142,8 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
   }
   for (const auto& [key, value] : overrides) {
     if (HasConfigKey(wanted, key) || IsThrottleKey(key) || BelongsToRecall(key, value)) continue;
-    if (kafka::IsRestoreRecord(key) || key == kafka::kRetentionHoldProperty) continue;
+    if (kafka::IsRestoreRecord(key) || key == kafka::kRetentionHoldProperty || key == kafka::kGrowthsProperty)
+      continue;
     if (RemovalMayDeleteRecords(key, value, inherited)) {
       plan.kept.emplace_back(key, value);
     } else {

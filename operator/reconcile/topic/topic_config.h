@@ -31,6 +31,11 @@ int32_t DefaultReplicationFactor(const BrokerConfig& broker);
 // Properties that cannot be derived from `broker` are absent.
 kafka::client::TopicConfigs InheritedRetention(const BrokerConfig& broker);
 
+// Returns spec.config and the settings that spec.preserveKeyOrder stands for. `order` provides the partitioner that the
+// operator has adopted.
+api::StringPairs WantedTopicConfig(const api::TopicSpec& spec,
+                                   const std::optional<api::KeyOrderStatus>& order);
+
 // Returns true if `overrides` has a retention property that `wanted` omits. PlanTopicConfig() reads its
 // argument `inherited` only in that case.
 bool OmitsRetention(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides);

@@ -224,6 +224,11 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
   }
   if (dependencies_.metrics) inputs.metrics = std::bind_front(dependencies_.metrics, key);
   if (dependencies_.scaling) inputs.scaling = std::bind_front(dependencies_.scaling, key);
+  inputs.key_order = [this, key](const std::string& topic) -> std::optional<KeyOrderMeasurement> {
+    const SampleRef sample = dependencies_.samples ? dependencies_.samples(key) : nullptr;
+    if (sample == nullptr || context_.executor.clock().Now() > sample->expires) return std::nullopt;
+    return sample->KeyOrderOf(topic);
+  };
   return inputs;
 }
 

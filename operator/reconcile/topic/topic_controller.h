@@ -15,6 +15,7 @@
 #include "lib/env/running_tasks.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/controller/resource_controller.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/topic/external_cluster.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
 #include "operator/runtime/controller.h"
@@ -34,7 +35,8 @@ class TopicController : public ResourceController {
     std::function<std::optional<api::TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
     // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
     std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
-    CopyPermits* copies = nullptr;  // If it is null, copying replicas is always allowed.
+    SampleSource samples = nullptr;  // This callback is optional.
+    CopyPermits* copies = nullptr;   // If it is null, copying replicas is always allowed.
     // The namespaces whose Topics may use spec.bootstrapServers.
     NamespaceAllowList bootstrap_servers_namespaces = {};
     // The namespace in which the pending deletions are stored. Tenants must not be able to write there.

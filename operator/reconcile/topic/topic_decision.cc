@@ -37,6 +37,9 @@ void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
   const auto unwritable = cluster.unwritable_topics.find(input.resource->KafkaName());
   if (!observed.available() && !IsReady(status)) {
     status.SetMetrics({});
+    if (status.key_order)
+      status.key_order = api::KeyOrderStatus{.partitioner = status.key_order->partitioner,
+                                             .late_records = status.key_order->late_records};
     if (!cluster.outage || status.topic_id.empty() || ready->reason != topic_reason::kClusterNotReady) return;
     ready->status = api::kUnknown;
     ready->message = cluster.message;

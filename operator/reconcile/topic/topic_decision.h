@@ -18,6 +18,7 @@
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
+#include "operator/reconcile/scraping/broker_page.h"
 #include "operator/reconcile/tiering/uploaded_bytes.h"
 #include "operator/reconcile/topic/topic_config.h"
 #include "operator/reconcile/topic/topic_owners.h"
@@ -99,6 +100,8 @@ struct TopicInput {
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
   // Set if the topic is about to grow, and that could stop an application (see growth_review.h).
   std::optional<kafka::GrowthObstacle> growth_obstacle;
+  // Unset without spec.preserveKeyOrder, and while it is unknown.
+  std::optional<KeyOrderMeasurement> key_order;
 };
 
 struct TopicDecision {

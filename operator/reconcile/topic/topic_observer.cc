@@ -179,6 +179,7 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
     if (!snapshot.readers) return std::nullopt;
     input.growth_obstacle = kafka::client::FindGrowthObstacle(*snapshot.readers, name);
   }
+  if (resource.spec.preserve_key_order && inputs.key_order) input.key_order = inputs.key_order(name);
   if (candidate.in_slice && inputs.metrics) input.metrics = inputs.metrics(name);
   return input;
 }

@@ -29,6 +29,8 @@ struct TopicInputs {
   size_t total_topics = 0;
   // Returns the measurements of a topic, if there are any.
   std::function<std::optional<api::TopicMetrics>(const std::string& topic)> metrics;
+  // Returns what the brokers have recently reported about the order of a topic's keys, if all of them have.
+  std::function<std::optional<KeyOrderMeasurement>(const std::string& topic)> key_order;
   // Returns the autoscaler's decision for a topic, if there is one.
   std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
   // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it

@@ -11,6 +11,7 @@
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/topic/growth_review.h"
+#include "operator/reconcile/topic/key_order_plan.h"
 #include "operator/reconcile/topic/topic_deletion.h"
 #include "operator/reconcile/topic/topic_restore.h"
 
@@ -136,7 +137,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
         std::max(topic.partitions, std::min(status.partitions, spec.autoscaling->max_partitions));
   topic.replication_factor =
       static_cast<int16_t>(replicas > 0 ? replicas : -1);  // -1 is the brokers' default.
-  topic.configs = spec.config;
+  topic.configs = WantedTopicConfig(spec, status.key_order);
   const kafka::client::TopicConfigs kept(status.kept_config.begin(), status.kept_config.end());
   for (auto& pair : PlanTopicConfig(spec.config, kept, {}).kept) topic.configs.push_back(std::move(pair));
   if (had_topic) {
@@ -211,8 +212,8 @@ std::string DescribeKeptConfig(const std::string& topic, const api::StringPairs&
 void DecideConfigs(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   if (input.configs == nullptr) return;
   const std::string& name = input.resource->KafkaName();
-  TopicConfigPlan plan =
-      PlanTopicConfig(input.resource->spec.config, *input.configs, observed.inherited_config);
+  TopicConfigPlan plan = PlanTopicConfig(WantedTopicConfig(input.resource->spec, decision.status.key_order),
+                                         *input.configs, observed.inherited_config);
   // The controller sets this property when it tiers a topic by default, which deserves no warning.
   if (observed.cluster.tiering.enabled)
     std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
@@ -225,7 +226,9 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
     *text +=
         change.second ? fmt::format("set {}={}", change.first, *change.second) : "removed " + change.first;
   });
-  if (WasSettled(input)) {
+  const bool adopted = input.status->key_order && decision.status.key_order &&
+                       input.status->key_order->partitioner != decision.status.key_order->partitioner;
+  if (WasSettled(input) && !adopted) {
     decision.Warn("ConfigDriftCorrected",
                   "The configuration of topic {} differed from the spec. Restored it: {}.", name, changes);
   } else {
@@ -313,6 +316,7 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   status.partitions = topic.partitions;
   status.replicas = input.replication == nullptr ? topic.replicas : input.replication->min_replicas;
   if (ReportTopicRestore(decision, input, observed)) return;
+  ReportKeyOrder(decision, input);
   DecideConfigs(decision, input, observed);
   if (input.metrics) status.SetMetrics(*input.metrics);
   const ReviewedGrowth growth = ReviewGrowth(decision, input, observed);
@@ -435,6 +439,9 @@ void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCl
   decision.status.origin = api::TopicOrigin::kCreated;
   decision.annotate = input.resource->spec.adoption_policy == api::AdoptionPolicy::kRefuse;
   decision.status.partitions = decision.create->partitions;
+  decision.status.key_order.reset();
+  if (const auto& order = input.resource->spec.preserve_key_order)
+    decision.status.key_order = api::KeyOrderStatus{.partitioner = order->partitioner};
   api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
   decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
   if (decision.status.replicas == 0) decision.requeue_after = kReplicationPoll;
@@ -467,8 +474,8 @@ void ReportBlocked(TopicDecision& decision, const TopicInput& input, const Obser
 
 bool NeedsConfigs(const TopicResource& resource, const api::TopicStatus& status, const ObservedTopic* topic) {
   if (topic == nullptr || resource.meta.deleting()) return false;
-  return !IsReady(status) || status.observed_generation != resource.meta.generation ||
-         status.topic_id != ToString(topic->id);
+  return resource.spec.preserve_key_order || !IsReady(status) ||
+         status.observed_generation != resource.meta.generation || status.topic_id != ToString(topic->id);
 }
 
 bool NeedsReplication(const TopicResource& resource, const api::TopicStatus& status,

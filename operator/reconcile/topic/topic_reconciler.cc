@@ -226,8 +226,9 @@ env::Task<void> TopicReconciler::Act(const TopicInputs* inputs, const TopicSnaps
   }
   const bool creates = CanAct();
   if (creates) co_await ExecuteCreations(kafka, observed, changes);
-  if (CanAct()) co_await ExecuteGrowths(kafka, observed, changes, can_act);
+  // The settings come first, because they decide whether a growth must keep the order of the keys.
   if (CanAct()) co_await ExecuteConfigChanges(kafka, observed, changes);
+  if (CanAct()) co_await ExecuteGrowths(kafka, observed, changes, can_act);
   if (CanAct()) co_await reassigner_.Reassign(kafka, inputs, snapshot, changes);
   if (CanAct()) co_return;
   for (TopicChange& change : *changes) {

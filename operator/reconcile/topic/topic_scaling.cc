@@ -13,8 +13,10 @@ bool IsGrowth(const std::string& cause) {
 bool NeedsNoGrowth(const std::string& cause) {
   return cause == scaling_reason::kWithinTargets || cause == scaling_reason::kNoData;
 }
-// The message of this reason names an application, and it changes only together with the obstacle.
-bool NamesObstacle(const std::string& cause) { return cause == scaling_reason::kCountInUse; }
+// The messages of these reasons change only together with the obstacle that they name.
+bool NamesObstacle(const std::string& cause) {
+  return cause == scaling_reason::kCountInUse || cause == topic_reason::kKeyOrderAtRisk;
+}
 
 }  // namespace
 

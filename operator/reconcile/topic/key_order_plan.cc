@@ -1,0 +1,162 @@
+#include "operator/reconcile/topic/key_order_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/kafka/key_order.h"
+#include "operator/api/fields.h"
+#include "operator/reconcile/common/message_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using api::KeyOrderPhase;
+
+constexpr size_t kMaxKeyOrderEntries = 20;
+constexpr absl::Duration kKeySwitchPoll = absl::Seconds(1);
+
+static_assert(static_cast<int>(api::KeyPartitioner::kCrc32) == static_cast<int>(kafka::Partitioner::kCrc32) &&
+              static_cast<int>(api::KeyPartitioner::kFnv1a) == static_cast<int>(kafka::Partitioner::kFnv1a));
+
+std::string ObservedSetting(const TopicInput& input, std::string_view name) {
+  const auto found = input.configs->find(name);
+  return found == input.configs->end() ? "" : found->second;
+}
+
+bool IsBeforeSwitchEnd(KeyOrderPhase phase) {
+  return phase == KeyOrderPhase::kPreparing || phase == KeyOrderPhase::kSwitching;
+}
+
+// Returns kReady, kMismatch or kVerifying. Without a partitioner, it returns the best result of any.
+KeyOrderPhase VerdictOn(std::optional<api::KeyPartitioner> partitioner, const KeyOrderMeasurement& measured) {
+  const int32_t keys = partitioner ? measured.matching_keys[static_cast<size_t>(*partitioner)]
+                                   : std::ranges::max(measured.matching_keys);
+  if (keys == kafka::kKeysMismatch) return KeyOrderPhase::kMismatch;
+  return keys >= kafka::RequiredMatchingKeys(measured.partitions) ? KeyOrderPhase::kReady
+                                                                  : KeyOrderPhase::kVerifying;
+}
+
+std::optional<api::KeyPartitioner> VerifiedPartitioner(const KeyOrderMeasurement& measured) {
+  for (const kafka::Partitioner each : kafka::kPartitioners) {
+    const auto partitioner = static_cast<api::KeyPartitioner>(each);
+    if (VerdictOn(partitioner, measured) == KeyOrderPhase::kReady) return partitioner;
+  }
+  return std::nullopt;
+}
+
+void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
+                       const KeyOrderMeasurement* measured) {
+  std::optional<api::KeyPartitioner>& chosen = decision.status.key_order->partitioner;
+  if (const auto declared = input.resource->spec.preserve_key_order->partitioner) {
+    chosen = declared;
+    return;
+  }
+  // The setting outlives a status that was lost.
+  const auto stored = kafka::ParsePartitioner(ObservedSetting(input, kafka::kPartitionerProperty));
+  if (!chosen && stored) chosen = static_cast<api::KeyPartitioner>(*stored);
+  // The keys of earlier growths have moved according to the partitioner in effect.
+  if (chosen && input.configs->contains(kafka::kGrowthsProperty)) return;
+  if (measured == nullptr || (chosen && VerdictOn(chosen, *measured) != KeyOrderPhase::kMismatch)) return;
+  const std::optional<api::KeyPartitioner> verified = VerifiedPartitioner(*measured);
+  if (!verified) return;
+  chosen = verified;
+  decision.Inform("PartitionerAdopted", "The keys of topic {} match the partitioner {}. Adopted it.",
+                  input.resource->KafkaName(), api::Name(*verified));
+}
+
+void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
+                            const KeyOrderMeasurement& measured) {
+  api::KeyOrderStatus& order = *decision.status.key_order;
+  const std::string& name = input.resource->KafkaName();
+  const int64_t added = measured.late_records - order.late_records.value_or(0);
+  if (added > 0) {
+    const bool accepted = input.resource->spec.preserve_key_order->late_records == api::LateRecords::kAccept;
+    decision.Warn(
+        "LateRecords",
+        "A producer has sent {} to the former partitions of their keys in topic {}. {} The log of each "
+        "partition's leader names the producer. Check that it refreshes its metadata.",
+        CountText(added, "record"), name,
+        accepted ? "They were stored, and may be read out of order." : "They were refused.");
+  }
+  order.late_records = measured.late_records;
+  order.waiting.clear();
+  for (const auto& [key, parent] : measured.withheld) {
+    if (order.waiting.size() < kMaxKeyOrderEntries) order.waiting.push_back({key.second, key.first, parent});
+  }
+  const std::vector<std::string> known = std::exchange(order.groups_without_offsets, {});
+  for (const std::string& group : measured.groups_without_offsets) {
+    if (order.groups_without_offsets.size() == kMaxKeyOrderEntries) break;
+    order.groups_without_offsets.push_back(group);
+    if (std::ranges::count(known, group) > 0) continue;
+    decision.Warn("KeyOrderNotGuaranteed",
+                  "Group {} has got new partitions of topic {} although it has committed no offset in their "
+                  "parents, so it may read a key out of order. Make the group commit its offsets.",
+                  StatusText(group), name);
+  }
+}
+
+// Returns the phase while no switch is in progress.
+KeyOrderPhase PhaseAtRest(const api::KeyOrderStatus& order, const KeyOrderMeasurement* measured) {
+  if (measured == nullptr) return IsBeforeSwitchEnd(order.phase) ? KeyOrderPhase::kDraining : order.phase;
+  return order.waiting.empty() ? VerdictOn(order.partitioner, *measured) : KeyOrderPhase::kDraining;
+}
+
+void ReportPhaseChange(TopicDecision& decision, const TopicInput& input, KeyOrderPhase before,
+                       const KeyOrderMeasurement* measured) {
+  const KeyOrderPhase phase = decision.status.key_order->phase;
+  const std::string& name = input.resource->KafkaName();
+  if (phase == before || IsBeforeSwitchEnd(phase)) return;
+  if (before == KeyOrderPhase::kSwitching)
+    decision.Inform("KeysSwitched", "All {} partitions of topic {} accept records.", input.topic->partitions,
+                    name);
+  if (phase == KeyOrderPhase::kDraining) return;
+  if (before == KeyOrderPhase::kSwitching || before == KeyOrderPhase::kDraining)
+    decision.Inform("GroupsCaughtUp", "No group waits for a partition of topic {}.", name);
+  if (phase != KeyOrderPhase::kMismatch) return;
+  DOHLE_CHECK(measured != nullptr);
+  const std::optional<api::KeyPartitioner> verified = VerifiedPartitioner(*measured);
+  decision.Warn("PartitionerMismatch",
+                "Topic {} cannot grow, because keys arrive in unexpected partitions. {}", name,
+                verified ? fmt::format("Set spec.preserveKeyOrder.partitioner to {}.", api::Name(*verified))
+                         : std::string("Make all producers use the same standard partitioner."));
+}
+
+}  // namespace
+
+void ReportKeyOrder(TopicDecision& decision, const TopicInput& input) {
+  DOHLE_CHECK(input.topic != nullptr);
+  std::optional<api::KeyOrderStatus>& order = decision.status.key_order;
+  if (!input.resource->spec.preserve_key_order || input.status->topic_id != decision.status.topic_id)
+    order.reset();
+  if (!input.resource->spec.preserve_key_order || input.configs == nullptr) return;
+  if (!order) order.emplace();
+  const KeyOrderPhase before = order->phase;
+  const int32_t partitions = input.topic->partitions;
+  // The brokers may have been asked at different steps of a growth.
+  const bool is_current = input.key_order && input.key_order->partitions == partitions;
+  const KeyOrderMeasurement* measured = is_current ? &*input.key_order : nullptr;
+  ChoosePartitioner(decision, input, measured);
+  if (measured != nullptr) ReportMeasuredKeyOrder(decision, input, *measured);
+  const std::string text = ObservedSetting(input, kafka::kGrowthsProperty);
+  const kafka::KeyGrowths growths = kafka::KeyGrowths::Parse(text, partitions);
+  const bool contradictory = (growths.list.empty() && !text.empty()) || partitions < input.status->partitions;
+  if (before == KeyOrderPhase::kSwitching && contradictory) {
+    order->phase = before;
+  } else if (growths.stage() == kafka::KeyGrowth::Stage::kDone) {
+    order->phase = PhaseAtRest(*order, measured);
+  } else {
+    const bool preparing = growths.stage() == kafka::KeyGrowth::Stage::kPreparing;
+    order->phase = preparing ? KeyOrderPhase::kPreparing : KeyOrderPhase::kSwitching;
+  }
+  if (IsBeforeSwitchEnd(order->phase)) decision.requeue_after = kKeySwitchPoll;
+  ReportPhaseChange(decision, input, before, measured);
+}
+
+void ReportKeySwitch(TopicDecision& decision) {
+  if (!decision.grow || !decision.status.key_order) return;
+  decision.status.key_order->phase = KeyOrderPhase::kSwitching;
+  decision.requeue_after = kKeySwitchPoll;
+}
+
+}  // namespace dohle::reconcile
