@@ -12,6 +12,7 @@
 #include "lib/base/check.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/replica_id.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::ui {
 namespace {
@@ -23,6 +24,8 @@ constexpr absl::Duration kMaxPartAge = absl::Seconds(25);
 constexpr absl::Duration kBrokerPatience = absl::Seconds(3);
 constexpr absl::Duration kPageRequestTimeout = absl::Seconds(5);
 constexpr absl::Duration kRefreshPoll = absl::Milliseconds(50);
+// There may be thousands of Topics, so the pause between two lists grows with their number.
+constexpr absl::Duration kListPausePerTopic = absl::Milliseconds(5);
 constexpr int kRefreshPolls = 20;
 constexpr int kMaxRecordReads = 2;
 
@@ -99,7 +102,14 @@ env::Task<std::string> Collector::CollectOperator() {
   const StatusOr<k8s::Json> cluster = co_await plugin::GetCluster(api_->client, name);
   if (!cluster.ok()) co_return ErrorJson(Message(cluster.status()));
   const auto events = co_await plugin::ListClusterEvents(api_->client, name);
-  co_return OperatorJson(*cluster, events, env_.clock.WallTimeMs());
+  if (env_.clock.Now() >= topics_due_) {
+    const k8s::ListOptions options{.ns = name.ns};
+    const StatusOr<std::vector<k8s::Json>> topics =
+        co_await k8s::ListAll(api_->client, k8s::kTopics, options);
+    key_order_json_ = topics.ok() ? KeyOrderJson(*topics, name.name) : "null";
+    if (topics.ok()) topics_due_ = env_.clock.Now() + kListPausePerTopic * std::ssize(*topics);
+  }
+  co_return OperatorJson(*cluster, events, env_.clock.WallTimeMs(), key_order_json_);
 }
 
 env::Task<std::string> Collector::Records(RecordQuery query) {

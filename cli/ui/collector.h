@@ -63,6 +63,8 @@ class Collector {
   kafka::health::Observation observation_;
   Part cluster_{&Collector::CollectCluster}, lag_{&Collector::CollectLag},
       operator_{&Collector::CollectOperator};
+  std::string key_order_json_ = "null";
+  env::MonotonicTime topics_due_;  // The time at which the Topics are listed again.
   int record_reads_ = 0;
 };
 

@@ -173,12 +173,27 @@ std::string LagJson(const kafka::lag::ClusterLag& lag) {
   return fmt::format(R"({{"warning":{},"groups":{}]}})", Quoted(Message(lag.status)), groups);
 }
 
+std::string KeyOrderJson(const std::vector<k8s::Json>& topics, std::string_view cluster) {
+  std::string out = "[";
+  for (const k8s::Json& topic : topics) {
+    const std::string phase = k8s::FindString(topic, "status.keyOrder.phase");
+    if (phase.empty() || k8s::FindString(topic, "spec.cluster") != cluster) continue;
+    AppendElement(
+        fmt::format(R"({{"topic":{},"status":{}}})", Quoted(k8s::FindString(topic, "status.topicName")),
+                    k8s::WriteJson(topic["status"]["keyOrder"])),
+        out);
+  }
+  return out + "]";
+}
+
 std::string OperatorJson(const k8s::Json& stored, const StatusOr<std::vector<k8s::Json>>& events,
-                         int64_t now_ms) {
+                         int64_t now_ms, std::string_view key_order) {
   const k8s::Json cluster = plugin::WithoutStaleValues(stored, now_ms);
   std::string warnings = "[", progress = "null";
-  for (const std::string& warning : plugin::StalenessWarnings(cluster, now_ms))
+  for (const std::string& warning : plugin::StalenessWarnings(cluster, now_ms)) {
     AppendElement(Quoted(warning), warnings);
+    key_order = "null";  // The same operator writes the status of the Topics.
+  }
   if (!events.ok())
     AppendElement(Quoted(fmt::format("The events are unknown: {}", Message(events.status()))), warnings);
   if (const std::optional<plugin::ProgressBar> bar = plugin::ProgressBarOf(cluster)) {
@@ -190,9 +205,9 @@ std::string OperatorJson(const k8s::Json& stored, const StatusOr<std::vector<k8s
   const auto list = [&](std::string_view path) { return k8s::WriteJson(k8s::FindList(cluster, path)); };
   return fmt::format(
       R"({{"phase":{},"warnings":{}],"progress":{},"plan":{},"emptyPlan":{},"conditions":{},"brokers":{},)"
-      R"("events":{}}})",
+      R"("keyOrder":{},"events":{}}})",
       Quoted(k8s::FindString(cluster, "status.phase", "Unknown")), warnings, progress, list("status.plan"),
-      Quoted(plugin::EmptyPlanText(cluster)), list("status.conditions"), list("status.brokers"),
+      Quoted(plugin::EmptyPlanText(cluster)), list("status.conditions"), list("status.brokers"), key_order,
       events.ok() ? EventsJson(*events) : std::string("[]"));
 }
 

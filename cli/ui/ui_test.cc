@@ -105,6 +105,14 @@ TEST_F(PageSnapshotTest, OmitsTheSpecAndAStalePlan) {
   EXPECT_EQ(JsonAt(stale, "phase"), R"("Unknown")");
 }
 
+TEST_F(PageSnapshotTest, ShowsTheKeyOrderOfItsOwnTopics) {
+  const k8s::Json topic = k8s::ReadJson(
+      R"({"spec": {"cluster": "main"}, "status": {"topicName": "orders", "keyOrder": {"phase": "Draining"}}})");
+  const std::vector<k8s::Json> topics(1, topic);
+  EXPECT_EQ(KeyOrderJson(topics, "main"), R"([{"topic":"orders","status":{"phase":"Draining"}}])");
+  EXPECT_EQ(KeyOrderJson(topics, "other"), "[]");
+}
+
 TEST_F(PageSnapshotTest, LimitsTheSizeOfARecord) {
   const std::string value(1 << 20, '\0'), headers(2'000'000, '\0');
   const std::string json =

@@ -19,6 +19,26 @@ function entry(className, title, subject, time, ...paragraphs) {
   return element("li", className, line, texts);
 }
 
+const KEY_ORDER_TEXTS = new Map([
+  ["Mismatch", "Keys arrive in unexpected partitions, so the topic cannot grow"],
+  ["Preparing", "The brokers prepare to add partitions"],
+  ["Switching", "The keys that move to new partitions are paused"],
+  ["Draining", "Each group gets a new partition after it has read the older records of its keys"],
+]);
+
+// Returns nothing for a topic that is at rest and has no problem.
+function keyOrderOf({ topic, status }) {
+  const { phase, lateRecords, waiting = [], groupsWithoutOffsets = [] } = status;
+  const texts = [
+    KEY_ORDER_TEXTS.get(phase),
+    ...waiting.map((one) => `Group ${one.group} gets partition ${one.partition} after partition ${one.waitsFor}`),
+    ...groupsWithoutOffsets.map((group) => `Group ${group} commits no offsets, and may read keys out of order`),
+    lateRecords > 0 && `Producers have sent ${counted(lateRecords, "late record")}`,
+  ];
+  const troubled = phase === "Mismatch" || lateRecords > 0 || groupsWithoutOffsets.length > 0;
+  return texts.some(Boolean) && entry(troubled ? "degraded" : "change", phase, topic, null, ...texts);
+}
+
 function planOf(status) {
   const { plan, progress } = status;
   const steps = (allSteps ? plan : plan.slice(0, SHOWN_STEPS)).map((step) => {
@@ -33,6 +53,7 @@ function planOf(status) {
   const faults = status.conditions.filter(
     ({ type, status }) => (type === "Degraded" && status === "True") || (type === "Ready" && status === "False"),
   );
+  const orders = (status.keyOrder ?? []).map(keyOrderOf).filter(Boolean);
   return [
     [...new Set([...status.warnings, ...faults.map((condition) => condition.message)])].filter(Boolean).map(warning),
     element("h3", "", "Plan"),
@@ -43,6 +64,7 @@ function planOf(status) {
     element("ol", "", steps),
     steps.length < plan.length && more,
     !plan.length && element("p", "", completed(status.emptyPlan)),
+    orders.length > 0 && [element("h3", "", "Order of keys"), element("ol", "", orders)],
   ];
 }
 
