@@ -11,7 +11,6 @@
 namespace dohle::k8s {
 namespace {
 
-constexpr int kMaxNesting = 64;
 // The error messages of nlohmann::json quote the offending token, which can have any length.
 constexpr size_t kMaxMessageBytes = 300;
 
@@ -96,27 +95,6 @@ std::string_view Value(const StringPairs& pairs, std::string_view key) {
   const auto found = std::lower_bound(pairs.begin(), pairs.end(), key,
                                       [](const auto& pair, std::string_view k) { return pair.first < k; });
   return found != pairs.end() && found->first == key ? std::string_view(found->second) : std::string_view();
-}
-
-// The parser of nlohmann::json is not recursive, but code that walks or prints a value is. Deep nesting could
-// overflow the stack there.
-bool NestsTooDeep(std::string_view text) {
-  int depth = 0;
-  bool in_string = false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (in_string) {
-      if (c == '\\') ++i;
-      if (c == '"') in_string = false;
-    } else if (c == '"') {
-      in_string = true;
-    } else if (c == '{' || c == '[') {
-      if (++depth > kMaxNesting) return true;
-    } else if (c == '}' || c == ']') {
-      --depth;
-    }
-  }
-  return false;
 }
 
 // Rejects the forms that Abseil's parser accepts although RFC 3339 does not: surrounding spaces, years of any
@@ -253,11 +231,10 @@ Json NewObject(const Resource& resource, const ObjectName& name) {
 }
 
 StatusOr<Json> ParseJson(std::string_view text) {
-  if (NestsTooDeep(text)) {
-    return InvalidArgumentError("the JSON text is nested deeper than {} levels", kMaxNesting);
-  }
   Json json = ReadJson(text);
   if (!json.is_discarded()) return json;
+  if (NestsTooDeep(text))
+    return InvalidArgumentError("the JSON text is nested deeper than {} levels", kMaxJsonNesting);
   ParseErrorFinder finder;
   Json::sax_parse(text, &finder);
   // Remove the prefix from a message like "[json.exception.parse_error.101] parse error at line 1, ...".

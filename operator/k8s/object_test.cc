@@ -144,5 +144,12 @@ TEST(ParseJsonTest, BoundsNesting) {
   EXPECT_TRUE(ParseJson("[" + std::string(1000, ' ') + "[], {}, [{}], [[]]]").ok());
 }
 
+// Annotations contain JSON too, and the API server does not limit its nesting.
+TEST(ReadJsonTest, DiscardsTextThatNestsTooDeep) {
+  const auto nested = [](size_t depth) { return std::string(depth, '[') + std::string(depth, ']'); };
+  EXPECT_TRUE(ReadJson(nested(kMaxJsonNesting)).is_array());
+  EXPECT_TRUE(ReadJson(nested(100'000)).is_discarded());
+}
+
 }  // namespace
 }  // namespace dohle::k8s
