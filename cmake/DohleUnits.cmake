@@ -22,7 +22,7 @@ dohle_unit(data_path broker
   "broker/storage/segment/(append|batch_.*|index_file|leader_epoch_cache|segment|segment_index|segment_list)")
 
 # The operator spends much of its time in the JSON templates, and the linker takes their copies from this small unit.
-dohle_unit(json json "operator/k8s/(json|object)")
+dohle_unit(json json "operator/k8s/(json|object|object_filter)")
 
 # These sources run rarely, so they are not optimised. They precede the units of their neighbours.
 dohle_unit(administration broker_unoptimised

@@ -8,7 +8,8 @@
 //   kAlreadyExists       HTTP 409 with the reason AlreadyExists.
 //   kAborted             HTTP 409 with the reason Conflict. The object has changed, so read it again.
 //   kInvalidArgument     HTTP 400, 422 or a 4xx code that is not listed here. The request was rejected.
-//   kFailedPrecondition  HTTP 412, or HTTP 429 if a PodDisruptionBudget forbids an eviction.
+//   kFailedPrecondition  HTTP 412, or HTTP 429 if a PodDisruptionBudget forbids an eviction. Also if the
+//                        returned object is too expensive to parse, in which case a write has taken effect.
 //   kOutOfRange          HTTP 410. The resource version is too old, so list again.
 //   kResourceExhausted   HTTP 429. RetryAfter() may return the delay that the server requested.
 //   kPermissionDenied    HTTP 403.
@@ -54,7 +55,8 @@ struct ListOptions {
   std::string continue_token;  // The token from the previous page. Empty for the first page.
 };
 struct ListPage {
-  std::vector<Json> items;  // Each item includes apiVersion and kind.
+  // Each item includes apiVersion and kind. It may be a placeholder (object_filter.h).
+  std::vector<Json> items;
   std::string resource_version;
   std::string continue_token;  // Empty on the last page.
 };
@@ -69,7 +71,8 @@ struct WatchOptions {
 struct WatchEvent {
   enum class Type { kAdded, kModified, kDeleted, kBookmark };
   Type type = Type::kBookmark;
-  std::shared_ptr<const Json> object;  // For a bookmark, only metadata.resourceVersion is meaningful.
+  // It may be a placeholder (object_filter.h). For a bookmark, only metadata.resourceVersion is meaningful.
+  std::shared_ptr<const Json> object;
 };
 
 class Watch {
@@ -133,6 +136,10 @@ class Client {
 std::optional<absl::Duration> RetryAfter(const Status& status);
 // Returns `status` with a retry delay attached, which RetryAfter() can read.
 Status WithRetryAfter(Status status, absl::Duration delay);
+
+// Returns whether List() has failed because the page was too large. A page with one item is never too large.
+bool IsPageTooLarge(const Status& status);
+Status PageTooLargeError();
 
 // Converts a response to a Status with one of the codes above. If `body` is a metav1.Status, it provides the
 // reason and the message. Pass an `http_code` of 0 for the error event of a watch, whose code is in `body`.

@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
+#include "operator/k8s/object_filter.h"
 
 namespace dohle::k8s {
 namespace {
@@ -134,6 +135,7 @@ bool ObjectMeta::ControlledBy(std::string_view owner_uid) const {
 }
 
 StatusOr<ObjectMeta> ReadMeta(const Json& object) {
+  DOHLE_RETURN_IF_ERROR(CheckNotPlaceholder(object));
   const Json* meta = Find(object, "metadata");
   if (meta == nullptr || !meta->is_object()) {
     return InvalidArgumentError("the Kubernetes object has no metadata");

@@ -54,7 +54,7 @@ struct ObjectMeta {
 };
 
 // Reads the metadata of `object`. Returns kInvalidArgument if metadata.name is missing or a field has the
-// wrong type. It never throws, whatever the input is.
+// wrong type, and kFailedPrecondition for a placeholder (object_filter.h). It never throws, whatever the input is.
 StatusOr<ObjectMeta> ReadMeta(const Json& object);
 
 // Returns the value at a dotted `path` such as "status.podIP", or null if there is none. The path can lead

@@ -1,5 +1,6 @@
 #include "operator/k8s/requests.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -13,13 +14,25 @@ env::Task<Status> WithoutResult(env::Task<StatusOr<Json>> request) {
 
 }  // namespace
 
+env::Task<StatusOr<ListPage>> ListNext(Client* client, Resource resource, ListOptions* options) {
+  for (;;) {
+    StatusOr<ListPage> page = co_await client->List(resource, *options);
+    if (IsPageTooLarge(page.status()) && options->limit > 1) {
+      options->limit = std::max(options->limit / 8, 1);
+      continue;
+    }
+    if (page.ok()) options->continue_token = page->continue_token;
+    options->limit = std::min(options->limit * 2, kListPageSize);
+    co_return page;
+  }
+}
+
 env::Task<StatusOr<std::string>> ListEach(Client* client, Resource resource, ListOptions options,
                                           std::function<void(Json&)> visit) {
   for (;;) {
-    DOHLE_CO_ASSIGN_OR_RETURN(ListPage page, co_await client->List(resource, options));
+    DOHLE_CO_ASSIGN_OR_RETURN(ListPage page, co_await ListNext(client, resource, &options));
     for (Json& object : page.items) visit(object);
     if (page.continue_token.empty()) co_return page.resource_version;
-    options.continue_token = page.continue_token;
   }
 }
 
@@ -29,6 +42,10 @@ env::Task<StatusOr<std::vector<Json>>> ListAll(Client* client, Resource resource
   const auto listed = co_await ListEach(client, resource, options, keep);
   if (!listed.ok()) co_return listed.status();
   co_return objects;
+}
+
+void ExcludeNamespace(Selector& selector, std::string_view ns) {
+  selector.fields += fmt::format("{}metadata.namespace!={}", selector.fields.empty() ? "" : ",", ns);
 }
 
 env::Task<Status> Patch(Client* client, Resource resource, ObjectName name, Json patch) {

@@ -10,6 +10,7 @@
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/object_filter.h"
 #include "operator/k8s/request_path.h"
 #include "operator/k8s/rest_client_http.h"
 #include "operator/k8s/rest_watch.h"
@@ -21,6 +22,9 @@ constexpr char kJson[] = "application/json";
 constexpr char kMergePatch[] = "application/merge-patch+json";
 constexpr char kApplyPatch[] = "application/apply-patch+yaml";  // JSON is valid YAML.
 
+// The limit for the parsed objects of one page. The operator lists all kinds at the same time.
+constexpr size_t kMaxParsedPageBytes = size_t{8} << 20;
+
 Status Stopped() { return MakeStatus(StatusCode::kCancelled, "the client was closed"); }
 
 }  // namespace
@@ -28,7 +32,7 @@ Status Stopped() { return MakeStatus(StatusCode::kCancelled, "the client was clo
 // One HTTP request. If `invalid` is not OK, the request cannot be sent and fails with that error.
 struct RestClient::Request {
   HttpRequest http;
-  size_t max_response_bytes = kMaxObjectBytes;
+  bool is_list = false;
   Status invalid;
 
   static Request Make(std::string method, StatusOr<std::string> path, const Query& query,
@@ -102,8 +106,11 @@ class RestClient::Call : public HttpObserver {
   };
   using Done = env::OneShot<StatusOr<Response>>;
 
-  Call(std::shared_ptr<Parts> parts, size_t max_bytes)
-      : parts_(std::move(parts)), max_bytes_(max_bytes), done_(std::make_shared<Done>()) {
+  Call(std::shared_ptr<Parts> parts, bool is_list)
+      : parts_(std::move(parts)),
+        max_bytes_(is_list ? kMaxListBytes : kMaxObjectBytes),
+        filter_(is_list ? ObjectFilter::Layout::kList : ObjectFilter::Layout::kObject),
+        done_(std::make_shared<Done>()) {
     parts_->pending_calls.insert(this);
   }
   ~Call() override { parts_->pending_calls.erase(this); }
@@ -113,13 +120,16 @@ class RestClient::Call : public HttpObserver {
 
   void OnHead(const HttpResponseHead& head) override {
     response_.head = head;
-    const uint64_t length = head.content_length.value_or(0);
-    if (length > max_bytes_) return Refuse();
-    response_.body.reserve(length);
+    // The API server announces the length of small responses only.
+    if (head.content_length.value_or(0) > max_bytes_) Refuse();
   }
   void OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) override {
-    if (bytes.size() > max_bytes_ - response_.body.size()) return Refuse();
-    response_.body += bytes;
+    received_ += bytes.size();
+    filter_.Feed(bytes, response_.body);
+    if (response_.body.size() > max_bytes_) return Refuse();
+    // Oversized objects take no memory, but so many of them could arrive that the request would time out.
+    if (filter_.objects() > 1 && (filter_.passed_bytes() > kMaxParsedPageBytes || received_ > kMaxListBytes))
+      return OnEnd(PageTooLargeError());
     taken();
   }
   void OnEnd(Status status) override {
@@ -136,6 +146,8 @@ class RestClient::Call : public HttpObserver {
 
   const std::shared_ptr<Parts> parts_;
   const size_t max_bytes_;
+  ObjectFilter filter_;
+  size_t received_ = 0;
   std::unique_ptr<HttpExchange> exchange_;
   const std::shared_ptr<Done> done_;
   Response response_;
@@ -216,9 +228,10 @@ RestClient::~RestClient() {
 
 env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Request request) {
   DOHLE_CO_RETURN_IF_ERROR(request.invalid);
+  const bool needs_object = request.http.method != "DELETE";
   const std::string what = request.http.method + " " + request.http.path;
   DOHLE_CO_ASSIGN_OR_RETURN(HttpRequest http, parts->Authorized(std::move(request.http)));
-  const auto call = std::make_shared<Call>(parts, request.max_response_bytes);
+  const auto call = std::make_shared<Call>(parts, request.is_list);
   call->Begin(parts->calls->Start(std::move(http), call));
   const std::shared_ptr<Call::Done> done = call->done();
   std::optional<StatusOr<Call::Response>> response = co_await done->WaitFor(parts->options.request_timeout);
@@ -229,6 +242,10 @@ env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Requ
   DOHLE_CO_RETURN_IF_ERROR(parts->InvalidateCredentialsOnError(response->status()));
   StatusOr<Json> object = ParseResponse((*response)->head, std::move((*response)->body));
   static_cast<void>(parts->InvalidateCredentialsOnError(object.status()));
+  if (const Status whole = object.ok() && needs_object ? CheckNotPlaceholder(*object) : OkStatus();
+      !whole.ok())
+    co_return FailedPreconditionError("cannot read the object {}, because {}", ToString(NameOf(*object)),
+                                      Message(whole));
   co_return object;
 }
 
@@ -239,7 +256,7 @@ env::Task<StatusOr<ListPage>> RestClient::ReadPage(std::shared_ptr<Parts> parts,
                        {"labelSelector", options.selector.labels},
                        {"fieldSelector", options.selector.fields}};
   Request request = Request::Make("GET", CollectionPath(resource, options.ns), query, "", Json());
-  request.max_response_bytes = kMaxListBytes;
+  request.is_list = true;
   DOHLE_CO_ASSIGN_OR_RETURN(Json response, co_await Perform(parts, std::move(request)));
   co_return PageOf(resource, std::move(response));
 }

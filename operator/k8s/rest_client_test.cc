@@ -7,6 +7,7 @@
 
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/run_and_wait.h"
+#include "operator/k8s/requests.h"
 #include "operator/k8s/testing/rest_client_fixture.h"
 
 namespace dohle::k8s {
@@ -225,6 +226,18 @@ env::Task<void> Pages(RestClientFixture* t) {
 }
 TEST_F(RestClientTest, ListsInPages) { Run(Pages(this)); }
 
+env::Task<void> LargePages(RestClientFixture* t) {
+  const std::string item = Json{{"data", std::vector<int>(100'000)}}.dump();
+  t->server->QueueResponse(CompleteResponse(200, R"({"items": [)" + item + "," + item + "," + item + "]}"));
+  t->server->QueueResponse(CompleteResponse(200, R"({"items": [)" + item + "]}"));
+  auto client = t->Connect();
+  ListOptions options;
+  const StatusOr<ListPage> page = co_await ListNext(client.get(), kPods, &options);
+  EXPECT_TRUE(page.ok() && page->items.size() == 1) << page.status();
+  EXPECT_EQ(t->server->seen().back().target, "/api/v1/pods?limit=62");
+}
+TEST_F(RestClientTest, RequestsSmallerPagesOfLargeObjects) { Run(LargePages(this)); }
+
 env::Task<void> TooLarge(RestClientFixture* t) {
   auto client = t->Connect();
   t->server->QueueResponse("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n");
@@ -239,8 +252,11 @@ env::Task<void> TooLarge(RestClientFixture* t) {
   EXPECT_THAT(Text(chunked), HasSubstr("more than 4194304 bytes"));
   // A response of exactly the maximum size is accepted.
   const std::string padding(kMaxObjectBytes - 2, ' ');
-  t->server->QueueResponse(CompleteResponse(200, "{" + padding + "}"));
+  t->server->QueueResponse(CompleteResponse(200, "{}" + padding));
   EXPECT_TRUE((co_await GetP(client.get())).ok());
+  // An object that is too expensive to parse is neither returned nor reported as missing.
+  t->server->QueueResponse(CompleteResponse(200, "{" + padding + "}"));
+  EXPECT_EQ((co_await GetP(client.get())).code(), StatusCode::kFailedPrecondition);
 }
 TEST_F(RestClientTest, LimitsResponseSize) { Run(TooLarge(this)); }
 

@@ -47,7 +47,9 @@ void WatchStream::OnHead(const HttpResponseHead& head) {
 }
 
 void WatchStream::OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) {
-  lines_.Append(bytes);
+  std::string filtered;
+  filter_.Feed(bytes, filtered);
+  lines_.Append(filtered);
   taken_ = std::move(taken);
   if (lines_.too_long()) return End(InvalidStreamError("a line that exceeds the size limit for an object"));
   ResumeReading();

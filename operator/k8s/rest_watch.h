@@ -9,6 +9,7 @@
 #include "lib/env/one_shot.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/line_buffer.h"
+#include "operator/k8s/object_filter.h"
 #include "operator/k8s/rest_client_http.h"
 
 namespace dohle::k8s {
@@ -42,6 +43,7 @@ class WatchStream : public HttpObserver {
   std::unique_ptr<HttpExchange> exchange_;
   const std::shared_ptr<env::OneShot<Status>> opened_;
   std::optional<HttpResponseHead> head_;
+  ObjectFilter filter_{ObjectFilter::Layout::kWatch};
   LineBuffer lines_;  // The buffered events, or the body of an error response.
   // Lets the HTTP client read the next piece of the body.
   absl::AnyInvocable<void()> taken_;

@@ -12,6 +12,7 @@ namespace dohle::k8s {
 namespace {
 
 constexpr char kRetryAfterPayload[] = "dohle.dev/retry-after-ms";
+constexpr char kPageTooLargePayload[] = "dohle.dev/page-too-large";
 constexpr size_t kMaxStatusMessageBytes = 4096;
 constexpr int64_t kMaxRetryAfterS = 3600;
 
@@ -57,6 +58,14 @@ std::optional<absl::Duration> RetryAfter(const Status& status) {
 Status WithRetryAfter(Status status, absl::Duration delay) {
   const std::string ms = std::to_string(absl::ToInt64Milliseconds(delay));
   status.SetPayload(kRetryAfterPayload, absl::Cord(absl::string_view(ms)));
+  return status;
+}
+
+bool IsPageTooLarge(const Status& status) { return status.GetPayload(kPageTooLargePayload).has_value(); }
+
+Status PageTooLargeError() {
+  Status status = absl::UnavailableError("the objects of one page of the list take too much memory");
+  status.SetPayload(kPageTooLargePayload, absl::Cord());
   return status;
 }
 

@@ -9,6 +9,7 @@
 
 #include "lib/base/java_text.h"
 #include "lib/base/log.h"
+#include "operator/k8s/object_filter.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/state/node.h"
@@ -105,8 +106,20 @@ env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const Cluster
                                               const LiveObjects* live) {
   bool found = false;
   const k8s::ListOptions in_namespace{.ns = cluster->meta.name.ns};
-  DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<k8s::Json> objects,
-                            co_await k8s::ListAll(client, k8s::kPersistentVolumeClaims, in_namespace));
+  // The namespace may have any number of other claims, which no share of the cache limits.
+  constexpr size_t kMaxClaimBytes = size_t{16} << 20;
+  const std::string infix = fmt::format("-{}-", cluster->meta.name.name);
+  std::vector<k8s::Json> objects;
+  size_t bytes = 0;
+  const auto keep = [&](k8s::Json& object) {
+    if (k8s::NameOf(object).name.find(infix) == std::string::npos) return;
+    bytes += k8s::CheckNotPlaceholder(object).ok() ? k8s::ParsedBytes(object) : kMaxClaimBytes + 1;
+    if (bytes <= kMaxClaimBytes) objects.push_back(std::move(object));
+  };
+  const auto listed = co_await k8s::ListEach(client, k8s::kPersistentVolumeClaims, in_namespace, keep);
+  DOHLE_CO_RETURN_IF_ERROR(listed.status());
+  if (bytes > kMaxClaimBytes)
+    co_return UnavailableError("the claims whose names contain \"{}\" take too much memory", infix);
   for (const k8s::Json& object : objects) {
     DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta claim, k8s::ReadMeta(object));
     const std::optional<int32_t> id = NodeUsingClaim(*cluster, claim.name.name);

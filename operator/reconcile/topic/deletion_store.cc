@@ -32,14 +32,14 @@ env::Task<Status> DeletionStore::Load() {
   }
   std::vector<k8s::Json> config_maps;
   for (const std::string& ns : watched_) {
-    k8s::ListOptions options{.ns = own_ns_, .selector = {.labels = kDeletionsLabel}, .limit = 0};
+    k8s::ListOptions options{.ns = own_ns_, .selector = {.labels = kDeletionsLabel}};
     if (!ns.empty()) options.selector.fields = "metadata.name=" + DeletionsMapName(ns);
-    StatusOr<k8s::ListPage> page = co_await client_.List(k8s::kConfigMaps, options);
-    if (!page.ok()) {
+    StatusOr<std::vector<k8s::Json>> listed = co_await k8s::ListAll(&client_, k8s::kConfigMaps, options);
+    if (!listed.ok()) {
       busy_ = false;
-      co_return page.status();
+      co_return listed.status();
     }
-    for (k8s::Json& config_map : page->items) config_maps.push_back(std::move(config_map));
+    for (k8s::Json& config_map : *listed) config_maps.push_back(std::move(config_map));
   }
   busy_ = false;
   records_.clear();
