@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "lib/base/log.h"
 #include "lib/base/log_rewriter.h"
 #include "lib/base/screen_text.h"
@@ -60,6 +61,12 @@ void AllowBootstrapServers(const OperatorCommand& command, Operator::Options& op
     options.bootstrap_servers_namespaces.emplace(Trimmed(ns));
 }
 
+// The chart sets this variable to the container's limit in bytes.
+size_t MemoryLimit(size_t fallback) {
+  size_t limit = 0;
+  return absl::SimpleAtoi(env::EnvironmentVariable("MEMORY_LIMIT"), &limit) && limit > 0 ? limit : fallback;
+}
+
 // Running on Kubernetes.
 
 StatusOr<k8s::ServerAccess> Access(env::FileSystem& files, const OperatorCommand& command) {
@@ -81,6 +88,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   options.http = {command.metrics_host, command.metrics_port};
   options.partition_metrics = command.partition_metrics;
   options.resources.broker_image = command.broker_image;
+  options.memory_limit = MemoryLimit(k8s::kDefaultMemoryLimit);
   if (command.platform_user_ids) options.resources.user_ids = api::UserIds::kPlatform;
   AllowBootstrapServers(command, options);
   if (const size_t equals = command.own_pod_label.find('='); equals != std::string::npos) {
@@ -226,6 +234,7 @@ env::Task<Status> StartLocally(env::Env* env, const OperatorCommand* command, Lo
   DOHLE_CO_ASSIGN_OR_RETURN(k8s::Client* const store, local->OpenStore());
   Operator::Options options;
   options.identity = "local";
+  options.memory_limit = MemoryLimit(SIZE_MAX);
   options.http = {"127.0.0.1", command->metrics_port};
   options.partition_metrics = command->partition_metrics;
   if (!command->broker_image.empty()) options.resources.broker_image = command->broker_image;

@@ -74,6 +74,7 @@ struct Operator::Parts {
         executor(*environment.executors[0]),
         options(std::move(o)),
         namespaces(options.namespaces),
+        shares(environment.clock, options.memory_limit, std::bind_front(&Parts::NamespaceChanged, this)),
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
@@ -86,7 +87,8 @@ struct Operator::Parts {
                 .events = events,
                 .namespaces = &namespaces,
                 .is_leader = [this] { return IsLeader(); },
-                .observer = std::bind_front(&runtime::OperatorMetrics::Reconciled, &metrics)},
+                .observer = std::bind_front(&runtime::OperatorMetrics::Reconciled, &metrics),
+                .shares = &shares},
         clusters(
             context,
             {.kafka = control,
@@ -165,6 +167,13 @@ struct Operator::Parts {
       for (const auto& [name, cluster] : clusters.clusters().all()) controller->ClusterChanged(name);
     }
   }
+  void NamespaceChanged(const std::string& ns) {
+    const auto& all = clusters.clusters().all();
+    for (auto it = all.lower_bound({ns, ""}); it != all.end() && it->first.ns == ns; ++it) {
+      clusters.Wake(it->first);
+      for (ResourceController* controller : controllers) controller->ClusterChanged(it->first);
+    }
+  }
   reconcile::SampleSource Samples() { return std::bind_front(&Measurements::Sample, &measurements); }
   reconcile::ClusterLookup Lookup() { return std::bind_front(&ClusterController::Locate, &clusters); }
 
@@ -209,7 +218,27 @@ struct Operator::Parts {
     return targets;
   }
 
+  void CollectShares(runtime::MetricSink& sink) {
+    sink.Gauge(
+        "dohle_operator_namespace_ignored",
+        "1 if the operator ignores objects of this kind in the namespace, or responses of its brokers.");
+    for (const auto& [ns, reasons] : shares.ignored()) {
+      for (const auto& [kind, reason] : reasons) sink.Sample({{"namespace", ns}, {"kind", kind}}, 1);
+    }
+    for (const std::string& ns : shares.RefusingResponses())
+      sink.Sample({{"namespace", ns}, {"kind", "responses"}}, 1);
+    sink.Gauge("dohle_operator_namespace_share_used_ratio",
+               "The part of its share of the operator's memory that a namespace with a Cluster uses.");
+    std::string_view previous;
+    for (const auto& [name, cluster] : clusters.clusters().all()) {
+      if (std::exchange(previous, name.ns) == name.ns) continue;
+      sink.Sample({{"namespace", name.ns}},
+                  static_cast<double>(shares.used_by(name.ns)) / static_cast<double>(shares.share()));
+    }
+  }
+
   void Collect(runtime::MetricSink& sink) {
+    CollectShares(sink);
     sink.Gauge("dohle_operator_leader", "1 if this operator is the leader, and 0 otherwise.");
     sink.Sample({}, IsLeader() ? 1 : 0);
     sink.Gauge("dohle_operator_events_dropped",
@@ -231,6 +260,7 @@ struct Operator::Parts {
   runtime::OperatorMetrics metrics;
   std::optional<runtime::LeaderElection> election;
   env::RunningTasks electing;
+  k8s::NamespaceShares shares;
   runtime::GatedClient gated;
   k8s::EventRecorder recorder;
   RecordedEvents events;

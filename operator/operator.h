@@ -17,6 +17,7 @@
 #include "operator/api/cluster.h"
 #include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
+#include "operator/k8s/namespace_shares.h"
 #include "operator/resources/options.h"
 #include "operator/runtime/election.h"
 
@@ -40,6 +41,8 @@ class Operator {
     std::set<std::string, std::less<>> bootstrap_servers_namespaces;
     // The namespace in which the operator stores the pending deletions of topics.
     std::string own_ns = "dohle-system";
+    // The memory that the namespaces share, in bytes (see k8s/namespace_shares.h).
+    size_t memory_limit = k8s::kDefaultMemoryLimit;
   };
 
   // `env` and `client` must outlive this object.

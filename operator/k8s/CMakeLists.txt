@@ -1,5 +1,5 @@
 dohle_library(k8s
-  SRCS event_recorder.cc json.cc object.cc object_filter.cc requests.cc status.cc
+  SRCS event_recorder.cc json.cc namespace_shares.cc object.cc object_filter.cc requests.cc status.cc
   DEPS env nlohmann_json::nlohmann_json)
 
 # This library is separate, so that only the programs that connect to a real API server link cpprestsdk.
@@ -15,7 +15,7 @@ if(DOHLE_SANITIZE OR DOHLE_FUZZ)
 endif()
 
 dohle_test(k8s_test
-  SRCS event_recorder_test.cc object_filter_test.cc object_test.cc status_test.cc
+  SRCS event_recorder_test.cc namespace_shares_test.cc object_filter_test.cc object_test.cc status_test.cc
   DEPS k8s env_sim)
 
 dohle_library(k8s_testing SRCS testing/scripted_server.cc DEPS env)

@@ -33,15 +33,12 @@ class ObjectFollower : private runtime::ReflectorSink {
   const Objects& objects() const { return objects_; }
 
  private:
-  void BeginList(const std::string&) override { unlisted_ = objects_; }
-  void EndList(const std::string& ns) override;
-  void Upsert(const k8s::Json& object) override;
-  void Remove(const k8s::Json& object) override;
+  Status Upsert(const k8s::Json& object) override;
+  void Remove(const k8s::ObjectName& name) override;
 
   runtime::Reflector reflector_;
   const OnChange on_change_;
   Objects objects_;
-  Objects unlisted_;  // The known objects that the list in progress has not delivered yet.
   env::StopSignal stop_;
 };
 

@@ -24,6 +24,12 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(const k8s::Selector& selector) {
     if (list.starts_with(',') || list.find(",,") != std::string::npos)
       return InvalidArgumentError("the selector \"{}\" has an empty requirement", list);
     for (const std::string_view text : NonEmptyParts(list)) {
+      if (constexpr std::string_view kOtherNamespace = "metadata.namespace!=";
+          is_field && text.starts_with(kOtherNamespace)) {
+        parsed.requirements_.push_back(
+            {true, true, "metadata.namespace", std::string(text.substr(kOtherNamespace.size()))});
+        continue;
+      }
       const size_t equals = text.find('=');
       if (!supported.MatchesPartOf(text) || (is_field && equals == std::string_view::npos))
         return InvalidArgumentError("unable to parse requirement: \"{}\"", text);
@@ -39,7 +45,8 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(const k8s::Selector& selector) {
 bool ObjectSelector::Matches(const k8s::Json& object) const {
   return std::all_of(requirements_.begin(), requirements_.end(), [&](const Requirement& requirement) {
     // A missing field equals the empty string, whereas a missing label equals no value at all.
-    if (requirement.is_field) return k8s::FindString(object, requirement.key) == requirement.value;
+    if (requirement.is_field)
+      return (k8s::FindString(object, requirement.key) == requirement.value) != requirement.negated;
     const std::optional<std::string> label = MapEntry(object, "metadata.labels", requirement.key);
     return requirement.value ? label == requirement.value : label.has_value() != requirement.negated;
   });

@@ -6,8 +6,8 @@
 //   env::Spawn(executor, informer.Run(stop));
 //
 // T must have a member `meta` of type k8s::ObjectMeta. Cached objects are immutable and shared, so callers
-// can keep them without copying. If an object cannot be decoded, the informer logs a warning and keeps the
-// previous version. The class is not thread-safe and must be used on one executor.
+// can keep them without copying. If an object cannot be decoded, the informer keeps the previous version, and
+// the reflector reports its namespace as ignored. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/runtime/reflector_group.h"
@@ -41,9 +40,7 @@ class Informer : private ReflectorSink {
   // `random`.
   Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode,
            WatchedNamespaces* namespaces = nullptr)
-      : plural_(scope.resource.plural),
-        decode_(std::move(decode)),
-        reflector_(client, random, std::move(scope), *this, namespaces) {}
+      : decode_(std::move(decode)), reflector_(client, random, std::move(scope), *this, namespaces) {}
 
   // Adds a handler. Call it before Run().
   void AddHandler(Handler handler) { handlers_.push_back(std::move(handler)); }
@@ -68,45 +65,24 @@ class Informer : private ReflectorSink {
     const auto it = by_key_.find(key);
     return it == by_key_.end() ? kNone : it->second;
   }
+  // Returns the number of objects in the namespace `ns`.
+  size_t CountIn(const std::string& ns) const { return counts_.contains(ns) ? counts_.at(ns) : 0; }
   // Returns the number of changes that the cache has applied.
   uint64_t changes() const { return changes_; }
 
  private:
-  void BeginList(const std::string& ns) override { listed_[ns].clear(); }
-  void EndList(const std::string& ns) override {
-    const absl::flat_hash_set<k8s::ObjectName>& listed = listed_[ns];
-    std::vector<k8s::ObjectName> gone;
-    for (const auto& [name, object] : objects_) {
-      if ((ns.empty() || name.ns == ns) && !listed.contains(name)) gone.push_back(name);
-    }
-    listed_.erase(ns);
-    for (const k8s::ObjectName& name : gone) Forget(name);
-  }
-  void MarkListed(const k8s::ObjectName& name) {
-    auto list = listed_.find(name.ns);
-    if (list == listed_.end()) list = listed_.find("");
-    if (list != listed_.end()) list->second.insert(name);
-  }
-  void Upsert(const k8s::Json& object) override {
+  Status Upsert(const k8s::Json& object) override {
     StatusOr<T> decoded = decode_(object);
-    if (!decoded.ok()) {
-      log::Warning("operator", "Ignoring one of the {}, because it cannot be decoded: {}", plural_,
-                   Message(decoded.status()));
-      // The object still exists, so EndList() must not report it as deleted.
-      MarkListed(k8s::NameOf(object));
-      return;
-    }
+    if (!decoded.ok()) return decoded.status();
     auto after = std::make_shared<const T>(std::move(*decoded));
-    const k8s::ObjectName& name = after->meta.name;
-    MarkListed(name);
-    Ref& stored = objects_[name];
-    if (stored != nullptr && stored->meta.resource_version == after->meta.resource_version) return;
+    Ref& stored = objects_[after->meta.name];
+    if (stored != nullptr && stored->meta.resource_version == after->meta.resource_version) return OkStatus();
     const Ref before = std::exchange(stored, after);
     Reindex(before, after);
     for (const Handler& handler : handlers_) handler(before, after);
+    return OkStatus();
   }
-  void Remove(const k8s::Json& object) override { Forget(k8s::NameOf(object)); }
-  void Forget(const k8s::ObjectName& name) {
+  void Remove(const k8s::ObjectName& name) override {
     const auto it = objects_.find(name);
     if (it == objects_.end()) return;
     const Ref before = std::move(it->second);
@@ -116,6 +92,9 @@ class Informer : private ReflectorSink {
   }
   void Reindex(const Ref& before, const Ref& after) {
     ++changes_;
+    const std::string& ns = (after != nullptr ? after : before)->meta.name.ns;
+    if (before == nullptr) ++counts_[ns];
+    if (after == nullptr && --counts_[ns] == 0) counts_.erase(ns);
     if (!index_) return;
     if (before != nullptr) {
       if (const auto it = by_key_.find(index_(*before)); it != by_key_.end()) {
@@ -127,15 +106,13 @@ class Informer : private ReflectorSink {
     if (std::string key = index_(*after); !key.empty()) by_key_[std::move(key)][after->meta.name] = after;
   }
 
-  const std::string plural_;
   const Decode decode_;
   std::vector<Handler> handlers_;
   Index index_;
   Map objects_;
   std::map<std::string, Map> by_key_;
+  std::map<std::string, size_t> counts_;
   uint64_t changes_ = 0;
-  // The objects that each list in progress has delivered. The key is the argument of BeginList().
-  std::map<std::string, absl::flat_hash_set<k8s::ObjectName>> listed_;
   ReflectorGroup reflector_;
 };
 

@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "lib/base/backoff.h"
+#include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/object_filter.h"
 #include "operator/k8s/requests.h"
 
 namespace dohle::runtime {
@@ -15,102 +18,225 @@ namespace {
 // A watch that ends sooner than this is followed by a back-off, which prevents a busy loop.
 constexpr absl::Duration kShortWatch = absl::Seconds(1);
 constexpr absl::Duration kMissingKindPoll = absl::Seconds(2);
+// An ignored namespace is listed again soon after a change. Objects of another kind may also have freed its share.
+constexpr absl::Duration kRelistAfterChange = absl::Seconds(5), kRelistInterval = absl::Seconds(30);
+
+env::MonotonicTime ReflectorTime() { return env::Executor::Current()->clock().Now(); }
 
 }  // namespace
 
 Reflector::Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink)
-    : client_(client), random_(random), scope_(std::move(scope)), sink_(sink) {}
+    : client_(client), random_(random), scope_(std::move(scope)), sink_(sink) {
+  streams_[scope_.ns].ns = scope_.ns;
+}
 
 env::Task<void> Reflector::Run(env::StopSignal& stop) {
+  DOHLE_CHECK(stop_ == nullptr);
+  stop_ = &stop;
+  return Follow(&streams_.at(scope_.ns));
+}
+
+env::Task<void> Reflector::Follow(Stream* stream) {
   constexpr Backoff kWatchBackoff{absl::Milliseconds(100), absl::Seconds(30)};
   int failures = 0;
-  const env::Clock& clock = env::Executor::Current()->clock();
-  while (!stop.stopped()) {
+  bool kind_missing = false;
+  // A further stream is spawned in the middle of a delivery, which must finish first.
+  if (stream->ns != scope_.ns) co_await stop_->SleepFor(absl::Milliseconds(1));
+  while (!stop_->stopped()) {
     Status status = OkStatus();
     bool made_progress = false;
-    if (resource_version_.empty()) {
-      status = co_await List();
+    if (stream->relist_at && ReflectorTime() >= *stream->relist_at) stream->resource_version.clear();
+    if (stream->resource_version.empty()) {
+      status = co_await List(stream);
       made_progress = status.ok();
     } else {
-      const env::MonotonicTime began = clock.Now();
-      status = co_await FollowWatch();
-      made_progress = clock.Now() - began >= kShortWatch;
+      const env::MonotonicTime began = ReflectorTime();
+      status = co_await FollowWatch(stream);
+      made_progress = ReflectorTime() - began >= kShortWatch;
     }
-    if (stop.stopped()) break;
-    forbidden_ = absl::IsPermissionDenied(status);
+    if (stop_->stopped()) break;
+    if (stream->ns == scope_.ns) forbidden_ = absl::IsPermissionDenied(status);
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
-      OnKindMissing();
-      co_await stop.SleepFor(kMissingKindPoll);
+      if (!std::exchange(kind_missing, true)) {
+        log::Warning("operator",
+                     "The CRD {}.{} is not installed. Install it to manage these resources again.",
+                     scope_.resource.plural, scope_.resource.group);
+      }
+      BeginList(*stream);
+      EndList(*stream);
+      stream->resource_version.clear();
+      co_await stop_->SleepFor(kMissingKindPoll);
       continue;
     }
-    kind_missing_ = false;
+    kind_missing = false;
     if (absl::IsOutOfRange(status)) {
-      resource_version_.clear();
+      stream->resource_version.clear();
     } else if (!status.ok()) {
-      log::Warning("operator", "Cannot {} {}: {}. Retrying.", resource_version_.empty() ? "list" : "watch",
-                   scope_.resource.plural, Message(status));
+      log::Warning("operator", "Cannot {} {}: {}. Retrying.",
+                   stream->resource_version.empty() ? "list" : "watch", scope_.resource.plural,
+                   Message(status));
     }
     if (made_progress) failures = 0;
     if (made_progress && status.ok()) continue;
     absl::Duration delay = kWatchBackoff.JitteredDelay(failures++, random_.Next());
     if (const auto retry_after = k8s::RetryAfter(status)) delay = std::max(delay, *retry_after);
-    co_await stop.SleepFor(delay);
+    co_await stop_->SleepFor(delay);
   }
-}
-
-void Reflector::OnKindMissing() {
-  if (std::exchange(kind_missing_, true)) return;
-  log::Warning("operator", "The CRD {}.{} is not installed. Install it to manage these resources again.",
-               scope_.resource.plural, scope_.resource.group);
-  sink_.BeginList(scope_.ns);
-  sink_.EndList(scope_.ns);
-  resource_version_.clear();
-  synced_ = true;
 }
 
 void Reflector::Interrupt() {
   interrupted_ = true;
-  if (watch_ != nullptr) watch_->Close();
+  for (const auto& [ns, stream] : streams_) {
+    if (stream.watch != nullptr) stream.watch->Close();
+  }
 }
 
-env::Task<Status> Reflector::List() {
-  const k8s::ListOptions options{.ns = scope_.ns, .selector = scope_.selector};
-  const auto upsert = [this](const k8s::Json& object) { sink_.Upsert(object); };
-  sink_.BeginList(scope_.ns);
-  DOHLE_CO_ASSIGN_OR_RETURN(resource_version_,
-                            co_await k8s::ListEach(&client_, scope_.resource, options, upsert));
-  sink_.EndList(scope_.ns);
-  synced_ = true;
+bool Reflector::Covers(const Stream& stream, const std::string& ns) const {
+  return ns == stream.ns || (stream.ns.empty() && !streams_.contains(ns));
+}
+
+k8s::Selector Reflector::SelectorOf(const Stream& stream) const {
+  k8s::Selector selector = scope_.selector;
+  for (const auto& [ns, other] : streams_) {
+    if (stream.ns.empty() && !ns.empty()) k8s::ExcludeNamespace(selector, ns);
+  }
+  return selector;
+}
+
+void Reflector::BeginList(Stream& stream) {
+  stream.relist_at.reset();
+  for (auto& [name, object] : delivered_) {
+    if (Covers(stream, name.ns)) object.listed = false;
+  }
+}
+
+void Reflector::EndList(Stream& stream) {
+  for (auto it = delivered_.begin(); it != delivered_.end();) {
+    const bool gone = !it->second.listed && Covers(stream, it->first.ns);
+    if (gone) sink_.Remove(it->first);
+    it = gone ? delivered_.erase(it) : std::next(it);
+  }
+  if (stream.ns == scope_.ns) synced_ = true;
+  if (stream.relist_at) {
+    stream.relist_at = ReflectorTime() + kRelistInterval;
+  } else if (scope_.shares != nullptr) {
+    scope_.shares->Observe(stream.ns, scope_.resource.plural);
+  }
+}
+
+env::Task<Status> Reflector::List(Stream* stream) {
+  k8s::ListOptions options{.ns = stream->ns};
+  BeginList(*stream);
+  std::string version;
+  do {
+    options.selector = SelectorOf(*stream);
+    DOHLE_CO_ASSIGN_OR_RETURN(k8s::ListPage page,
+                              co_await k8s::ListNext(&client_, scope_.resource, &options));
+    absl::Duration pause;
+    for (const k8s::Json& object : page.items) {
+      const k8s::ObjectName name = k8s::NameOf(object);
+      if (!Covers(*stream, name.ns)) continue;
+      Upsert(name, object);
+      if (scope_.shares == nullptr || name.ns.empty()) continue;
+      // The share limits what the common stream can list, apart from the managed fields, which are not cached.
+      const absl::Duration due = scope_.shares->Pace(name.ns, /*listing=*/true, k8s::ParsedBytes(object));
+      if (!stream->ns.empty()) pause = due;
+      if ((stream->ns.empty() || !synced_) && due > kRelistAfterChange)
+        Ignore(name.ns, fmt::format("its {} take long to list", scope_.resource.plural));
+    }
+    version = page.resource_version;
+    page = k8s::ListPage();
+    if (pause > absl::ZeroDuration()) co_await stop_->SleepFor(pause);
+    if (stop_->stopped()) co_return absl::CancelledError("the reflector was stopped");
+  } while (!options.continue_token.empty());
+  stream->resource_version = std::move(version);
+  EndList(*stream);
   co_return OkStatus();
 }
 
-env::Task<Status> Reflector::FollowWatch() {
-  const k8s::WatchOptions options{scope_.ns, scope_.selector, resource_version_};
-  DOHLE_CO_ASSIGN_OR_RETURN(watch_, co_await client_.StartWatch(scope_.resource, options));
-  forbidden_ = false;
+env::Task<Status> Reflector::FollowWatch(Stream* stream) {
+  const size_t streams = streams_.size();
+  const k8s::WatchOptions options{stream->ns, SelectorOf(*stream), stream->resource_version};
+  DOHLE_CO_ASSIGN_OR_RETURN(stream->watch, co_await client_.StartWatch(scope_.resource, options));
+  if (stream->ns == scope_.ns) forbidden_ = false;
   // Interrupt() may have been called while the watch was being opened.
-  if (interrupted_) watch_->Close();
+  if (interrupted_) stream->watch->Close();
   Status ended = OkStatus();
-  while (ended.ok()) {
-    StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kWatchIdleTimeout);
+  // The common watch needs a new selector when a namespace has left it.
+  while (!stream->ns.empty() || streams_.size() == streams) {
+    absl::Duration timeout = kWatchIdleTimeout;
+    if (stream->relist_at) timeout = *stream->relist_at - ReflectorTime();
+    if (timeout <= absl::ZeroDuration()) break;
+    StatusOr<k8s::WatchEvent> event = co_await stream->watch->Next(timeout);
     ended = event.status();
     if (!ended.ok()) break;
-    const k8s::Json& object = *event->object;
-    if (std::string version = k8s::FindString(object, "metadata.resourceVersion"); !version.empty()) {
-      resource_version_ = std::move(version);
-    }
-    if (event->type == k8s::WatchEvent::Type::kDeleted) {
-      sink_.Remove(object);
-    } else if (event->type != k8s::WatchEvent::Type::kBookmark) {
-      sink_.Upsert(object);
-    }
+    const absl::Duration pause = OnEvent(*stream, *event);
+    event->object = nullptr;
+    if (pause > absl::ZeroDuration()) co_await stop_->SleepFor(pause);
   }
-  watch_.reset();
+  stream->watch.reset();
   // These are not failures. Servers end every watch after a few minutes, and a silent watch is just reopened.
   if (absl::IsUnavailable(ended) || absl::IsDeadlineExceeded(ended) || absl::IsCancelled(ended)) {
     co_return OkStatus();
   }
   co_return ended;
+}
+
+absl::Duration Reflector::OnEvent(Stream& stream, const k8s::WatchEvent& event) {
+  const k8s::Json& object = *event.object;
+  if (std::string version = k8s::FindString(object, "metadata.resourceVersion"); !version.empty())
+    stream.resource_version = std::move(version);
+  const k8s::ObjectName name = k8s::NameOf(object);
+  if (event.type == k8s::WatchEvent::Type::kBookmark || !Covers(stream, name.ns)) return absl::ZeroDuration();
+  if (event.type != k8s::WatchEvent::Type::kDeleted) {
+    Upsert(name, object);
+  } else if (delivered_.erase(name) > 0) {
+    sink_.Remove(name);
+  }
+  if (scope_.shares == nullptr || name.ns.empty()) return absl::ZeroDuration();
+  if (stream.relist_at) stream.relist_at = std::min(*stream.relist_at, ReflectorTime() + kRelistAfterChange);
+  const absl::Duration pause = scope_.shares->Pace(name.ns, /*listing=*/false, k8s::ParsedBytes(object));
+  // A paced stream can fall behind by any time, so its cache no longer shows the present state.
+  if (pause > absl::ZeroDuration())
+    Ignore(name.ns,
+           fmt::format("its objects change too fast, such as the {} {}", scope_.resource.kind, name.name));
+  return stream.ns.empty() ? absl::ZeroDuration() : pause;
+}
+
+void Reflector::Upsert(const k8s::ObjectName& name, const k8s::Json& object) {
+  const auto [entry, is_new] = delivered_.try_emplace(name);
+  Delivered& known = entry->second;
+  known.listed = true;
+  const size_t uid_hash = std::hash<std::string>()(k8s::FindString(object, "metadata.uid"));
+  const size_t charged = known.charge.amount();
+  Status status = k8s::CheckNotPlaceholder(object);
+  if (status.ok() && scope_.shares != nullptr)
+    status = scope_.shares->ChargeObject(scope_.resource, object, known.charge);
+  if (status.ok()) status = sink_.Upsert(object);
+  if (status.ok()) {
+    known.uid_hash = uid_hash;
+    return;
+  }
+  // The namespace must count as ignored before the sink learns that a predecessor of the object is gone.
+  Ignore(name.ns, fmt::format("the {} {} is ignored: {}", scope_.resource.kind, name.name, Message(status)));
+  if (is_new || known.uid_hash != uid_hash) {
+    delivered_.erase(entry);
+    if (!is_new) sink_.Remove(name);
+  } else if (known.charge.amount() != charged) {
+    scope_.shares->RestoreCharge(known.charge, charged);
+  }
+}
+
+void Reflector::Ignore(const std::string& ns, std::string reason) {
+  if (scope_.shares == nullptr || ns.empty())
+    return log::LimitedWarning("operator", "In the namespace {}, {}.", ns, reason);
+  const auto [entry, is_new] = streams_.try_emplace(ns);
+  Stream& stream = entry->second;
+  stream.ns = ns;
+  if (!stream.relist_at) stream.relist_at = ReflectorTime() + kRelistAfterChange;
+  scope_.shares->Ignore(ns, scope_.resource.plural, std::move(reason));
+  if (ns == scope_.ns) synced_ = true;  // The other namespaces of the operator must not wait for this one.
+  if (is_new) env::Spawn(*env::Executor::Current(), Follow(&stream));
 }
 
 }  // namespace dohle::runtime

@@ -1,33 +1,36 @@
 // Mirrors the objects of one kind into a sink, which is usually an Informer. The reflector lists the objects
 // and then watches for changes. It lists again when its resource version has expired.
 //
+// All namespaces begin in one stream. If an object of a namespace cannot be cached, or its objects change too fast,
+// the reflector reports the namespace as ignored and moves it to a stream of its own. That stream is paced, and is
+// listed again until all its objects fit. The other namespaces thus never wait behind it. The sink keeps the last
+// version of an object that it has accepted, and it still learns of deletions.
+//
 // Failed requests are retried with back-off. A watch that is silent for longer than kWatchIdleTimeout is
 // reopened. The class is not thread-safe and must be used on one executor.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
+#include "operator/k8s/namespace_shares.h"
 
 namespace dohle::runtime {
 
 class ReflectorSink {
  public:
   virtual ~ReflectorSink() = default;
-  // Between BeginList() and EndList(), Upsert() is called for every object that exists. Any other object that
-  // the sink knows has been deleted. If a list fails, BeginList() is called again without a preceding
-  // EndList(). A list covers only the namespace `ns`, unless that is empty. Lists of different namespaces may
-  // overlap.
-  virtual void BeginList(const std::string& ns) = 0;
-  virtual void EndList(const std::string& ns) = 0;
-  virtual void Upsert(const k8s::Json& object) = 0;
-  virtual void Remove(const k8s::Json& object) = 0;
+  // Receives a new or changed object, or an unchanged one during a list. Returns an error if it cannot be decoded.
+  virtual Status Upsert(const k8s::Json& object) = 0;
+  // Reports that an object which Upsert() has accepted no longer exists.
+  virtual void Remove(const k8s::ObjectName& name) = 0;
 };
 
 // API servers send a bookmark about once a minute, so a watch that is silent for longer may be dead.
@@ -40,37 +43,60 @@ class Reflector {
     std::string ns;  // Empty for all namespaces.
     k8s::Selector selector;
     bool may_be_missing = false;  // If true, a kind whose CRD is not installed counts as having no objects.
+    k8s::NamespaceShares* shares = nullptr;  // If it is null, no namespace is limited or reported as ignored.
   };
-  // `client`, `random` and `sink` must outlive the reflector.
+  // `client`, `random`, `scope.shares` and `sink` must outlive the reflector.
   Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink);
 
   // Lists and watches until `stop` is signalled. Call it only once.
   env::Task<void> Run(env::StopSignal& stop);
-  // Closes the watch that Run() is waiting on or is about to open. Call it after stop.Stop(), so that Run()
+  // Closes the watches that Run() is waiting on or is about to open. Call it after stop.Stop(), so that Run()
   // returns promptly.
   void Interrupt();
 
-  // Returns true once a complete list has been delivered to the sink.
+  // Returns true once a complete list has been delivered to the sink, apart from the ignored namespaces.
   bool synced() const { return synced_; }
-  // Returns true if the API server has denied the latest list, or the latest attempt to watch.
+  // Returns true if the API server has denied the latest list or watch.
   bool forbidden() const { return forbidden_; }
 
  private:
-  env::Task<Status> List();
-  void OnKindMissing();
-  // Delivers events until the watch ends. OK means that a new watch can resume from resource_version_.
-  env::Task<Status> FollowWatch();
+  // A list and the watches that follow it.
+  struct Stream {
+    std::string ns;                // Empty for all namespaces that have no stream of their own.
+    std::string resource_version;  // Empty if a list is needed.
+    std::unique_ptr<k8s::Watch> watch;
+    std::optional<env::MonotonicTime> relist_at;  // It is set while the sink lacks something of this stream.
+  };
+  // An object that the sink has accepted.
+  struct Delivered {
+    ClientCharge charge;
+    size_t uid_hash = 0;
+    bool listed = false;  // False while a list is in progress that has not returned the object yet.
+  };
+
+  env::Task<void> Follow(Stream* stream);
+  env::Task<Status> List(Stream* stream);
+  // Delivers events until the watch ends. OK means that a new watch can resume from the resource version.
+  env::Task<Status> FollowWatch(Stream* stream);
+  // Delivers one event, and returns how long the stream must pause.
+  absl::Duration OnEvent(Stream& stream, const k8s::WatchEvent& event);
+  void BeginList(Stream& stream);
+  void EndList(Stream& stream);
+  void Upsert(const k8s::ObjectName& name, const k8s::Json& object);
+  void Ignore(const std::string& ns, std::string reason);
+  bool Covers(const Stream& stream, const std::string& ns) const;
+  k8s::Selector SelectorOf(const Stream& stream) const;
 
   k8s::Client& client_;
   env::Random& random_;
   const Scope scope_;
   ReflectorSink& sink_;
-  std::string resource_version_;  // Empty if a list is needed.
-  std::unique_ptr<k8s::Watch> watch_;
+  env::StopSignal* stop_ = nullptr;
+  std::map<std::string, Stream> streams_;  // The key is Stream::ns.
+  std::map<k8s::ObjectName, Delivered> delivered_;
   bool interrupted_ = false;
   bool synced_ = false;
   bool forbidden_ = false;
-  bool kind_missing_ = false;
 };
 
 }  // namespace dohle::runtime

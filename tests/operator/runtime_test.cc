@@ -222,6 +222,40 @@ TEST_P(RuntimeTest, AnUndecodableObjectDoesNotLookDeletedAfterAList) {
   EXPECT_NE(informer.Get(name), nullptr);
 }
 
+TEST_P(RuntimeTest, ANamespaceOverItsShareIsIgnoredUntilItsObjectsFit) {
+  k8s::NamespaceShares shares(node_.env().clock, 1 << 20);
+  runtime::Informer<ConfigMap> informer(*faulty_, node_.env().random,
+                                        {.resource = k8s::kConfigMaps, .shares = &shares}, &ReadConfigMap);
+  const auto put = [&](const k8s::ObjectName& name, size_t bytes) {
+    Json object = k8s::NewObject(k8s::kConfigMaps, name);
+    object["data"]["text"] = std::string(bytes, 'x');
+    Do(Apply(k8s::kConfigMaps, std::move(object)));
+  };
+  for (const char* name : {"a", "b"}) put({"ns", name}, 100'000);
+  // The first two objects exist before the list, and the third one arrives through the watch.
+  world_.RunFor(absl::Seconds(1));
+  Do(informer.Run(stop_));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(shares.WhyIgnored("ns"), "");
+  put({"ns", "c"}, 100'000);
+  put({"ns", "a"}, 200'000);
+  put({"other", "a"}, 100'000);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_NE(informer.Get({"other", "a"}), nullptr);
+  EXPECT_EQ(shares.WhyIgnored("other"), "");
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_NE(shares.WhyIgnored("ns").find("the ConfigMap c is ignored"), std::string::npos);
+    ASSERT_NE(informer.Get({"ns", "a"}), nullptr)
+        << "An object whose change is ignored must not look deleted.";
+    world_.RunFor(absl::Seconds(1));
+  }
+  for (const char* name : {"a", "b", "c"}) put({"ns", name}, 10);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(shares.WhyIgnored("ns"), "");
+  EXPECT_EQ(informer.CountIn("ns"), 3U);
+  EXPECT_LT(shares.used_by("ns"), 50'000U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, RuntimeTest, testing::ValuesIn(Seeds(2, 8)));
 
 }  // namespace

@@ -118,7 +118,9 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
   const std::shared_ptr<State> state = known;
   StatusOr<backup::BackupStatus> observed = UnavailableError("no broker is ready");
   Status attached;
-  if (located.address && !cluster->status.cluster_id.empty()) {
+  if (located.ignored) {
+    observed = absl::UnavailableError("the operator does not manage this namespace");
+  } else if (located.address && !cluster->status.cluster_id.empty()) {
     attached = co_await Attach(&located, state.get());
     observed = co_await dependencies_.kafka.DescribeBackup(*located.address);
   }
@@ -145,7 +147,7 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
     context_.events.Warning(k8s::kClusters, cluster->meta, condition.reason, "Backup", condition.message);
   if (changed) dependencies_.on_condition_changed(name);
   co_return ResyncInterval(kBackupResync,
-                           dependencies_.topics.all().size() + dependencies_.users.all().size());
+                           dependencies_.topics.CountIn(name.ns) + dependencies_.users.CountIn(name.ns));
 }
 
 env::Task<Status> BackupController::Attach(const LocatedCluster* located, State* state) {

@@ -49,9 +49,10 @@ class CertificateKeeper {
   // Returns the error of the last read if the Secrets have never been read, and otherwise OK.
   Status first_read_failure() const { return inventory_ ? OkStatus() : read_failure_; }
 
- private:
-  // Reads the Secrets if that is due, and publishes the credentials.
+  // Reads the Secrets if that is due, and publishes the credentials. It writes nothing, and Reconcile() includes it.
   env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster);
+
+ private:
   // Updates the Secrets, observes the nodes, and then advances a replacement.
   env::Task<Status> Update(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                            CertificatePass* pass);

@@ -38,7 +38,7 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
     : context_(std::move(context)),
       addressing_(dependencies.options.addressing),
       samples_(dependencies.samples),
-      clusters_(context_.client, context_.env.random, {k8s::kClusters, "", {}}, &ReadCluster,
+      clusters_(context_.client, context_.env.random, context_.ScopeOf(k8s::kClusters), &ReadCluster,
                 context_.namespaces),
       reconciler_(context_, dependencies, clusters_, std::bind_front(&ClusterController::LiveOf, this),
                   credentials_),
@@ -60,8 +60,8 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
 // A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
 void ClusterController::WatchNetworkPolicies() {
   auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
-                                                  runtime::Reflector::Scope{k8s::kNetworkPolicies, "", {}},
-                                                  &ReadNetworkPolicy, context_.namespaces);
+                                                  context_.ScopeOf(k8s::kNetworkPolicies), &ReadNetworkPolicy,
+                                                  context_.namespaces);
   informer->SetIndex([](const OwnedObject& policy) { return policy.meta.name.ns; });
   informer->AddHandler([this](const auto& before, const auto& after) {
     const k8s::ObjectName& name = (after != nullptr ? after : before)->meta.name;
@@ -77,7 +77,7 @@ void ClusterController::AddKind(const k8s::Resource& resource) {
   k8s::Selector owned;
   owned.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
   auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
-                                                  runtime::Reflector::Scope{resource, "", std::move(owned)},
+                                                  context_.ScopeOf(resource, std::move(owned)),
                                                   &ReadOwnedObject, context_.namespaces);
   informer->SetIndex(&ClusterOf);
   informer->AddHandler([this, resource](const auto& before, const auto& after) {
@@ -147,10 +147,11 @@ std::vector<std::string> ClusterController::BrokerHosts(const k8s::ObjectName& n
 
 LocatedCluster ClusterController::Locate(const k8s::ObjectName& name) const {
   const std::shared_ptr<const ClusterResource> cluster = clusters_.Get(name);
-  if (cluster == nullptr) return {};
-  LocatedCluster located{.resource = cluster,
-                         .outage = OutageMessage(cluster->status),
-                         .unwritable_topics = reconciler_.reporter().UnwritableTopics(name)};
+  LocatedCluster located{.resource = cluster, .outage = context_.WhyIgnored(name.ns)};
+  located.ignored = !located.outage.empty();
+  if (cluster == nullptr) return located;
+  if (!located.ignored) located.outage = OutageMessage(cluster->status);
+  located.unwritable_topics = reconciler_.reporter().UnwritableTopics(name);
   // The store may still hold the credentials of a deleted Cluster of the same name.
   const auto credentials = credentials_.Get(name);
   if (credentials != nullptr && credentials->cluster_uid == cluster->meta.uid)

@@ -93,6 +93,15 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     states_.erase(name);
     credentials_.Set(name, nullptr);
   }
+  if (std::string why = context_.WhyIgnored(name.ns); !why.empty()) {
+    if (cluster != nullptr) {
+      const Status reported = co_await ReportIgnored(cluster, std::move(why));
+      if (!reported.ok() && !absl::IsCancelled(reported)) co_return reported;
+    } else if (ObjectsOfKind(live_(name), k8s::kPersistentVolumeClaims).empty()) {
+      co_return std::nullopt;  // There are no claims to release later.
+    }
+    co_return std::optional(kClusterResync);
+  }
   const LiveObjects live = live_(name);
   if (cluster == nullptr || cluster->meta.deleting()) {
     Status finalized = co_await ReleaseClaims(&context_.client, &live);
@@ -121,6 +130,13 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (State& state = StateOf(*cluster); !state.awaited)
     co_await state.restorer.Prepare(effective.get(), &live);
   co_return co_await Converge(std::move(cluster));
+}
+
+env::Task<Status> ClusterReconciler::ReportIgnored(Ref cluster, std::string why) {
+  // The revocation of a User needs the operator's certificate, even if the operator has just started.
+  co_await StateOf(*cluster).certificates.Load(cluster);
+  StateOf(*cluster).due_steps = 0;
+  co_return co_await WriteStatus(cluster, reporter_.ReportIgnored(*cluster, std::move(why)));
 }
 
 env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObjects* live) {
@@ -178,7 +194,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   if (!written.ok()) co_return written;
   const int64_t* lagging = status.under_replicated_partitions.get();
   const bool catches_up = status.phase == api::ClusterPhase::kUpdating && lagging != nullptr && *lagging > 0;
-  absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
+  absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation);
   resync =
       std::min(resync, UntilNextChange(status, observation.certificates, context_.env.clock.WallTimeMs()));
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
@@ -254,8 +270,9 @@ absl::Duration ClusterReconciler::Poll(const ClusterObservation& observation) co
              : kClusterPoll;
 }
 
-absl::Duration ClusterReconciler::Resync(const Topology& topology) const {
-  const size_t partitions = topology.partitions.size() * clusters_.all().size();
+absl::Duration ClusterReconciler::Resync(const ClusterObservation& observation) const {
+  const size_t partitions =
+      observation.topology.partitions.size() * clusters_.CountIn(observation.cluster->meta.name.ns);
   return std::min(ResyncInterval(kClusterResync, partitions), kMaxClusterResync);
 }
 

@@ -73,7 +73,7 @@ class ClusterReconciler {
   using Ref = std::shared_ptr<const ClusterResource>;
 
   // Resync() returns the interval for an idle Cluster, and Poll() the interval while steps are pending.
-  absl::Duration Resync(const Topology& topology) const;
+  absl::Duration Resync(const ClusterObservation& observation) const;
   absl::Duration Poll(const ClusterObservation& observation) const;
   env::Task<Status> WriteStatus(Ref cluster, api::ClusterStatus status);
 
@@ -91,6 +91,8 @@ class ClusterReconciler {
 
   // Returns the state of `cluster`, which is created for its first pass.
   State& StateOf(const ClusterResource& cluster);
+  // Replaces a pass while the namespace is ignored. It changes nothing but the status.
+  env::Task<Status> ReportIgnored(Ref cluster, std::string why);
   // Adopts objects and maintains the restore record. Returns false if the pass must wait for the informers.
   env::Task<StatusOr<bool>> Prepare(Ref cluster, const LiveObjects* live);
   // Plans the steps, publishes them in the status and executes them.

@@ -96,6 +96,7 @@ inline constexpr char kReasonBelowMinInSync[] = "BelowMinInSyncReplicas";
 inline constexpr char kReasonNoCoordinator[] = "TransactionWithoutCoordinator";
 inline constexpr char kReasonUnderReplicated[] = "PartitionsUnderReplicated";
 inline constexpr char kReasonUsersSuspended[] = "UsersSuspended";
+inline constexpr char kReasonNamespaceIgnored[] = "NamespaceIgnored";
 inline constexpr char kReasonRackUnknown[] = "RackUnknown";
 
 // Reasons of CertificatesReady.

@@ -14,7 +14,7 @@ inline constexpr size_t kObjectsAtMinInterval = 1000;
 inline constexpr absl::Duration kMaxResyncInterval = absl::Minutes(2);
 
 // Returns the interval between periodic passes over `objects` objects (the topics or partitions of all
-// clusters together). The result is `min_interval` up to kObjectsAtMinInterval objects and then grows
+// clusters in one namespace). The result is `min_interval` up to kObjectsAtMinInterval objects and then grows
 // proportionally up to kMaxResyncInterval. It is never below `min_interval`, even if `min_interval` exceeds
 // kMaxResyncInterval.
 inline absl::Duration ResyncInterval(absl::Duration min_interval, size_t objects) {

@@ -32,13 +32,24 @@ struct ControllerContext {
   // Returns true if this operator is the elected leader. A controller checks it before each action in Kafka, just
   // as `client` checks it before each write.
   std::function<bool()> is_leader = [] { return true; };
-  runtime::ReconcileObserver observer;  // It is optional.
+  runtime::ReconcileObserver observer;     // It is optional.
+  k8s::NamespaceShares* shares = nullptr;  // If it is null, no namespace is limited.
+
+  // Returns the scope for an informer of `resource`.
+  runtime::Reflector::Scope ScopeOf(const k8s::Resource& resource, k8s::Selector selector = {}) const {
+    return {resource, "", std::move(selector), /*may_be_missing=*/resource == k8s::kTopics, shares};
+  }
+  // Explains why the caches are incomplete for the namespace `name`, or returns "". A pass must check it before it
+  // reads them, because an ignored object looks absent there.
+  std::string WhyIgnored(const std::string& name) const {
+    return shares == nullptr ? "" : shares->WhyIgnored(name);
+  }
 };
 
 // The state of a Cluster for the resources that refer to it. Certificates are renewed and brokers move, so
 // look it up again in each pass.
 struct LocatedCluster {
-  // It is null if the Cluster does not exist, and all other fields are then empty.
+  // It is null if the Cluster is not cached, and all other fields except `ignored` and `outage` are then empty.
   std::shared_ptr<const ClusterResource> resource;
   // The address of a ready broker. It is unset if none is ready, or if the operator has no certificate yet.
   std::optional<KafkaAddress> address;
@@ -46,6 +57,8 @@ struct LocatedCluster {
   std::string outage;  // Explains why the Cluster cannot be observed, or is "".
   std::map<std::string, std::string> unwritable_topics;  // Maps each topic that refuses writes to the cause.
   TieringReports tiering;
+  // True if the namespace is ignored. The other fields may then be outdated or missing, and `outage` has the cause.
+  bool ignored = false;
 };
 using ClusterLookup = std::function<LocatedCluster(const k8s::ObjectName& cluster)>;
 

@@ -74,7 +74,8 @@ void MarkController::StartReconciling() {
 }
 
 void MarkController::ClusterChanged(const k8s::ObjectName& cluster) {
-  const int64_t resources = std::ssize(dependencies_.topics.all()) + std::ssize(dependencies_.users.all());
+  const int64_t resources = static_cast<int64_t>(dependencies_.topics.CountIn(cluster.ns) +
+                                                 dependencies_.users.CountIn(cluster.ns));
   if (reconciling_) controller_.queue().AddAfter(cluster, kMarkDelayPerResource * resources);
 }
 
@@ -86,7 +87,7 @@ env::Task<runtime::Reconciled> MarkController::Reconcile(k8s::ObjectName name) {
     states_.erase(name);
     co_return std::nullopt;
   }
-  if (!located.address) co_return kMarkRetryDelay;
+  if (!located.address || located.ignored) co_return kMarkRetryDelay;
   std::shared_ptr<State>& known = states_[name];
   if (known == nullptr || known->cluster_id != cluster->status.cluster_id)
     known = std::make_shared<State>(State{cluster->status.cluster_id, {}, {}});

@@ -119,7 +119,8 @@ env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   if (disks_due) co_await ReadDiskUsage(resource, &cluster);
   const SampleRef sample = dependencies_.samples(ToString(resource->meta.name));
   const bool sampled = cluster.window.Advance(sample, dependencies_.executor.clock().Now());
-  if (sampled && dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
+  const bool ignored = dependencies_.locate(resource->meta.name).ignored;
+  if (sampled && !ignored && dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
     // Read the Cluster again, because it may have changed during the requests above.
     const Ref latest = dependencies_.clusters.Get(resource->meta.name);
     const BrokerObservation observed = Observe(latest == nullptr ? *resource : *latest, cluster);

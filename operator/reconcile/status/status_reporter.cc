@@ -161,6 +161,28 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   return status;
 }
 
+api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster, std::string why) {
+  // The cache may have ignored the last status that was written.
+  const auto [entry, is_first] = statuses_.try_emplace(cluster.meta.name, cluster.status);
+  api::ClusterStatus& status = entry->second;
+  const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
+  if (is_first || ready == nullptr || ready->reason != kReasonNamespaceIgnored)
+    events_.Warning(k8s::kClusters, cluster.meta, kReasonNamespaceIgnored, "Observe", why);
+  for (const char* type : {kReadyCondition, kDegradedCondition, kFaultTolerantCondition, kBalancedCondition,
+                           kCertificatesReadyCondition, kObjectStorageCondition, kRoutesReadyCondition}) {
+    if (std::string_view(type) != kReadyCondition && api::FindCondition(status.conditions, type) == nullptr)
+      continue;
+    api::SetCondition(status.conditions,
+                      {type, "Unknown", kReasonNamespaceIgnored, why, cluster.meta.generation},
+                      clock_.WallTimeMs());
+  }
+  status.phase = api::ClusterPhase::kDegraded;
+  status.offline_partitions = status.under_replicated_partitions = api::Observed<int64_t>();
+  status.fault_tolerance = {};
+  status.plan.clear();
+  return status;
+}
+
 void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep& step) {
   const StepDescription& description = step.description;
   log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), description.action,

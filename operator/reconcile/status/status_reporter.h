@@ -27,6 +27,10 @@ class StatusReporter {
   // `starting`, `was_ready`, `overdue` and `in_grace_period`.
   api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
 
+  // Returns the status for a Cluster whose namespace is ignored, and emits an event when that begins. It keeps the
+  // fields that hold state, and claims nothing about the present health.
+  api::ClusterStatus ReportIgnored(const ClusterResource& cluster, std::string why);
+
   // Logs that `step` has been carried out, and emits an event if the step is not routine.
   void StepDone(const ClusterResource& cluster, const PlannedStep& step);
 

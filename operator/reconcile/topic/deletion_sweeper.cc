@@ -36,7 +36,7 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
   }
   std::vector<TopicId> deleted;
   if (!due.empty()) {
-    Status ready = co_await Confirm(inputs->deletions, &due);
+    Status ready = co_await Confirm(inputs, &due);
     if (cluster.state != State::kReady || kafka == nullptr)
       ready.Update(UnavailableError("{} is not available. {}", cluster.name, cluster.message));
     if (cluster.paused) ready.Update(UnavailableError("{} is paused.", cluster.name));
@@ -55,7 +55,8 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
   co_return deleted;
 }
 
-env::Task<Status> DeletionSweeper::Confirm(DeletionStore* store, Deletions* due) {
+env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions* due) {
+  DeletionStore* const store = inputs->deletions;
   DOHLE_CO_ASSIGN_OR_RETURN(const bool scope_deleted,
                             co_await IsTornDown(&api_, k8s::kTopics, due->front()->ns()));
   if (scope_deleted) {
@@ -77,7 +78,7 @@ env::Task<Status> DeletionSweeper::Confirm(DeletionStore* store, Deletions* due)
   };
   const std::string own_ns = due->front()->ns();
   for (const std::string& ns : store->watched()) {
-    const k8s::ListOptions options{.ns = ns};
+    const k8s::ListOptions options{.ns = ns, .selector = inputs->rivals};
     const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
     // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.
     if (!ns.empty() && ns != own_ns && absl::IsPermissionDenied(listed.status())) continue;

@@ -36,7 +36,7 @@ class DeletionSweeper {
   using Deletions = std::vector<PendingDeletionRef>;
 
   // Removes the deletions from `due` that the API server's present state does not confirm.
-  env::Task<Status> Confirm(DeletionStore* store, Deletions* due);
+  env::Task<Status> Confirm(const TopicInputs* inputs, Deletions* due);
   env::Task<std::vector<TopicId>> Delete(KafkaClient* kafka, Deletions due);
   void Leave(const PendingDeletion& deletion, std::string_view cause);
   void Postpone(const PendingDeletion& deletion, std::string_view cause);

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 #include "operator/api/kinds.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/resources/broker_config.h"
@@ -23,9 +24,9 @@ KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located)
   KafkaCluster kafka;
   kafka.name = "Cluster " + name.name;
   const ClusterResource* cluster = located.resource.get();
-  if (cluster == nullptr) {
+  if (cluster == nullptr && !located.ignored) {
     kafka.state = State::kNotFound;
-  } else if (cluster->meta.deleting()) {
+  } else if (cluster != nullptr && cluster->meta.deleting()) {
     kafka.state = State::kDeleting;
   } else if (!located.outage.empty()) {
     kafka.state = State::kNotReady;
@@ -67,12 +68,17 @@ std::string KafkaKey(const TopicResource& topic) {
 TopicController::TopicController(ControllerContext context, Dependencies dependencies)
     : context_(std::move(context)),
       dependencies_(std::move(dependencies)),
-      topics_(context_.client, context_.env.random, {k8s::kTopics, "", {}, /*may_be_missing=*/true},
-              &ReadTopicResource, context_.namespaces),
+      topics_(context_.client, context_.env.random, context_.ScopeOf(k8s::kTopics), &ReadTopicResource,
+              context_.namespaces),
       deletions_(context_.client, dependencies_.own_ns,
                  context_.namespaces != nullptr ? context_.namespaces->names() : std::vector<std::string>(1),
                  [this] { OnDeletionsChanged(); }) {
   topics_.SetIndex(&KafkaKey);
+  owners_.SetIgnoredRivals([this](const TopicResource& topic) {
+    return std::ranges::any_of(NamespacesWithIgnoredTopics(), [&](const std::string& ns) {
+      return MayShareCluster(topic.spec.cluster.has_value(), ns);
+    });
+  });
   topics_.AddHandler([this](const auto& before, const auto& after) {
     owners_.Update(before, IfCompeting(after));
     if (after != nullptr) {
@@ -143,8 +149,7 @@ env::Task<Status> TopicController::CheckQuota(std::string ns) {
   const int64_t pending = std::ranges::count_if(deletions_.records(),
                                                 [&](const auto& entry) { return entry.second->ns() == ns; });
   if (pending == 0) co_return OkStatus();
-  const int64_t topics =
-      std::ranges::count_if(topics_.all(), [&](const auto& entry) { return entry.first.ns == ns; });
+  const auto topics = static_cast<int64_t>(topics_.CountIn(ns));
   co_return co_await CheckTopicQuota(&context_.client, ns, topics, pending);
 }
 
@@ -201,7 +206,11 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker, en
 TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorker& worker) {
   TopicInputs inputs;
   for (const auto& [name, topic] : topics_.Under(key)) inputs.topics.push_back(topic);
-  inputs.total_topics = topics_.all().size();
+  inputs.total_topics = topics_.CountIn(worker.cluster.ns);
+  for (const std::string& ns : NamespacesWithIgnoredTopics()) {
+    if (ns != worker.cluster.ns && !MayShareCluster(worker.external == nullptr, ns))
+      k8s::ExcludeNamespace(inputs.rivals, ns);
+  }
   inputs.exists = [this](const k8s::ObjectName& name, const std::string& uid) {
     const TopicRef topic = topics_.Get(name);
     return topic != nullptr && topic->meta.uid == uid;
@@ -217,6 +226,11 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
   inputs.check_quota = [this, ns = worker.cluster.ns] { return CheckQuota(ns); };
   if (worker.external != nullptr) {
     inputs.cluster = worker.external->cluster();
+    if (std::string why = context_.WhyIgnored(worker.cluster.ns); !why.empty()) {
+      inputs.cluster.state = KafkaCluster::State::kNotReady;
+      inputs.cluster.outage = true;
+      inputs.cluster.message = std::move(why);
+    }
   } else {
     inputs.cluster = KafkaClusterOf(worker.cluster, dependencies_.locate(worker.cluster));
     if (dependencies_.copies != nullptr)
@@ -230,6 +244,19 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
     return sample->KeyOrderOf(topic);
   };
   return inputs;
+}
+
+std::vector<std::string> TopicController::NamespacesWithIgnoredTopics() const {
+  std::vector<std::string> namespaces;
+  if (context_.shares == nullptr) return namespaces;
+  for (const auto& [ns, reasons] : context_.shares->ignored()) {
+    if (reasons.contains(k8s::kTopics.plural)) namespaces.push_back(ns);
+  }
+  return namespaces;
+}
+
+bool TopicController::MayShareCluster(bool names_cluster, const std::string& other_ns) const {
+  return !names_cluster || Allows(dependencies_.bootstrap_servers_namespaces, other_ns);
 }
 
 // A Topic that may not use its servers must not affect other Topics. If it already manages a topic, it keeps

@@ -90,6 +90,10 @@ class TopicController : public ResourceController {
   env::Task<Status> CheckQuota(std::string ns);
   // Returns `topic` if it may own a Kafka topic or become its next owner, and null otherwise.
   TopicRef IfCompeting(const TopicRef& topic) const;
+  std::vector<std::string> NamespacesWithIgnoredTopics() const;
+  // Returns true if Topics in `other_ns` can reach the Kafka cluster of a Topic in another namespace. That needs
+  // spec.bootstrapServers on one side. `names_cluster` states whether that Topic has spec.cluster instead.
+  bool MayShareCluster(bool names_cluster, const std::string& other_ns) const;
 
   const ControllerContext context_;
   const Dependencies dependencies_;

@@ -39,6 +39,8 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
   claimant->cluster_id = cluster_id;
   const TopicResource* owner = claimant->resource.get();
   Evidence strongest = EvidenceOf(*claimant, resource, cluster_id, topic_id);
+  const bool adopts = !topic_id.empty() && strongest > Evidence::kReservation;
+  if (adopts && has_ignored_rivals_ && has_ignored_rivals_(resource)) return std::nullopt;
   std::optional<k8s::ObjectName> successor;
   for (const auto& [name, entry] : by_topic_name_[resource.KafkaName()]) {
     const TopicResource& other = *entry.resource;

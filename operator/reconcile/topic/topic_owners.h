@@ -8,6 +8,7 @@
 // The class performs no I/O and is not thread-safe. It knows only the Topics that this operator watches.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -32,9 +33,15 @@ class TopicOwners {
   // existing Topics must have been recorded before the first call of Claim().
   void Update(const TopicRef& before, const TopicRef& after);
 
+  // Sets a function that returns true if Topics which Update() has not recorded may compete with a Topic.
+  void SetIgnoredRivals(std::function<bool(const TopicResource&)> exist) {
+    has_ignored_rivals_ = std::move(exist);
+  }
+
   // Claims the Kafka topic of `resource`, whose address leads to the cluster `cluster_id`. `topic_id` is the
   // id of the existing topic, or empty if there is none. If no other Topic owns the topic, it is reserved for
-  // `resource`. Returns nothing if `resource` no longer exists, in which case the caller must not act on it.
+  // `resource`. Returns nothing if `resource` no longer exists, or if an ignored Topic may own the topic.
+  // The caller must not act on it then.
   std::optional<TopicOwnership> Claim(const TopicResource& resource, const std::string& cluster_id,
                                       const std::string& topic_id);
 
@@ -67,6 +74,7 @@ class TopicOwners {
   Entry* Find(const TopicResource& resource);
 
   StringMap<std::map<k8s::ObjectName, Entry>> by_topic_name_;
+  std::function<bool(const TopicResource&)> has_ignored_rivals_;
 };
 
 }  // namespace dohle::reconcile

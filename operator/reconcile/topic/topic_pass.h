@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "lib/kafka/client/topic_readers.h"
+#include "operator/k8s/client.h"
 #include "operator/reconcile/topic/deletion_store.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_record.h"
@@ -24,8 +25,8 @@ inline constexpr size_t kMaxTopicsPerPass = 2000;
 struct TopicInputs {
   KafkaCluster cluster;
   std::vector<TopicRef> topics;  // All Topics that refer to the cluster, in any order.
-  // The number of Topics in all clusters together. The interval between full resyncs grows with this number
-  // (see ResyncInterval()), which limits the total work of the operator.
+  // The number of Topics in the namespace. The interval between full resyncs grows with this number
+  // (see ResyncInterval()), which limits the work of the operator.
   size_t total_topics = 0;
   // Returns the measurements of a topic, if there are any.
   std::function<std::optional<api::TopicMetrics>(const std::string& topic)> metrics;
@@ -46,6 +47,7 @@ struct TopicInputs {
   std::function<bool()> deletion_waiting;
   // Returns an error if the namespace has no quota left for another topic.
   std::function<env::Task<Status>()> check_quota;
+  k8s::Selector rivals;       // Selects at least the Topics that can refer to the same Kafka cluster.
   bool review_growth = true;  // See OperatorRules::review_growth.
 };
 

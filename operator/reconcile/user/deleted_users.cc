@@ -7,6 +7,9 @@
 namespace dohle::reconcile {
 
 void DeletedUsers::Add(Entry entry) {
+  // Users can be deleted faster than their Secrets. The registry still reveals those that are dropped here.
+  constexpr size_t kMaxEntries = 20'000;
+  if (unexplained_.size() + deliberate_.size() + causes_.size() >= kMaxEntries) return;
   if (!causes_.contains(entry.uid)) unexplained_.emplace(entry.uid, entry);
 }
 

@@ -23,6 +23,7 @@ bool NeedsUserPass(const UserResource& before, const UserResource& after) {
 }
 
 UserCluster UserClusterOf(const LocatedCluster& located) {
+  if (located.resource == nullptr && located.ignored) return {.outage = located.outage};
   if (located.resource == nullptr || located.resource->meta.deleting()) return {};
   const api::Certificates& settings = located.resource->spec.certificates;
   return {
@@ -39,7 +40,7 @@ UserController::UserController(ControllerContext context, KafkaClients& kafka, C
     : context_(std::move(context)),
       kafka_(kafka),
       locate_(std::move(locate)),
-      users_(context_.client, context_.env.random, {k8s::kUsers, "", {}}, &ReadUserResource,
+      users_(context_.client, context_.env.random, context_.ScopeOf(k8s::kUsers), &ReadUserResource,
              context_.namespaces),
       controller_("user", context_.executor, context_.env.random,
                   std::bind_front(&UserController::Reconcile, this), context_.observer) {
@@ -99,6 +100,8 @@ env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster
   std::vector<UserRef> users;
   for (const auto& [name, user] : users_.Under(ToString(cluster))) users.push_back(user);
   UserCluster located = UserClusterOf(locate_(cluster));
+  located.lacks_users =
+      context_.shares != nullptr && context_.shares->Ignores(cluster.ns, k8s::kUsers.plural);
   const bool exists = located.meta.has_value();
   runtime::Reconciled result = co_await reconciler->RunOnce(std::move(located), std::move(users));
   if (!exists && reconciler->idle()) reconcilers_.erase(cluster);

@@ -66,8 +66,10 @@ void UserReconciler::OnDeleted(const UserResource& user) {
 
 env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std::vector<UserRef> users) {
   Status failure = co_await deleted_.FindCauses();
+  // An ignored User may have been restored with the Secret of a deleted one.
+  const bool keep_secrets = cluster.lacks_users;
   runtime::Reconciled result = co_await ObserveAndConverge(std::move(cluster), users);
-  failure.Update(co_await deleted_.DeleteSecrets(&users));
+  if (!keep_secrets) failure.Update(co_await deleted_.DeleteSecrets(&users));
   if (!failure.ok()) co_return failure;
   if (result.ok() && !deleted_.done()) co_return kUserConfirmationDelay;
   co_return result;
@@ -119,6 +121,7 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
     co_return std::nullopt;
   }
   if (observed.ok()) observed = co_await ObserveAccess(&admin, &snapshot);
+  if (observed.ok() && cluster.lacks_users) co_await DropUnconfirmedRecords(&cluster, &users, &snapshot);
   if (observed.ok()) co_return co_await Converge(&admin, &cluster, &users, &snapshot);
   UserProblem problem = {
       IsTransientKafkaFailure(observed) ? user_reason::kClusterNotReady : user_reason::kKafkaError,
@@ -127,6 +130,26 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
   // Most Clusters have no Users, and their own reconciler reports an outage.
   if (users.empty() && pending_revocations_ == 0) co_return absl::Milliseconds(kUserPollIntervalMs);
   co_return observed;
+}
+
+env::Task<void> UserReconciler::DropUnconfirmedRecords(const UserCluster* cluster,
+                                                       const std::vector<UserRef>* users,
+                                                       UserSnapshot* snapshot) {
+  std::map<std::string_view, bool> deleting;
+  for (const UserRef& user : *users) deleting[user->meta.uid] = user->meta.deleting();
+  for (auto it = snapshot->records.begin(); it != snapshot->records.end();) {
+    const kafka::UserRecord& record = it->second;
+    const auto cached = deleting.find(record.user_uid);
+    bool known = (cached != deleting.end() && cached->second) ||
+                 deleted_.causes().contains(record.user_uid) ||
+                 record.state == kafka::UserRecord::State::kRevoking;
+    if (!known && cached == deleting.end() && record.state == kafka::UserRecord::State::kActive) {
+      const k8s::ObjectName name{cluster->meta->name.ns, record.name};
+      const StatusOr<k8s::Json> user = co_await api_.Get(k8s::kUsers, name);
+      known = absl::IsNotFound(user.status());
+    }
+    it = known ? std::next(it) : snapshot->records.erase(it);
+  }
 }
 
 env::Task<UserPlan> UserReconciler::Plan(const UserCluster* cluster, const std::vector<UserRef>* users,
@@ -172,6 +195,13 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
   Status failure = co_await Revoke(admin, cluster, &plan.revocations);
   failure.Update(co_await Suspend(admin, cluster, &plan.suspensions));
   if (plan.revocations.empty() && plan.suspensions.empty()) deleted_.ForgetCauses();
+  if (cluster->lacks_users) {
+    // Nothing is granted, because the principal that a User wants may belong to an ignored one.
+    owner_uids_.clear();
+    failure.Update(co_await ReportOutage(cluster, users, OutageProblem(*cluster)));
+    if (!failure.ok()) co_return failure;
+    co_return plan.revocations.empty() ? absl::Milliseconds(kUserPollIntervalMs) : kUserConfirmationDelay;
+  }
   co_await ApplyPrincipalChanges(admin, &plan.owners, can_act_);
 
   const std::vector<PrincipalChange*> selected =

@@ -33,6 +33,8 @@ struct UserCluster {
   UserIssuer issuer;
   std::string cluster_id;  // Kafka's id of the cluster, or "" if the Cluster's status has none yet.
   std::string outage;  // Explains why the Cluster cannot be observed, or is "". Its Users are then not Ready.
+  // True if Users are ignored, so that the cached ones may be outdated or incomplete.
+  bool lacks_users = false;
 };
 
 class UserReconciler {
@@ -43,7 +45,8 @@ class UserReconciler {
                  std::function<bool()> can_act);
 
   // Runs one pass. `users` must be all Users of the Cluster, because every other principal that has a record in
-  // the user registry is revoked or suspended.
+  // the user registry is revoked or suspended. With `cluster.lacks_users`, the pass only removes the access of Users
+  // whose deletion the API server confirms.
   env::Task<runtime::Reconciled> RunOnce(UserCluster cluster, std::vector<UserRef> users);
 
   // Records that `user` has disappeared. It may be called during a pass.
@@ -61,6 +64,9 @@ class UserReconciler {
   using StatusWrites = std::vector<std::pair<UserRef, api::UserStatus>>;
 
   env::Task<runtime::Reconciled> ObserveAndConverge(UserCluster cluster, std::vector<UserRef> users);
+  // Removes the records from `snapshot` whose User may still exist.
+  env::Task<void> DropUnconfirmedRecords(const UserCluster* cluster, const std::vector<UserRef>* users,
+                                         UserSnapshot* snapshot);
   // Calls PlanUsers(), and calls it again after it has looked up the facts that were missing.
   env::Task<UserPlan> Plan(const UserCluster* cluster, const std::vector<UserRef>* users,
                            const UserSnapshot* snapshot);

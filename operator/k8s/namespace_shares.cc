@@ -1,0 +1,138 @@
+#include "operator/k8s/namespace_shares.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/env/limited_log.h"
+#include "operator/k8s/object.h"
+#include "operator/k8s/object_filter.h"
+
+namespace dohle::k8s {
+namespace {
+
+// The reconcilers keep state for each object, and much more for a Cluster.
+constexpr size_t kBytesPerObject = 2 << 10, kBytesPerCluster = 512 << 10;
+// A namespace below this size may use the last part of the memory, so that large ones cannot lock it out.
+constexpr size_t kSmallNamespaceBytes = size_t{4} << 20;
+constexpr double kParsedBytesPerSecond = 32 << 20;
+constexpr absl::Duration kParsingBurst = absl::Seconds(2);
+constexpr absl::Duration kResponseWindow = absl::Minutes(1);
+
+std::string NamespaceOfOwner(const std::string& owner) { return owner.substr(0, owner.find('/')); }
+
+}  // namespace
+
+NamespaceShares::NamespaceShares(const env::Clock& clock, size_t memory_limit, Handler on_change)
+    : clock_(clock),
+      memory_limit_(memory_limit),
+      on_change_(std::move(on_change)),
+      budget_(memory_limit, share()) {}
+
+Status NamespaceShares::ShareError(const std::string& ns) const {
+  if (budget_.used_by(ns) < share() / 2 && budget_.used() > memory_limit_ / 2)
+    return absl::ResourceExhaustedError("the operator has reached its memory limit");
+  return MakeStatus(StatusCode::kResourceExhausted,
+                    "it does not fit into the namespace's share of {} MiB of the operator's memory",
+                    share() >> 20);
+}
+
+Status NamespaceShares::ChargeObject(const Resource& kind, const Json& object, ClientCharge& charge) {
+  const std::string ns = NameOf(object).ns;
+  // The caches drop the managed fields, and may keep another part both as JSON and in decoded form.
+  size_t kept = ParsedBytes(object);
+  if (const Json* dropped = Find(object, "metadata.managedFields"))
+    kept -= std::min(kept, ParsedBytes(*dropped));
+  const size_t bytes = 2 * kept + (kind == kClusters ? kBytesPerCluster : kBytesPerObject);
+  // A flood of one kind leaves room for what the revocation of a User needs: the address of a broker, and its responses.
+  size_t eighths = kind == kClusters || kind == kPods ? 7 : 6;
+  if (charge.amount() > 0) eighths = 7;
+  if (budget_.used_by(ns) + bytes < kSmallNamespaceBytes) eighths = 8;
+  return charge.TrySet(budget_, ns, bytes, eighths) ? OkStatus() : ShareError(ns);
+}
+
+Status NamespaceShares::ChargeResponse(const std::string& owner, const std::string& source, size_t bytes) {
+  Owner& known = owners_[owner];
+  const env::MonotonicTime now = clock_.Now();
+  if (now >= known.reset_at) {
+    known.sources.clear();
+    known.sum = 0;
+    known.reset_at = now + kResponseWindow;
+  }
+  const auto found = known.sources.find(source);
+  const size_t before = found == known.sources.end() ? 0 : found->second;
+  if (bytes <= before) return OkStatus();
+  DOHLE_CHECK(before <= known.sum && known.sum <= known.charge.amount());
+  const size_t sum = known.sum - before + bytes;
+  const std::string ns = NamespaceOfOwner(owner);
+  if (sum > known.charge.amount() && !known.charge.TrySet(budget_, ns, sum)) {
+    known.refused_until = now + kResponseWindow;
+    const Status cause = ShareError(ns);
+    log::LimitedWarning("operator", "Ignoring a response of the cluster {}, because {}.", owner,
+                        Message(cause));
+    return MakeStatus(cause.code(), "the response was ignored, because {}", Message(cause));
+  }
+  known.sources[source] = bytes;
+  known.sum = sum;
+  return OkStatus();
+}
+
+void NamespaceShares::RetainOwners(const std::function<bool(const std::string& owner)>& exists) {
+  std::erase_if(owners_, [&](const auto& entry) { return !exists(entry.first); });
+}
+
+std::vector<std::string> NamespaceShares::RefusingResponses() const {
+  std::vector<std::string> namespaces;
+  for (const auto& [name, owner] : owners_) {
+    if (clock_.Now() >= owner.refused_until) continue;
+    if (namespaces.empty() || namespaces.back() != NamespaceOfOwner(name))
+      namespaces.push_back(NamespaceOfOwner(name));
+  }
+  return namespaces;
+}
+
+absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t bytes) {
+  if (memory_limit_ == SIZE_MAX) return absl::ZeroDuration();
+  const env::MonotonicTime now = clock_.Now();
+  const std::pair<std::string, bool> key(ns, listing);
+  if (!busy_until_.contains(key))
+    std::erase_if(busy_until_, [&](const auto& entry) { return entry.second <= now; });
+  env::MonotonicTime& until = busy_until_[key];
+  until = std::max(until, now) + absl::Seconds(static_cast<double>(bytes) / kParsedBytesPerSecond);
+  return std::max(until - now - kParsingBurst, absl::ZeroDuration());
+}
+
+void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, std::string reason) {
+  const auto [entry, added] = ignored_[ns].emplace(plural, std::move(reason));
+  if (!added) return;
+  log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, entry->second);
+  if (on_change_) on_change_(ns);
+}
+
+void NamespaceShares::Observe(const std::string& ns, std::string_view plural) {
+  if (!Ignores(ns, plural)) return;
+  Reasons& reasons = ignored_[ns];
+  reasons.erase(reasons.find(plural));
+  if (reasons.empty()) {
+    ignored_.erase(ns);
+    log::LimitedInfo("operator", "The namespace {} is managed again.", ns);
+  }
+  if (on_change_) on_change_(ns);
+}
+
+bool NamespaceShares::Ignores(const std::string& ns, std::string_view plural) const {
+  const auto found = ignored_.find(ns);
+  return found != ignored_.end() && found->second.contains(plural);
+}
+
+std::string NamespaceShares::WhyIgnored(const std::string& ns) const {
+  const auto found = ignored_.find(ns);
+  if (found == ignored_.end()) return "";
+  DOHLE_CHECK(!found->second.empty());
+  return fmt::format(
+      "The operator does not manage this namespace, because {}. It resumes when the cause is removed.",
+      found->second.begin()->second);
+}
+
+}  // namespace dohle::k8s

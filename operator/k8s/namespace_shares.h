@@ -1,0 +1,91 @@
+// Divides the operator's memory and time among the namespaces, and records the namespaces that it cannot observe.
+//
+// Each namespace may use half of the memory limit. Two things are charged to it, at estimates that include the state
+// which the reconcilers derive from them: its cached objects, and the responses of its brokers and Pods. An object
+// that does not fit is ignored. The caches are then incomplete, so nothing may be planned for that namespace.
+//
+// The class does no I/O and is not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "lib/base/client_budget.h"
+#include "lib/base/status.h"
+#include "lib/env/clock.h"
+#include "operator/k8s/json.h"
+#include "operator/k8s/resource.h"
+
+namespace dohle::k8s {
+
+// The default of the chart.
+inline constexpr size_t kDefaultMemoryLimit = size_t{512} << 20;
+
+class NamespaceShares {
+ public:
+  // Is called when the operator begins or ceases to ignore a kind in the namespace `ns`.
+  using Handler = std::function<void(const std::string& ns)>;
+
+  // `clock` must outlive this object. With a `memory_limit` of SIZE_MAX, neither memory nor time is limited.
+  NamespaceShares(const env::Clock& clock, size_t memory_limit, Handler on_change = {});
+
+  // Sets `charge` to the cost of caching `object`. Returns kResourceExhausted and changes nothing if it does not fit.
+  Status ChargeObject(const Resource& kind, const Json& object, ClientCharge& charge);
+  // Restores an amount that `charge` had before ChargeObject().
+  void RestoreCharge(ClientCharge& charge, size_t bytes) {
+    charge.Set(budget_, std::string(charge.client()), bytes);
+  }
+
+  // Charges `bytes` for a response before the memory is allocated, or returns kResourceExhausted. `owner` identifies
+  // a Kafka cluster, and has the form "namespace/name". A response replaces the previous ones of the same `source`,
+  // such as a broker, so only the largest counts. The reconcilers keep the last state that they have observed, so the
+  // charge of an owner falls only when RetainOwners() drops it.
+  Status ChargeResponse(const std::string& owner, const std::string& source, size_t bytes);
+  void RetainOwners(const std::function<bool(const std::string& owner)>& exists);
+
+  // Records that `bytes` of parsed objects were processed for `ns`, and returns how long its stream must now pause.
+  // Lists have an allowance of their own, so that a large list does not make the watches look too busy.
+  absl::Duration Pace(const std::string& ns, bool listing, size_t bytes);
+
+  // Records that the cache of the kind `plural` lacks an object or a change in `ns`. `reason` is a clause that names
+  // the object. If the kind is already ignored there, the first reason is kept.
+  void Ignore(const std::string& ns, std::string_view plural, std::string reason);
+  // Records that the cache is complete again.
+  void Observe(const std::string& ns, std::string_view plural);
+  bool Ignores(const std::string& ns, std::string_view plural) const;
+  // Returns the sentences that explain why `ns` cannot be observed, or "" if all its caches are complete.
+  std::string WhyIgnored(const std::string& ns) const;
+  // Returns the ignored kinds of each namespace, with the reasons.
+  using Reasons = std::map<std::string, std::string, std::less<>>;
+  const std::map<std::string, Reasons>& ignored() const { return ignored_; }
+  // Returns the namespaces for which a response was refused in the last minute, each one once.
+  std::vector<std::string> RefusingResponses() const;
+
+  size_t share() const { return memory_limit_ / 2; }
+  size_t used_by(const std::string& ns) const { return budget_.used_by(ns); }
+
+ private:
+  struct Owner {
+    ClientCharge charge;
+    // The largest recent response of each source, and their sum. Brokers change their addresses, so both are reset.
+    std::map<std::string, size_t> sources;
+    size_t sum = 0;
+    env::MonotonicTime reset_at, refused_until;
+  };
+  Status ShareError(const std::string& ns) const;
+
+  const env::Clock& clock_;
+  const size_t memory_limit_;
+  const Handler on_change_;
+  ClientBudget budget_;
+  std::map<std::string, Owner> owners_;
+  std::map<std::pair<std::string, bool>, env::MonotonicTime> busy_until_;
+  std::map<std::string, Reasons> ignored_;
+};
+
+}  // namespace dohle::k8s
