@@ -72,7 +72,7 @@ void EventRecorder::Record(const ObjectReference& regarding, EventType type, std
     entry.last_ms = now_ms;
     return Enqueue(key, &entry);
   }
-  if (!MakeRoom(now_ms)) {
+  if (!MakeRoomInQueue(regarding.name.ns) || !MakeRoom(now_ms)) {
     ++counts_.dropped;
     return;
   }
@@ -87,9 +87,8 @@ void EventRecorder::Record(const ObjectReference& regarding, EventType type, std
 }
 
 // Makes room for one more entry by evicting the least recently recorded entries that are not queued. Returns
-// false if the queue is full or nothing can be evicted.
+// false if nothing can be evicted.
 bool EventRecorder::MakeRoom(int64_t now_ms) {
-  if (queue_.size() >= options_.max_queued) return false;
   if (known_.size() < options_.max_cached) return true;
   const int64_t window_ms = absl::ToInt64Milliseconds(options_.series_window);
   absl::erase_if(known_, [&](const auto& item) {
@@ -106,20 +105,35 @@ bool EventRecorder::MakeRoom(int64_t now_ms) {
   return true;
 }
 
+bool EventRecorder::MakeRoomInQueue(const std::string& ns) {
+  if (queued_ < options_.max_queued) return true;
+  const auto longest =
+      std::ranges::max_element(queues_, {}, [](const auto& entry) { return entry.second.size(); });
+  const size_t own = queues_.contains(ns) ? queues_.at(ns).size() : 0;
+  if (longest == queues_.end() || longest->second.size() <= own + 1) return false;
+  if (const auto found = known_.find(longest->second.back()); found != known_.end())
+    found->second.queued = false;
+  longest->second.pop_back();
+  --queued_;
+  ++counts_.dropped;
+  return true;
+}
+
 void EventRecorder::Enqueue(const std::string& key, Entry* entry) {
   if (entry->queued) return;
-  if (queue_.size() >= options_.max_queued) {
+  if (!MakeRoomInQueue(entry->regarding.name.ns)) {
     ++counts_.dropped;
     return;
   }
   entry->queued = true;
-  queue_.push_back(key);
+  queues_[entry->regarding.name.ns].push_back(key);
+  ++queued_;
   if (waiter_) std::exchange(waiter_, nullptr)->Set(true);
 }
 
 env::Task<void> EventRecorder::Run() {
   while (!stop_.stopped()) {
-    if (queue_.empty()) {
+    if (queues_.empty()) {
       auto waiter = std::make_shared<env::OneShot<bool>>();
       waiter_ = waiter;
       co_await waiter->WaitForever();
@@ -127,8 +141,13 @@ env::Task<void> EventRecorder::Run() {
     }
     co_await WaitForToken();
     if (stop_.stopped()) break;
-    std::string key = std::move(queue_.front());
-    queue_.pop_front();
+    auto turn = queues_.upper_bound(served_);
+    if (turn == queues_.end()) turn = queues_.begin();
+    served_ = turn->first;
+    std::string key = std::move(turn->second.front());
+    turn->second.pop_front();
+    --queued_;
+    if (turn->second.empty()) queues_.erase(turn);
     co_await WriteWithRetries(std::move(key));
   }
 }

@@ -3,11 +3,13 @@
 //
 // If the same event is recorded again soon, the recorder updates the series of the existing Event instead of
 // creating another one. Delivery is best effort. The queue and the rate are bounded, and events that do not
-// fit are counted and dropped. The class is not thread-safe and must be used on one executor.
+// fit are counted and dropped. The namespaces take turns, and a full queue drops from the one with the
+// most events. The class is not thread-safe and must be used on one executor.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -80,6 +82,7 @@ class EventRecorder {
   };
 
   bool MakeRoom(int64_t now_ms);
+  bool MakeRoomInQueue(const std::string& ns);
   void Enqueue(const std::string& key, Entry* entry);
   Json EventOf(const Entry& entry) const;
   std::string NewName(const ObjectReference& regarding);
@@ -92,7 +95,10 @@ class EventRecorder {
   env::Env& env_;
   const Options options_;
   absl::flat_hash_map<std::string, Entry> known_;
-  std::deque<std::string> queue_;  // The keys of the entries in known_ that wait to be written.
+  // The keys of the entries in known_ that wait to be written, by namespace. No queue is empty.
+  std::map<std::string, std::deque<std::string>> queues_;
+  size_t queued_ = 0;
+  std::string served_;  // The namespace whose event was written last.
   std::shared_ptr<env::OneShot<bool>> waiter_;
   env::StopSignal stop_;
   double tokens_;

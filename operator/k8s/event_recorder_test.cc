@@ -103,6 +103,17 @@ TEST_F(EventRecorderTest, WritesRequiredFields) {
   EXPECT_EQ(recorder_->counts().written, 1);
 }
 
+TEST_F(EventRecorderTest, AFloodInOneNamespaceNeitherDropsNorDelaysTheEventsOfAnother) {
+  Start();
+  for (int i = 0; i < 1000; ++i) Record(std::to_string(i));
+  After(absl::Seconds(1));
+  for (int i = 1000; i < 2000; ++i) Record(std::to_string(i));
+  recorder_->Record({"v1", "Pod", {"other", "p"}, "uid-2"}, EventType::kNormal, "Quiet", "Test", "note");
+  After(absl::Seconds(1));
+  EXPECT_TRUE(std::ranges::any_of(
+      server_.seen, [](const auto& seen) { return FindString(seen.body, "reason") == "Quiet"; }));
+}
+
 TEST_F(EventRecorderTest, AggregatesRepeatedEventsIntoSeries) {
   Start();
   Record("same");

@@ -15,7 +15,8 @@ Controller::Controller(std::string name, env::Executor& executor, env::Random& r
       queue_(std::make_shared<WorkQueue>(executor, random)) {}
 
 void Controller::Start(int workers) {
-  for (int i = 0; i < workers; ++i) env::Spawn(executor_, Work(working_.Take()));
+  queue_->LimitPerNamespace(static_cast<size_t>(workers));
+  for (int i = 0; i < 3 * workers; ++i) env::Spawn(executor_, Work(working_.Take()));
 }
 
 env::Task<void> Controller::Work(env::RunningTasks::Hold) {

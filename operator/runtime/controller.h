@@ -33,7 +33,8 @@ class Controller {
   Controller(std::string name, env::Executor& executor, env::Random& random, Reconcile reconcile,
              ReconcileObserver observer = {});
 
-  // Starts `workers` coroutines on the executor. Each of them reconciles one object at a time.
+  // Starts the workers on the executor. They reconcile up to `workers` objects of one namespace at a time, and three
+  // times as many in total.
   void Start(int workers);
   // Stops taking names from the queue, and completes when the reconciliations in progress have finished.
   // Queued names are discarded, and the controller cannot be started again.

@@ -3,11 +3,19 @@
 //
 // The condition is leadership. An operator that cannot renew its Lease must stop writing, even if its
 // coroutines are in the middle of a reconciliation. Blocked writes return kCancelled, and reads are always
-// allowed. The class is not thread-safe and must be used on one executor.
+// allowed.
+//
+// Each namespace has a limited number of requests in flight, and further ones wait. The API server treats the operator
+// as one client, so the requests of a busy namespace would otherwise queue up there before those of the others.
+//
+// The class is not thread-safe and must be used on one executor.
 #pragma once
 
+#include <deque>
 #include <functional>
+#include <map>
 
+#include "lib/env/one_shot.h"
 #include "operator/k8s/client.h"
 #include "operator/runtime/metrics.h"
 
@@ -34,14 +42,19 @@ class GatedClient : public k8s::Client {
   env::Task<Status> Delete(k8s::Resource resource, k8s::ObjectName name, k8s::DeleteOptions options) override;
 
  private:
-  Status CheckOpen() const;
-  // Awaits `call`, records its result and its duration, and returns the result.
+  struct Turns {
+    size_t requests = 0;  // The requests that are in flight or wait.
+    std::deque<std::shared_ptr<env::OneShot<bool>>> waiting;
+  };
+
+  // Awaits the turn of `ns` and then `call`, records the result and the duration, and returns the result.
   template <typename T>
-  env::Task<T> Counted(const char* verb, k8s::Resource resource, env::Task<T> call);
+  env::Task<T> Counted(std::string_view verb, k8s::Resource resource, std::string ns, env::Task<T> call);
 
   k8s::Client& inner_;
   OperatorMetrics& metrics_;
   const std::function<bool()> open_;
+  std::map<std::string, Turns> turns_;
 };
 
 }  // namespace dohle::runtime

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace dohle::runtime {
 
 WorkQueue::WorkQueue(env::Executor& executor, env::Random& random, Backoff backoff)
@@ -14,7 +16,20 @@ WorkQueue::~WorkQueue() {
 void WorkQueue::Add(const Name& name) {
   if (stopped_ || !waiting_.insert(name).second) return;
   if (working_.contains(name)) return;  // Done() will queue the name.
-  ready_.push_back(name);
+  MakeReady(name);
+}
+
+void WorkQueue::MakeReady(const Name& name) {
+  namespaces_[name.ns].ready.push_back(name);
+  ++depth_;
+  OfferTurn(name.ns);
+}
+
+void WorkQueue::OfferTurn(const std::string& ns) {
+  Namespace& space = namespaces_.at(ns);
+  if (space.has_turn || space.ready.empty() || space.working >= workers_per_namespace_) return;
+  space.has_turn = true;
+  turns_.push_back(ns);
   WakeOne();
 }
 
@@ -43,24 +58,33 @@ absl::Duration WorkQueue::AddAfterFailure(const Name& name) {
 void WorkQueue::Forget(const Name& name) { failures_.erase(name); }
 
 env::Task<std::optional<WorkQueue::Name>> WorkQueue::Next() {
-  while (!stopped_ && ready_.empty()) {
+  while (!stopped_ && turns_.empty()) {
     auto woken = std::make_shared<env::OneShot<bool>>();
     idle_.push_back(woken);
     co_await woken->WaitForever();
   }
   if (stopped_) co_return std::nullopt;
-  Name name = std::move(ready_.front());
-  ready_.pop_front();
+  Namespace& space = namespaces_.at(turns_.front());
+  turns_.pop_front();
+  DOHLE_CHECK(space.has_turn && !space.ready.empty());
+  Name name = std::move(space.ready.front());
+  space.ready.pop_front();
+  space.has_turn = false;
+  ++space.working;
+  --depth_;
   waiting_.erase(name);
   working_.insert(name);
+  OfferTurn(name.ns);
   co_return name;
 }
 
 void WorkQueue::Done(const Name& name) {
-  working_.erase(name);
-  if (stopped_ || !waiting_.contains(name)) return;
-  ready_.push_back(name);
-  WakeOne();
+  if (working_.erase(name) == 0 || stopped_) return;
+  Namespace& space = namespaces_.at(name.ns);
+  --space.working;
+  if (waiting_.contains(name)) return MakeReady(name);
+  OfferTurn(name.ns);
+  if (space.working == 0 && space.ready.empty()) namespaces_.erase(name.ns);
 }
 
 void WorkQueue::WakeOne() {
@@ -74,7 +98,9 @@ void WorkQueue::Stop() {
   stopped_ = true;
   for (const auto& [name, timer] : timers_) executor_.Cancel(timer.id);
   timers_.clear();
-  ready_.clear();
+  namespaces_.clear();
+  turns_.clear();
+  depth_ = 0;
   while (!idle_.empty()) WakeOne();
 }
 

@@ -56,6 +56,28 @@ TEST_F(WorkQueueTest, ANameAddedTwiceIsHandedOutOnce) {
   EXPECT_EQ(began_, (Names{"a", "b"}));
 }
 
+TEST_F(WorkQueueTest, NamespacesTakeTurns) {
+  Do([&] {
+    for (const char* name : {"1", "2", "3"}) queue_.Add({"busy", name});
+    queue_.Add(a_);
+    env::Spawn(executor_, Work());
+  });
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(began_, (Names{"1", "a", "2", "3"}));
+}
+
+TEST_F(WorkQueueTest, OneNamespaceCannotOccupyAllWorkers) {
+  Do([&] {
+    queue_.LimitPerNamespace(2);
+    for (const char* name : {"1", "2", "3"}) queue_.Add({"busy", name});
+    for (int i = 0; i < 3; ++i) env::Spawn(executor_, Work());
+  });
+  Do([&] { queue_.Add(a_); });
+  EXPECT_EQ(began_, (Names{"1", "2", "a"}));
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(began_.size(), 4U);
+}
+
 TEST_F(WorkQueueTest, NameAddedDuringProcessingIsRequeuedAfterDone) {
   Do([&] {
     env::Spawn(executor_, Work());

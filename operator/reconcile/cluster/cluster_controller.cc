@@ -15,7 +15,7 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr int kWorkers = 4;  // The number of Clusters that are reconciled concurrently.
+constexpr int kWorkers = 4;  // The number of Clusters of one namespace that are reconciled concurrently.
 
 constexpr std::array<const k8s::Resource*, 6> kOwnedKinds = {
     &k8s::kPods,       &k8s::kPersistentVolumeClaims, &k8s::kServices,

@@ -8,7 +8,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// The number of Clusters whose Users are reconciled at once. An unreachable Cluster occupies one worker.
+// The number of Clusters of one namespace whose Users are reconciled at once. An unreachable one occupies a worker.
 constexpr int kUserWorkers = 16;
 // Changes that arrive during these delays are handled in the same pass.
 constexpr absl::Duration kUserBatchDelay = absl::Milliseconds(100);
