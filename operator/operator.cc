@@ -78,7 +78,7 @@ struct Operator::Parts {
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
-        kafka(environment.transport, environment.blocking_pool, executor),
+        kafka(environment.transport, environment.blocking_pool, executor, &shares),
         control(kafka, environment.clock),
         copies(environment.clock),
         context{.env = environment,
@@ -124,7 +124,8 @@ struct Operator::Parts {
                           [this](const std::string& key) {
                             return std::min(partition_scaler.SampleInterval(key),
                                             broker_scaler.SampleInterval(key));
-                          }}),
+                          },
+                      .shares = &shares}),
         partition_scaler({.executor = executor,
                           .samples = Samples(),
                           .lag = std::bind_front(&Measurements::Lag, &measurements)}),

@@ -100,6 +100,7 @@ env::Task<StatusOr<HttpClientResponse>> PassBody(env::Connection& connection, He
     bytes += piece.size();
     if (bytes > options.max_body_bytes) co_return TooLarge(options.max_body_bytes);
     options.on_body(piece);
+    if (options.admit) DOHLE_CO_RETURN_IF_ERROR(options.admit(0));
     if (head.length && bytes == *head.length) co_return response;
     const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
     if (!got.ok()) co_return got.status();
@@ -118,6 +119,7 @@ env::Task<StatusOr<HttpClientResponse>> ReadHttpResponse(env::Connection& connec
     if (!got.ok()) co_return got.status();
     received.append(buffer, 0, *got);
     if (received.size() > options.max_body_bytes + kMaxHeadBytes) co_return TooLarge(options.max_body_bytes);
+    if (options.admit) DOHLE_CO_RETURN_IF_ERROR(options.admit(received.size()));
     if (options.on_body) {
       const StatusOr<Head> head = ParseHead(received);
       if (head.ok() && head->status == 200 && !head->chunked) {

@@ -25,6 +25,9 @@ struct HttpGetOptions {
   // The body is passed in pieces as it arrives, so the function may have been called before a failure. A
   // chunked body is buffered and passed in one piece.
   std::function<void(std::string_view piece)> on_body;
+  // If set, this function is called after each read with the number of bytes that are buffered. An error ends the
+  // request.
+  std::function<Status(size_t buffered_bytes)> admit;
 };
 
 struct HttpClientResponse {

@@ -32,8 +32,10 @@ env::Task<void> FetchReport(env::Transport* transport, env::Endpoint endpoint, s
   reports->push_back(*std::move(report));
 }
 
-env::Task<void> FetchPlacements(env::Transport* transport, env::Endpoint endpoint, Report* report) {
+env::Task<void> FetchPlacements(env::Transport* transport, env::Endpoint endpoint, Report* report,
+                                std::function<Status(size_t)> admit) {
   http::HttpGetOptions options;
+  options.admit = std::move(admit);
   options.timeout = kPlacementsTimeout;
   options.max_body_bytes = kMaxPlacementsBytes;
   for (int attempt = 0; attempt < kPlacementsAttempts; ++attempt) {
@@ -47,7 +49,8 @@ env::Task<void> FetchPlacements(env::Transport* transport, env::Endpoint endpoin
 
 }  // namespace
 
-env::Task<std::vector<Report>> FetchReports(env::Transport* transport, std::vector<env::Endpoint> endpoints) {
+env::Task<std::vector<Report>> FetchReports(env::Transport* transport, std::vector<env::Endpoint> endpoints,
+                                            std::function<Status(size_t)> admit) {
   std::vector<Report> reports;
   std::map<std::string, env::Endpoint> sources;  // The keys are the ids of the metadata directories.
   const auto fetch = [&](size_t i) { return FetchReport(transport, endpoints[i], &reports, &sources); };
@@ -58,7 +61,7 @@ env::Task<std::vector<Report>> FetchReports(env::Transport* transport, std::vect
     const auto survivor = std::ranges::find_if(reports, [&](const Report& node) {
       return node.node == request.survivor && node.directory == request.directory;
     });
-    co_await FetchPlacements(transport, sources.at(request.directory), &*survivor);
+    co_await FetchPlacements(transport, sources.at(request.directory), &*survivor, admit);
   }
   co_return reports;
 }

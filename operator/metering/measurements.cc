@@ -63,12 +63,16 @@ env::Task<void> Measurements::Run(env::StopSignal* stop) {
     absl::Duration pause = kActivityCheckInterval;
     if (options_.active()) {
       UpdateTargets();
-      size_t topics = 0;
-      for (const Cluster* cluster : MeasuredClusters()) topics += cluster->results().lag->topics.size();
-      const absl::Duration lag_interval = reconcile::ResyncInterval(kMeasureInterval, topics);
+      const auto namespace_of = [](const std::string& key) { return key.substr(0, key.find('/')); };
+      std::map<std::string, size_t> topics;
+      for (const Cluster* cluster : MeasuredClusters())
+        topics[namespace_of(cluster->key)] += cluster->results().lag->topics.size();
       const env::MonotonicTime now = options_.env.clock.Now();
-      for (const auto& [key, known] : targets_)
+      for (const auto& [key, known] : targets_) {
+        const absl::Duration lag_interval =
+            reconcile::ResyncInterval(kMeasureInterval, topics[namespace_of(key)]);
         env::Spawn(options_.executor, Poll(known, now, lag_interval, stop));
+      }
       pause = kPollInterval;
     } else {
       targets_.clear();
@@ -87,6 +91,8 @@ void Measurements::UpdateTargets() {
     known->target = std::move(target);
     targets_.emplace(known->target.key, known);
   }
+  if (options_.shares != nullptr)
+    options_.shares->RetainOwners([this](const std::string& key) { return targets_.contains(key); });
   AssignClusters();
 }
 
@@ -135,7 +141,9 @@ env::Task<void> Measurements::Poll(std::shared_ptr<KnownTarget> known, env::Mono
   known->page_bytes = 0;
   const std::vector<env::Endpoint> pages = known->target.metrics_pages;
   const auto sample = std::make_shared<reconcile::ClusterSample>();
-  const auto fetch = [&](size_t i) { return FetchPage(pages[i], sample.get(), &known->page_bytes); };
+  const auto fetch = [&](size_t i) {
+    return FetchPage(known->target.key, i, pages[i], sample.get(), &known->page_bytes);
+  };
   co_await env::ForEachBounded(pages.size(), kConcurrentPages, fetch);
   sample->time = now;
   sample->expires = options_.env.clock.Now() + SampleInterval(*known) + kSampleGracePeriod;
@@ -149,8 +157,8 @@ env::Task<void> Measurements::Poll(std::shared_ptr<KnownTarget> known, env::Mono
   co_await Visit(std::move(known));
 }
 
-env::Task<void> Measurements::FetchPage(env::Endpoint endpoint, reconcile::ClusterSample* sample,
-                                        size_t* page_bytes) {
+env::Task<void> Measurements::FetchPage(std::string key, size_t index, env::Endpoint endpoint,
+                                        reconcile::ClusterSample* sample, size_t* page_bytes) {
   const auto page = std::make_shared<reconcile::BrokerPage>();
   reconcile::MetricsParser parser = reconcile::BrokerPageParser(page.get());
   http::HttpGetOptions options;
@@ -160,6 +168,13 @@ env::Task<void> Measurements::FetchPage(env::Endpoint endpoint, reconcile::Clust
   options.on_body = [&parser, page_bytes](std::string_view piece) {
     *page_bytes += piece.size();
     parser.Feed(piece);
+  };
+  // A recreated Pod has another address, but its page must not be charged twice.
+  const std::string source = fmt::format("page {}", index);
+  options.admit = [&](size_t buffered_bytes) {
+    // The autoscalers keep the previous sample too. A buffered page is parsed only after its last read.
+    const size_t bytes = 2 * page->estimated_bytes + 8 * buffered_bytes;
+    return options_.shares == nullptr ? OkStatus() : options_.shares->ChargeResponse(key, source, bytes);
   };
   // The broker reads its counters when the request arrives, however long the page then takes to transfer.
   const env::MonotonicTime requested = options_.env.clock.Now();
@@ -173,7 +188,8 @@ env::Task<void> Measurements::FetchPage(env::Endpoint endpoint, reconcile::Clust
 env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
   if (std::exchange(known->identifying, true)) co_return;
   std::shared_ptr<kafka::client::ClusterClient> client;
-  const reconcile::KafkaAddress address{known->target.bootstrap, known->target.security};
+  const reconcile::KafkaAddress address{known->target.bootstrap, known->target.security, "",
+                                        known->target.key};
   if (const auto kafka = options_.kafka.Get(address); kafka.ok()) {
     client = std::shared_ptr<kafka::client::ClusterClient>(*kafka, &(*kafka)->client);
     const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();

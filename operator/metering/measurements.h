@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/k8s/namespace_shares.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/topic/topic_plan.h"
@@ -59,6 +60,7 @@ class Measurements {
     bool partition_metrics = true;  // If false, no kafka_* series is published.
     // Returns how often the autoscalers need a sample of the target `key`. It is infinite if they need none.
     std::function<absl::Duration(const std::string& key)> autoscaling_interval = nullptr;
+    k8s::NamespaceShares* shares = nullptr;  // If it is set, the metrics pages are charged to their target.
   };
   explicit Measurements(Options options) : options_(std::move(options)) {}
 
@@ -97,7 +99,8 @@ class Measurements {
   // Takes a sample if one is due, and then measures the lag if that is due too.
   env::Task<void> Poll(std::shared_ptr<KnownTarget> known, env::MonotonicTime now,
                        absl::Duration lag_interval, env::StopSignal* stop);
-  env::Task<void> FetchPage(env::Endpoint endpoint, reconcile::ClusterSample* sample, size_t* page_bytes);
+  env::Task<void> FetchPage(std::string key, size_t index, env::Endpoint endpoint,
+                            reconcile::ClusterSample* sample, size_t* page_bytes);
   env::Task<void> Visit(std::shared_ptr<KnownTarget> known);
   void AssignClusters();
   // Returns the clusters that have been measured, each one once.

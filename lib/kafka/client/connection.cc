@@ -29,10 +29,16 @@ env::IoResult::Kind TryReadChunk(env::Connection& stream, std::string& arrived) 
 struct BrokerConnection::State {
   using Received = StatusOr<std::string>;
 
+  struct Waiter {
+    ApiKey key;
+    std::shared_ptr<env::OneShot<Received>> result;
+  };
+
   std::unique_ptr<env::Connection> stream;
+  env::Endpoint endpoint;  // Unlike the address of the peer, it stays the same when a Pod is recreated.
   ConnectionOptions options;
   int32_t next_correlation_id = 0;
-  std::map<int32_t, std::shared_ptr<env::OneShot<Received>>> waiting;
+  std::map<int32_t, Waiter> waiting;
   std::string outgoing;  // The bytes that wait for WriteRequests().
   bool writing = false;
   Status failure;
@@ -40,7 +46,7 @@ struct BrokerConnection::State {
   void Fail(const Status& reason) {
     if (failure.ok()) failure = reason;
     stream->Close();
-    for (auto& [id, waiter] : std::exchange(waiting, {})) waiter->Set(failure);
+    for (auto& [id, waiter] : std::exchange(waiting, {})) waiter.result->Set(failure);
   }
 };
 
@@ -48,10 +54,11 @@ env::Task<StatusOr<std::unique_ptr<BrokerConnection>>> BrokerConnection::Open(en
                                                                               env::Executor& executor,
                                                                               env::Endpoint endpoint,
                                                                               ConnectionOptions options) {
-  auto stream = co_await transport.Connect(executor, std::move(endpoint), options.connect_timeout);
+  auto stream = co_await transport.Connect(executor, endpoint, options.connect_timeout);
   if (!stream.ok()) co_return stream.status();
   auto state = std::make_shared<State>();
   state->stream = std::move(*stream);
+  state->endpoint = std::move(endpoint);
   state->options = std::move(options);
   env::Spawn(executor, ReadResponses(state));
   co_return std::unique_ptr<BrokerConnection>(new BrokerConnection(std::move(state)));
@@ -91,7 +98,7 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   const std::shared_ptr<State> state = state_;
   if (!state->failure.ok()) co_return state->failure;
   auto pending = std::make_shared<env::OneShot<State::Received>>();
-  state->waiting.emplace(correlation_id, pending);
+  state->waiting.emplace(correlation_id, State::Waiter{request.key(), pending});
   DOHLE_CO_RETURN_IF_ERROR(Send(*std::move(frame)));
   std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
   if (!received) {
@@ -152,6 +159,11 @@ env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, st
                                    env::ToString(state.stream->peer()), size);
   }
   const auto whole = static_cast<size_t>(size);
+  if (state.options.admit_response) {
+    // A node responds in the order of the requests. An unsolicited response is refused once it has been read.
+    const ApiKey key = state.waiting.empty() ? ApiKey::kApiVersions : state.waiting.begin()->second.key;
+    DOHLE_CO_RETURN_IF_ERROR(state.options.admit_response(state.endpoint, key, whole));
+  }
   std::string bytes(arrived, kSizeBytes, whole);
   const size_t there = bytes.size();
   arrived.erase(0, kSizeBytes + there);
@@ -177,7 +189,7 @@ env::Task<void> BrokerConnection::ReadResponses(std::shared_ptr<State> state) {
                                        env::ToString(state->stream->peer())));
       break;
     }
-    const auto waiter = found->second;
+    const auto waiter = found->second.result;
     state->waiting.erase(found);
     waiter->Set(std::move(bytes));
   }

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -34,6 +35,8 @@ struct ConnectionOptions {
   absl::Duration request_timeout = absl::Seconds(30);
   // A larger response closes the connection, and all requests in flight fail with kInvalidArgument.
   size_t max_response_bytes = size_t{64} << 20;
+  // If it is set, it is called before the memory for a response is allocated. An error closes the connection.
+  std::function<Status(const env::Endpoint& peer, ApiKey key, size_t bytes)> admit_response = nullptr;
 };
 
 // Returns `request` as it is sent, with its size and its header. Returns kInvalidArgument if it cannot be encoded.

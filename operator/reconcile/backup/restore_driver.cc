@@ -134,7 +134,7 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
 
 RestoreDriver::RestoreDriver(const ControllerContext& context, const resources::Options& options,
                              const ClusterResource& cluster)
-    : context_(context), options_(options) {
+    : context_(context), options_(options), name_(cluster.meta.name) {
   if (const api::Condition* condition = api::FindCondition(cluster.status.conditions, kRestoredCondition)) {
     report_ = {condition->reason, condition->message, cluster.status.restore};
     generation_ = condition->observed_generation;
@@ -278,6 +278,7 @@ env::Task<StatusOr<std::string>> RestoreDriver::Fetch(PodState pod, std::string 
   const env::Endpoint endpoint{pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)};
   http::HttpGetOptions options;
   if (path == backup::kPlanPath) options = {.timeout = absl::Seconds(10), .max_body_bytes = kMaxPlanBytes};
+  options.admit = context_.AdmitPageOf(name_);
   DOHLE_CO_ASSIGN_OR_RETURN(
       http::HttpClientResponse response,
       co_await http::HttpGet(context_.env.transport, context_.executor, endpoint, path, options));

@@ -57,6 +57,7 @@ class RestoreDriver {
 
   const ControllerContext& context_;
   const resources::Options& options_;
+  const k8s::ObjectName name_;
   RestoreReport report_;
   int64_t generation_ = 0;  // The generation of the Cluster that `report_` describes.
 };

@@ -96,7 +96,8 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&context_.client, name);
   }
   const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
-  if (dependencies_.fetch_reports) observed.quorum_reports = co_await dependencies_.fetch_reports(reporters);
+  if (dependencies_.fetch_reports)
+    observed.quorum_reports = co_await dependencies_.fetch_reports(reporters, context_.AdmitPageOf(name));
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
   const NodeStates node_states =
       co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());

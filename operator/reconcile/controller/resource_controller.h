@@ -39,6 +39,13 @@ struct ControllerContext {
   runtime::Reflector::Scope ScopeOf(const k8s::Resource& resource, k8s::Selector selector = {}) const {
     return {resource, "", std::move(selector), /*may_be_missing=*/resource == k8s::kTopics, shares};
   }
+  // Returns the value of http::HttpGetOptions::admit for a large page of a Pod of `cluster`, which is then decoded.
+  std::function<Status(size_t)> AdmitPageOf(const k8s::ObjectName& cluster) const {
+    if (shares == nullptr) return nullptr;
+    return [to = shares, owner = ToString(cluster)](size_t bytes) {
+      return to->ChargeResponse(owner, "page", 8 * bytes);
+    };
+  }
   // Explains why the caches are incomplete for the namespace `name`, or returns "". A pass must check it before it
   // reads them, because an ignored object looks absent there.
   std::string WhyIgnored(const std::string& name) const {

@@ -35,10 +35,13 @@ struct KafkaAddress {
   // The uid of the Cluster if `bootstrap` is a Pod's IP address, which a Pod of another Cluster may get next.
   // A client remembers the brokers that it has discovered, so two Clusters must never share one.
   std::string cluster_uid = {};
+  // The "namespace/name" to which the responses are charged (see k8s/namespace_shares.h).
+  std::string owner = {};
 
   // Compares the credentials by value, so reading an unchanged Secret again yields an equal address.
   bool operator==(const KafkaAddress& other) const {
-    if (bootstrap != other.bootstrap || cluster_uid != other.cluster_uid) return false;
+    if (bootstrap != other.bootstrap || cluster_uid != other.cluster_uid || owner != other.owner)
+      return false;
     return security == other.security || (security && other.security && *security == *other.security);
   }
 };

@@ -1,5 +1,7 @@
 #include "operator/reconcile/kafka/kafka_clients.h"
 
+#include <functional>
+
 #include <utility>
 
 #include "operator/reconcile/kafka/secure_transport.h"
@@ -13,6 +15,33 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
 constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
 constexpr absl::Duration kMaxRetryPause = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
+
+// Estimates the memory that the responses of one client cause.
+struct ResponseCharger {
+  // The largest response is decoded, and several reconcilers keep its content. Other responses add up.
+  static constexpr size_t kLargestFactor = 24, kSumFactor = 6;
+  static constexpr size_t kSmallBytes = 4096;  // A single group may be polled without a listing.
+
+  Status Admit(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) {
+    using enum kafka::ApiKey;
+    DOHLE_RETURN_IF_ERROR(shares->ChargeResponse(owner, "", bytes * kLargestFactor));
+    if (key == kMetadata) return OkStatus();  // All brokers have the same metadata.
+    if (key == kListGroups) group_bytes = 0;
+    // The listed groups are queried in any number of batches.
+    const bool of_groups = key == kOffsetFetch || key == kDescribeGroups || key == kConsumerGroupDescribe ||
+                           key == kShareGroupDescribe || key == kStreamsGroupDescribe ||
+                           key == kDescribeShareGroupOffsets;
+    if (!of_groups || bytes < kSmallBytes)
+      return shares->ChargeResponse(owner, env::ToString(peer), bytes * kSumFactor);
+    DOHLE_RETURN_IF_ERROR(shares->ChargeResponse(owner, "groups", (group_bytes + bytes) * kSumFactor));
+    group_bytes += bytes;
+    return OkStatus();
+  }
+
+  k8s::NamespaceShares* shares;
+  std::string owner;
+  size_t group_bytes = 0;  // The size of the responses about groups since they were last listed.
+};
 
 }  // namespace
 
@@ -32,6 +61,13 @@ StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport
   return client;
 }
 
+void ChargeResponses(k8s::NamespaceShares* shares, std::string owner,
+                     kafka::client::ClusterClientOptions& options) {
+  if (shares == nullptr) return;
+  options.connection.admit_response = std::bind_front(
+      &ResponseCharger::Admit, std::make_shared<ResponseCharger>(ResponseCharger{shares, std::move(owner)}));
+}
+
 StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& address) {
   DropIdle();
   const env::MonotonicTime now = executor_.clock().Now();
@@ -45,6 +81,7 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& add
   options.connection.connect_timeout = kConnectTimeout;
   options.connection.request_timeout = kRequestTimeout;
   options.max_backoff = kMaxRetryPause;
+  ChargeResponses(shares_, address.owner, options);
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<KafkaClient> client,
                          MakeKafkaClient(transport_, pool_, executor_, address, std::move(options)));
   clusters_.emplace(address.bootstrap, CacheEntry{address, client, now});

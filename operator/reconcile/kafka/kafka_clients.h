@@ -15,6 +15,7 @@
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/cluster_client.h"
+#include "operator/k8s/namespace_shares.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 
 namespace dohle::reconcile {
@@ -41,11 +42,16 @@ StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport
                                                        env::Executor& executor, const KafkaAddress& address,
                                                        kafka::client::ClusterClientOptions options);
 
+// Makes `options` charge all responses to `owner`. It does nothing if `shares` is null.
+void ChargeResponses(k8s::NamespaceShares* shares, std::string owner,
+                     kafka::client::ClusterClientOptions& options);
+
 class KafkaClients {
  public:
   // The arguments must outlive this object and the clients that it returns. TLS handshakes run on `pool`.
-  KafkaClients(env::Transport& transport, env::BlockingPool& pool, env::Executor& executor)
-      : transport_(transport), pool_(pool), executor_(executor) {}
+  KafkaClients(env::Transport& transport, env::BlockingPool& pool, env::Executor& executor,
+               k8s::NamespaceShares* shares = nullptr)
+      : transport_(transport), pool_(pool), executor_(executor), shares_(shares) {}
   ~KafkaClients() { Close(); }
 
   // Returns the client for `address`, or the error of MakeKafkaClient().
@@ -58,6 +64,7 @@ class KafkaClients {
   env::Transport& transport_;
   env::BlockingPool& pool_;
   env::Executor& executor_;
+  k8s::NamespaceShares* const shares_;
   struct CacheEntry {
     KafkaAddress address;
     std::shared_ptr<KafkaClient> client;

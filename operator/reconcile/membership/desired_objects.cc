@@ -138,7 +138,7 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
   if (!internal_tls.OperatorUsesTls()) {
     const api::ClusterSpec spec = SpecInForce(cluster.spec, internal_tls, api::InternalTlsStage::kDisabled);
     return KafkaAddress{fmt::format("{}:{}", pod.pod_ip, resources::InterBrokerListener(spec).port), nullptr,
-                        cluster.meta.uid};
+                        cluster.meta.uid, ToString(cluster.meta.name)};
   }
   if (security == nullptr) {
     return UnavailableError(
@@ -149,7 +149,8 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
   const std::string host = addressing == resources::Addressing::kDns
                                ? resources::PodHost(name.name, name.ns, pod.id.value())
                                : pod.pod_ip;
-  return KafkaAddress{fmt::format("{}:{}", host, api::kReplicationPort), std::move(security)};
+  return KafkaAddress{fmt::format("{}:{}", host, api::kReplicationPort), std::move(security), "",
+                      ToString(name)};
 }
 
 }  // namespace dohle::reconcile

@@ -23,8 +23,8 @@
 namespace dohle::reconcile {
 
 // Works like recovery::FetchReports().
-using QuorumReportFetcher =
-    std::function<env::Task<std::vector<recovery::Report>>(std::vector<env::Endpoint>)>;
+using QuorumReportFetcher = std::function<env::Task<std::vector<recovery::Report>>(
+    std::vector<env::Endpoint>, std::function<Status(size_t)> admit)>;
 
 // The time for which a proposal must stay the same. It is longer if some nodes do not respond.
 inline constexpr int64_t kProposalDelayMs = 3'000, kSilentNodeProposalDelayMs = 30'000;

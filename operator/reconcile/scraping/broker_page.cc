@@ -93,6 +93,11 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
 
   const std::string name(sample.Label("topic"));
   if (name.empty() || (page.topics.size() >= BrokerPage::kMaxTopics && !page.topics.contains(name))) return;
+  constexpr size_t kMapNodeBytes = 96;
+  if (!page.topics.contains(name)) page.estimated_bytes += 2 * sizeof(BrokerPage::Topic) + name.size();
+  if (!sample.Label("partition").empty()) page.estimated_bytes += kMapNodeBytes;
+  if (const size_t group = sample.Label("consumergroup").size(); group > 0)
+    page.estimated_bytes += 3 * kMapNodeBytes + group + name.size();
   BrokerPage::Topic& topic = page.topics[name];
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;

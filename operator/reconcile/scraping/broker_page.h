@@ -63,6 +63,7 @@ struct BrokerPage {
 
   // The time when the process started, in milliseconds since the epoch, or 0 if it is unknown.
   int64_t start_time_ms = 0;
+  size_t estimated_bytes = 0;  // The memory that `topics` and `start_offsets` take at most.
   // The totals of the broker. A field is unset if the page lacks it.
   std::optional<double> cpu_seconds, bytes_in, bytes_out;
   StringMap<Topic> topics;

@@ -11,6 +11,7 @@
 
 #include "lib/kafka/client/topic_readers.h"
 #include "operator/k8s/client.h"
+#include "operator/k8s/namespace_shares.h"
 #include "operator/reconcile/topic/deletion_store.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_record.h"
@@ -47,6 +48,9 @@ struct TopicInputs {
   std::function<bool()> deletion_waiting;
   // Returns an error if the namespace has no quota left for another topic.
   std::function<env::Task<Status>()> check_quota;
+  // If it is set, the responses of the brokers are charged to `owner`.
+  k8s::NamespaceShares* shares = nullptr;
+  std::string owner;
   k8s::Selector rivals;       // Selects at least the Topics that can refer to the same Kafka cluster.
   bool review_growth = true;  // See OperatorRules::review_growth.
 };

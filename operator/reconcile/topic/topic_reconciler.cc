@@ -68,7 +68,7 @@ void TopicReconciler::Close() {
 
 env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   const bool cluster_changed = FieldsThatAffectTopics(inputs.cluster) != FieldsThatAffectTopics(cluster_);
-  UseCluster(inputs.cluster);
+  UseCluster(inputs);
   const bool full_resync = cluster_changed || Now() >= next_resync_ || unreachable_since_.has_value();
   const absl::Duration interval = ResyncInterval(kMinTopicResyncInterval, inputs.total_topics);
   std::optional<size_t> slice;
@@ -97,7 +97,8 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   co_return std::max(next - Now(), absl::ZeroDuration());
 }
 
-void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
+void TopicReconciler::UseCluster(const TopicInputs& inputs) {
+  const KafkaCluster& cluster = inputs.cluster;
   cluster_ = cluster;
   const bool ready = cluster.state == KafkaCluster::State::kReady;
   // The connections to an external cluster must not outlive their credentials.
@@ -113,6 +114,7 @@ void TopicReconciler::UseCluster(const KafkaCluster& cluster) {
   kafka::client::ClusterClientOptions options;
   options.connection.client_id = "dohle-operator";
   options.connection.request_timeout = absl::Seconds(30);
+  ChargeResponses(inputs.shares, inputs.owner, options);
   const auto client = MakeKafkaClient(transport_, pool_, executor_, address_, std::move(options));
   unusable_ = client.status();
   if (client.ok()) kafka_ = *client;

@@ -57,7 +57,7 @@ class TopicReconciler {
   const StringMap<ObservedTopic>& topics() const { return topics_; }
 
  private:
-  void UseCluster(const KafkaCluster& cluster);
+  void UseCluster(const TopicInputs& inputs);
   // Runs the stages 2 to 6. Returns false if some candidates were left for the next pass.
   env::Task<bool> Reconcile(const TopicInputs* inputs, bool full_resync,
                             std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot);
