@@ -298,6 +298,15 @@ void TopicController::Collect(runtime::MetricSink& sink) const {
                               &sink);
   }
   if (!context_.is_leader()) return;
+  sink.Gauge("dohle_topic_key_order_phase",
+             "The value of status.keyOrder.phase: 0 Verifying, 1 Mismatch, 2 Ready, 3 Preparing, 4 "
+             "Switching, 5 Draining.");
+  for (const auto& [name, topic] : topics_.all()) {
+    if (!topic->status.key_order) continue;
+    const std::string cluster = topic->spec.cluster.value_or("");
+    sink.Sample({{"namespace", name.ns}, {"dohle_cluster", cluster}, {"topic", topic->KafkaName()}},
+                static_cast<int>(topic->status.key_order->phase));
+  }
   sink.Gauge("dohle_topic_deletion_timestamp_seconds",
              "The Unix time after which the topic of a deleted Topic will be deleted.");
   for (const auto& [name, deletion] : deletions_.records()) {
