@@ -73,6 +73,34 @@ async function transact(source, consumerGroupId, transactionalId, transactionTim
   }
 }
 
+async function keyed() {
+  const producers = {}, members = {};
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [step, name, ...words] = line.split(' ');
+    if (step === 'producer') {
+      const producer = kafka.producer(words[1] === 'idempotent' ? { idempotent: true, maxInFlightRequests: 1 } : {});
+      producers[name] = { producer, topic: words[0], idle: producer.connect() };
+    } else if (step === 'send') {
+      // KafkaJS keeps no order between concurrent calls, and reports no partition for a single record of a call.
+      const state = producers[name];
+      for (const value of words) {
+        state.idle = state.idle
+          .then(() => state.producer.send({ topic: state.topic, messages: [{ key: value.split(':')[0], value }] }))
+          .then(([sent]) => say('acked', value, sent.partition))
+          .catch((error) => say('refused', value, error.name, error.message));
+      }
+    } else if (step === 'member') {
+      const [topic, groupId] = words;
+      const consumer = members[name] = kafka.consumer({ groupId });
+      consumer.on(consumer.events.CRASH, ({ payload }) => say('error', name, payload.error.name, payload.error.message));
+      consumer.subscribe({ topics: [topic], fromBeginning: true })
+        .then(() => consumer.run({ eachMessage: async ({ message }) => { say('read', message.value, groupId); } }));
+    } else {
+      members[name].disconnect().then(() => say('left', name));
+    }
+  }
+}
+
 async function main() {
   const [command, topic, ...rest] = process.argv.slice(2);
   if (command === 'create') {
@@ -83,6 +111,8 @@ async function main() {
     await produce(topic, rest[0], Number(rest[1]), Number(rest[2]));
   } else if (command === 'member') {
     await member(topic, rest[0]);
+  } else if (command === 'keyed') {
+    await keyed();
   } else if (command === 'transact') {
     await transact(topic, rest[0], rest[1], Number(rest[2]));
   } else {

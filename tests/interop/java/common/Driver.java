@@ -41,6 +41,7 @@ public final class Driver {
       case "produce" -> produce(args[1], args[2], Integer.parseInt(args[3]), Integer.parseInt(args[4]));
       case "member" -> member(args[1], args[2]);
       case "transact" -> transact(new TopicPartition(args[1], 0), args[2], args[3], args[4]);
+      case "keyed" -> Keyed.run(properties());
       default -> throw new IllegalArgumentException(args[0]);
     }
   }
