@@ -40,6 +40,13 @@ bool HasIngredients(const DrawnScenario& drawn, std::span<const std::string> ing
                               [&](const std::string& one) { return FindAlternative(text, one).empty(); });
 }
 
+std::string TextOf(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream("tests/product/" + path).rdbuf();
+  EXPECT_FALSE(text.str().empty()) << "Cannot read " << path;
+  return text.str();
+}
+
 void SearchRevertedFault(const Step& fix) {
   ASSERT_GE(fix.words.size(), 2u) << fix.name;
   const uint64_t first =
@@ -51,10 +58,12 @@ void SearchRevertedFault(const Step& fix) {
   // A row keeps its seed when the generator gains a feature that the row does not list.
   const auto lists = [&](const char* feature) { return std::ranges::count(fix.words, feature) > 0; };
   const Extras extras{.key_order = lists("key-order")};
+  const std::string written =
+      fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;
   for (; runs < max_runs && seed < first + kMaxDrawnSeeds; ++seed) {
-    const DrawnScenario drawn = DrawScenario(seed, extras);
-    if (!HasIngredients(drawn, std::span(fix.words).subspan(2))) continue;
+    const DrawnScenario drawn = written.empty() ? DrawScenario(seed, extras) : DrawnScenario{written};
+    if (written.empty() && !HasIngredients(drawn, std::span(fix.words).subspan(2))) continue;
     ++runs;
     const Outcome reverted = RunScenario(drawn.text, seed, without_rule);
     if (reverted.passed) continue;
@@ -80,9 +89,7 @@ TEST(RevertedFixTest, ASeedFindsEachFault) {
   const char* variable = std::getenv(kWithoutRuleVariable);
   const std::string chosen = variable == nullptr ? "" : variable;
   if (chosen.empty() && !FullScale()) GTEST_SKIP() << "The test runs only with DOHLE_TEST_SCALE=full.";
-  std::ostringstream text;
-  text << std::ifstream("tests/product/promises/reverted_fixes.txt").rdbuf();
-  std::vector<Step> fixes = ParseScript(text.str()).value();
+  std::vector<Step> fixes = ParseScript(TextOf("promises/reverted_fixes.txt")).value();
   std::erase_if(fixes, [&](const Step& fix) { return !chosen.empty() && fix.name != chosen; });
   ASSERT_FALSE(fixes.empty()) << "reverted_fixes.txt lacks the rule " << chosen;
   for (const Step& fix : fixes) SearchRevertedFault(fix);
