@@ -398,7 +398,7 @@ struct ClusterStatus {
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
-  // not shrink the cluster. It covers brokers, controllers, storage.volumes, objectStorage,
+  // not shrink the cluster. It covers brokers, controllers, storage.volumes, objectStorage, rack.zones,
   // autoscaling.minBrokers, and the keys of config that control retention or replication. See
   // reconcile/state/omitted_fields.h.
   RawJson effective;

@@ -45,9 +45,13 @@ struct ClusterContext {
   }
   bool has_inter_broker_port() const { return internal_tls.stage != api::InternalTlsStage::kDisabled; }
   bool connects_with_tls() const { return internal_tls.stage >= api::InternalTlsStage::kPreferred; }
-  // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.
+  // Returns true if brokers get a rack. Local mode has no node labels, so it needs a list of zones.
   bool has_racks() const {
-    return spec.rack_topology_key.has_value() && options.addressing == Addressing::kDns;
+    return spec.rack_topology_key && (options.addressing == Addressing::kDns || !spec.zones.empty());
+  }
+  // Returns true if a new Pod of `member` may only run in Member::zone.
+  bool IsPinned(const Member& member) const {
+    return spec.rack_topology_key && !spec.zones.empty() && !member.zone.empty();
   }
   const std::string& name() const { return meta.name.name; }
   const std::string& ns() const { return meta.name.ns; }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <span>
+#include <string>
 
 #include "operator/resources/names.h"
 
@@ -65,6 +66,8 @@ struct Member {
   // The claims of a node whose removal never started do not get the annotation.
   bool marked = false;
   UnverifiedCopies copies = UnverifiedCopies::kNotTiered;
+  // The node's value of the label spec.rack.topologyKey, or "" if it is unknown. The claims record it.
+  std::string zone = {};
 
   Role role() const { return RoleOf(id); }
   friend bool operator==(const Member&, const Member&) = default;

@@ -68,6 +68,10 @@ inline constexpr std::string_view kOpenWindowAnnotation = "dohle.dev/open-window
 // empty if the node has none. The broker starts when the first annotation appears.
 inline constexpr std::string_view kRackNodeAnnotation = "dohle.dev/rack-node";
 inline constexpr std::string_view kRackAnnotation = "dohle.dev/rack";
+// On claims: the zone of their node.
+inline constexpr std::string_view kZoneAnnotation = "dohle.dev/zone";
+// On claims and on the Pods of controllers: the node label to which their zone or rack refers.
+inline constexpr std::string_view kZoneLabelAnnotation = "dohle.dev/zone-label";
 
 inline constexpr std::string_view kBrokerContainer = "broker";  // Dedicated controllers use this name too.
 inline constexpr std::string_view kRackContainer = "rack";      // The init container that waits for the rack.

@@ -67,6 +67,10 @@ Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "none";
   if (member.copies == UnverifiedCopies::kPossible)
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "possible";
+  if (subject.spec.rack_topology_key && !member.zone.empty()) {
+    annotations[std::string(kZoneAnnotation)] = member.zone;
+    annotations[std::string(kZoneLabelAnnotation)] = *subject.spec.rack_topology_key;
+  }
   return annotations;
 }
 

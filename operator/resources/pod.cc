@@ -36,8 +36,10 @@ std::string AnnotationPath(std::string_view annotation) {
   return fmt::format("metadata.annotations['{}']", annotation);
 }
 
-bool HasRack(const ClusterContext& subject, const Member& member) {
-  return member.role() == Role::kBroker && subject.has_racks();
+// Returns true if the Pod must wait until the operator has read its rack from its Node.
+bool AwaitsRack(const ClusterContext& subject, const Member& member) {
+  return member.role() == Role::kBroker && subject.has_racks() && !subject.IsPinned(member) &&
+         subject.options.addressing == Addressing::kDns;
 }
 
 bool HasControllerRole(const ClusterContext& subject, const Member& member) {
@@ -66,7 +68,7 @@ Json Environment(const ClusterContext& subject, const Member& member) {
                                 FromField("POD_NAME", "metadata.name"),
                                 FromField("POD_IP", "status.podIP")});
   if (member.role() == Role::kBroker) variables.push_back(FromField("NODE_IP", "status.hostIP"));
-  if (HasRack(subject, member))
+  if (AwaitsRack(subject, member))
     variables.push_back(FromField("BROKER_RACK", AnnotationPath(kRackAnnotation)));
   if (IsFounder(subject, member))
     variables.push_back(FromField("INITIAL_CONTROLLERS", AnnotationPath(kInitialControllersAnnotation)));
@@ -112,11 +114,12 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   add("listeners", fmt::format("{}", fmt::join(listeners, ",")));
   add("advertised.listeners", advertised);
   add("log.dirs", LogDirs(subject.spec, member.role()));
-  if (HasRack(subject, member)) add("broker.rack", "$(BROKER_RACK)");
+  if (AwaitsRack(subject, member)) add("broker.rack", "$(BROKER_RACK)");
   add("metrics.port", fmt::format("{}", api::kMetricsPort));
   if (own_address) add("metrics.host", "$(POD_IP)");
   ConfigValues properties = SecurityProperties(subject, member.role());
   properties.merge(ObjectStorageProperties(subject, member.role()));
+  if (member.role() == Role::kBroker && subject.IsPinned(member)) properties["broker.rack"] = member.zone;
   AddLiteralOverrides(properties, arguments);
   return arguments;
 }
@@ -166,7 +169,7 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   const auto add_file = [&items](std::string_view file, std::string_view annotation) {
     items.push_back({{"path", file}, {"fieldRef", {{"fieldPath", AnnotationPath(annotation)}}}});
   };
-  if (HasRack(subject, member)) add_file(kRackNodeFile, kRackNodeAnnotation);
+  if (AwaitsRack(subject, member)) add_file(kRackNodeFile, kRackNodeAnnotation);
   add_file(kQuorumRecoveryFile, kQuorumRecoveryAnnotation);
   volumes.push_back({{"name", "pod"}, {"downwardAPI", {{"items", std::move(items)}}}});
   return volumes;
@@ -227,7 +230,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   spec["subdomain"] = SubdomainOf(subject.name(), id);
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, member);
-  if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
+  if (AwaitsRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
   AddScheduling(subject, member, spec);
   ApplyPodTemplate(subject, member.role(), spec);
 

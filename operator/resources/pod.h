@@ -11,7 +11,8 @@
 // allows up to an hour for log recovery.
 //
 // With rack awareness, an init container waits until the operator has copied the node's rack label to an
-// annotation of the Pod. The Pod therefore needs no permission to read Nodes.
+// annotation of the Pod. The Pod therefore needs no permission to read Nodes. A broker that is pinned to a zone
+// does not wait, because that zone is its rack.
 //
 // There is no preStop hook. On SIGTERM, a broker hands over its leaderships and shuts down cleanly, and
 // clients find the new leaders themselves. A delay before the signal would only prolong the restart.

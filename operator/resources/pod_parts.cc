@@ -65,6 +65,8 @@ void AddScheduling(const ClusterContext& subject, const Member& member, Json& po
   if (!spec.tolerations.empty()) pod["tolerations"] = ParsedOr(spec.tolerations, Json::array());
   if (!spec.priority_class_name.empty()) pod["priorityClassName"] = spec.priority_class_name;
   if (!spec.node_selector.empty()) AddPairs(spec.node_selector, pod["nodeSelector"]);
+  // Unlike a term of the affinity, a selector applies in addition to all of the user's terms.
+  if (subject.IsPinned(member)) pod["nodeSelector"][zone] = member.zone;
 }
 
 std::string PropertiesMapName(const ClusterContext& subject) {

@@ -19,7 +19,7 @@ void AddProbes(const api::PodTemplate& pod_template, k8s::Json& container);
 k8s::Json ContainerSecurity();
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
 // prefers nodes that run no other Pod of the same role, and those Pods are spread over the racks or
-// zones. The function also adds imagePullSecrets and the grace period.
+// zones. A pinned node must run in its zone. The function also adds imagePullSecrets and the grace period.
 void AddScheduling(const ClusterContext& subject, const Member& member, k8s::Json& pod);
 // Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
 // own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad

@@ -30,6 +30,7 @@ using k8s::Json;
 
 constexpr const char* kConfig = "config";
 constexpr const char* kInternalTls = "internalTls";
+constexpr const char* kPinnedZone = "zone";
 constexpr std::string_view kNodePort = "{nodePort}";
 
 Json ConfigPart(const api::ClusterSpec& spec) {
@@ -184,6 +185,11 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
   if (subject.restore() != nullptr)
     record["restore"] =
         Digest(fmt::format("{} {}", spec.brokers, k8s::WriteJson(api::EncodeSpec(spec)["restore"])));
+  if (subject.IsPinned(member)) {
+    record[kPinnedZone] = {{"label", *spec.rack_topology_key}, {"name", member.zone}};
+    // A broker in local mode gets its first rack from the list of zones, for which it must restart.
+    if (subject.options.addressing != Addressing::kDns) record["rack"] = member.zone;
+  }
   Json& listeners = record["listeners"];
   for (size_t i = 0; i < spec.listeners.size(); ++i)
     listeners[i] = ListenerPart(subject, spec.listeners[i], listeners[i], member.id, services);
@@ -202,6 +208,8 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   std::vector<std::string> changes;
   for (const auto& [key, value] : wanted.items()) {
     const Json& was = Part(before, key);
+    // A running Pod that was not pinned is in the wanted zone already, because that zone was observed.
+    if (key == kPinnedZone && was.is_null()) continue;
     if (key == kConfig) {
       CompareConfig(before, wanted, &changes);
     } else if (key == "image" && was != value && was.is_string()) {
@@ -241,6 +249,14 @@ RecordedSecurity ReadRecordedSecurity(std::string_view recorded) {
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
   const int64_t replicas = k8s::FindInt(k8s::ReadJson(recorded), "defaultReplicas", 0);
   return replicas > 0 ? std::optional(static_cast<int32_t>(replicas)) : std::nullopt;
+}
+
+RecordedZone ReadRecordedZone(std::string_view recorded) {
+  const Json record = k8s::ReadJson(recorded);
+  if (!record.is_object()) return {};
+  const Json& key = Part(record, "rack.topologyKey");
+  return {k8s::FindString(record, "zone.label", key.is_string() ? key.get<std::string>() : ""),
+          k8s::FindString(record, "zone.name")};
 }
 
 Json RecordedObjectStorage(std::string_view recorded) {

@@ -64,6 +64,12 @@ struct RecordedSecurity {
 };
 RecordedSecurity ReadRecordedSecurity(std::string_view recorded);
 
+struct RecordedZone {
+  std::string label;  // The value of spec.rack.topologyKey. It is "" for a controller that is not pinned.
+  std::string name;   // The zone to which the Pod is pinned, or "".
+};
+RecordedZone ReadRecordedZone(std::string_view recorded);
+
 // Returns the value of spec.objectStorage in `recorded`, or null if the Pod has no object storage.
 k8s::Json RecordedObjectStorage(std::string_view recorded);
 

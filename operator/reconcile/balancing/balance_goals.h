@@ -47,7 +47,7 @@ struct BalanceGoals {
   bool only_factors = false;
   // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as
   // possible. A replica stays if all other available brokers already have one, and it may move to a rack that
-  // has one.
+  // has one, unless Topology::keeps_racks is set.
   bool temporary_drain = false;
   bool load = true;  // If false, only the hard goals apply: replication factors, drains, racks and disks.
   // Explains why moves for load must wait for a maintenance window, or is empty if they may start. Only

@@ -342,6 +342,8 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
   goals.load = membership.leaving.empty() && !goals.temporary_drain;
   for (const resources::Member& member : membership.brokers()) {
     const NodeId id(member.id);
+    if (std::ranges::count(membership.unschedulable, member.id) > 0 && !membership.NeedsDrain(member.id))
+      continue;
     if (!membership.NeedsDrain(member.id)) {
       goals.brokers.push_back(id);
     } else if (RejectsNewReplicas(topology, id)) {

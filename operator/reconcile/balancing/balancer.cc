@@ -27,9 +27,13 @@ bool IsStable(const BalancerInput& input) {
   // Uploaded bytes would otherwise look like an uneven load or a full disk.
   if (input.topology != nullptr && input.topology->droppable_unknown) return false;
   const Membership& membership = input.membership;
+  if (!membership.down_zones.empty() || !membership.drain_blocker.empty()) return false;
+  const auto is_settled = [&](const PodState& pod) {
+    return pod.ready || std::ranges::count(membership.unschedulable, pod.id.value()) > 0;
+  };
   return membership.leaving.empty() && !membership.broker_replacement.node && !input.rolling &&
          std::ranges::all_of(membership.brokers(), &resources::Member::runs) &&
-         std::ranges::all_of(input.brokers, &PodState::ready);
+         std::ranges::all_of(input.brokers, is_settled);
 }
 
 bool MovesReplicasOrLeaders(const PlannedStep& step) {
@@ -47,7 +51,7 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     const ThrottleState throttle = ThrottleStateOf(input);
     BalanceGoals goals = GoalsOf(membership, *input.topology);
     goals.window_blocker = input.window_blocker;
-    const bool drains = !goals.drained.empty();
+    const bool drains = !goals.drained.empty() && (goals.temporary_drain || membership.drain_blocker.empty());
     if (goals.temporary_drain && drains && membership.Find(goals.drained.front().value())->runs) {
       // The history is left out, because the replicas have to move again when the broker is back.
       planned = PlanBalance(cluster, *input.topology, std::move(goals), throttle,
@@ -61,7 +65,8 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     DOHLE_CHECK(stable || drains || std::ranges::none_of(planned.steps, MovesReplicasOrLeaders));
   }
   if (!stable) planned.status = cluster.status.balance;
-  if (!stable || std::ssize(membership.brokers()) != cluster.spec.brokers) {
+  if (!stable || !membership.unschedulable.empty() ||
+      std::ssize(membership.brokers()) != cluster.spec.brokers) {
     planned.verdict = {};
   } else if (cluster.spec.brokers == 1 && input.topology != nullptr) {
     planned.verdict = {kReasonNoMovesLeft, "The only broker has all replicas."};
@@ -75,8 +80,9 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
 BalanceSteps Balancer::PlanWithHistory(const BalancerInput& input, BalanceGoals goals,
                                        const ThrottleState& throttle) {
   const Topology& topology = *input.topology;
-  const auto staying =
-      static_cast<int32_t>(input.membership.brokers().size() - input.membership.leaving.size());
+  const Membership& membership = input.membership;
+  const auto staying = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size() -
+                                            membership.unschedulable.size());
   goals.replication_factors = InternalReplicationFactors(input.cluster.spec, topology, staying);
   history_.Observe(topology, goals, input.now_ms);
   goals.moved = history_.moved();

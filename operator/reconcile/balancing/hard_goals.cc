@@ -193,16 +193,22 @@ class HardGoals {
     if (untouched && refused) placement_ = *std::move(untouched);
   }
 
-  bool HasFreeBroker(uint32_t p) const {
+  bool HasFreeBroker(uint32_t p, size_t position, int min_racks) const {
+    BrokerList moved = At(p).assignment;
     return std::ranges::any_of(placement_.usable(), [&](BrokerIndex b) {
-      return !Broker(b).down && !Broker(b).cordoned && !Contains(At(p).assignment, b);
+      moved[position] = b;
+      return !Broker(b).down && !Broker(b).cordoned && !Contains(At(p).assignment, b) &&
+             placement_.DistinctRacks(moved) >= min_racks;
     });
   }
 
   // Moves one replica off a drained broker. Returns false if that replica prevents the drain.
   bool Evacuate(uint32_t p, size_t position) {
-    if (goals_.temporary_drain && !HasFreeBroker(p)) return true;
     const size_t replicas = At(p).assignment.size();
+    int min_racks = goals_.temporary_drain ? 0 : RacksToKeep(p, replicas);
+    if (goals_.temporary_drain && topology_.keeps_racks)
+      min_racks = placement_.DistinctRacks(At(p).assignment);
+    if (goals_.temporary_drain && !HasFreeBroker(p, position, min_racks)) return true;
     if (!goals_.temporary_drain && replicas > Usable()) {
       too_few_for_drain_[replicas].push_back(At(p).topic);
       return false;
@@ -211,7 +217,6 @@ class HardGoals {
       leaderless_.push_back(p);
       return true;
     }
-    const int min_racks = goals_.temporary_drain ? 0 : RacksToKeep(p, replicas);
     const auto to = FindBroker(p, position, min_racks, DiskPolicy::kAllowNearlyFull);
     if (!to) {
       unplaced_[MoveReason::kDrain].push_back(p);

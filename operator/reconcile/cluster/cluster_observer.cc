@@ -101,7 +101,9 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
   const NodeStates node_states =
       co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
+  observation.topology.keeps_racks = !cluster->spec.zones.empty();
   observed.storage = co_await ObserveStorageIfNeeded(&observation);
+  observed.storage.fits_every_zone = dependencies_.options.addressing != resources::Addressing::kDns;
 
   // Read the objects after all requests, so that the plan is based on the latest state.
   observed.live = live_(name);

@@ -170,6 +170,8 @@ struct Topology {
   // fetched during reassignments and while a cluster-wide throttle is set.
   std::map<NodeId, int64_t> broker_throttles;
   bool droppable_unknown = false;  // True if that is so for some log directory. Sizes may then be too large.
+  // True if the Cluster lists its zones. Not even a temporary move may then lower the number of a partition's racks.
+  bool keeps_racks = false;
 };
 
 // Returns the name of a partition, such as "orders-7".

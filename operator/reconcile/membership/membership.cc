@@ -5,12 +5,16 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/stopped_nodes.h"
 #include "operator/reconcile/membership/volume_replacement_steps.h"
+#include "operator/reconcile/membership/zones.h"
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/volumes/deleted_claims.h"
 #include "operator/resources/names.h"
@@ -37,7 +41,73 @@ void AddMember(Member member, Membership* membership) {
   Node& node = membership->nodes.by_id[member.id];
   node.id = node.pod.id = NodeId(member.id);
   member.copies = node.copies;
+  member.zone = node.zone;
   membership->members.push_back(member);
+}
+
+// The zones over which the nodes are spread, and the facts that restrict the choice.
+struct ZoneScope {
+  std::vector<std::string> zones;
+  const StorageState* storage = nullptr;
+
+  // Returns true if the node may have a volume or a Pod that ties it to a zone.
+  bool IsTied(int32_t id, const Node& node) const {
+    if (storage != nullptr && storage->fits_every_zone) return !node.zone.empty();
+    if (!node.pod.node.empty() || !std::ranges::all_of(node.claims, &Claim::unbound)) return true;
+    return storage != nullptr && std::ranges::any_of(storage->retained, [id](const OwnedObject& volume) {
+             return IdInName(k8s::FindString(*volume.body, "spec.claimRef.name")) == id;
+           });
+  }
+
+  // Returns the zones of `members`. It first chooses one for each member that is not tied and has no listed zone.
+  NodeZones Place(const Members& members, Nodes* nodes) const {
+    NodeZones placed;
+    std::vector<int32_t> unplaced;
+    for (const auto& [id, member] : members) {
+      const Node& node = (*nodes)[id];
+      const bool registered = !node.zone.empty() && (node.serving || node.fenced);
+      if (zones.empty() || std::ranges::count(zones, node.zone) > 0 || registered || IsTied(id, node)) {
+        placed[id] = node.zone;
+      } else {
+        unplaced.push_back(id);
+      }
+    }
+    for (const int32_t id : unplaced) {
+      const std::string zone = SmallestZone(zones, placed);
+      nodes->by_id[id].zone = placed[id] = zone;
+    }
+    return placed;
+  }
+};
+
+// Returns the zones of the spec. If a partition would lose a zone without the unlisted ones, it also returns those, and
+// explains that in `membership`.
+std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topology* topology,
+                                      Membership* membership) {
+  std::vector<std::string> zones = spec.zones;
+  if (zones.empty() || topology == nullptr || spec.brokers <= std::ssize(zones)) return zones;
+  std::vector<std::string> unlisted;
+  for (const BrokerInfo& broker : topology->brokers) {
+    const std::string& zone = membership->nodes[broker.id.value()].zone;
+    if (zone.empty() || std::ranges::count(zones, zone) + std::ranges::count(unlisted, zone) > 0) continue;
+    if (ReplicasOn(*topology, broker.id) > 0) unlisted.push_back(zone);
+  }
+  if (unlisted.empty()) return zones;
+  for (const PartitionInfo& partition : topology->partitions) {
+    std::set<std::string_view> used;
+    for (const NodeId id : ReplicasExcept(partition.replicas, partition.removing))
+      used.insert(membership->nodes[id.value()].zone);
+    used.erase("");
+    const std::string& topic = topology->topics[partition.topic].name;
+    if (used.size() <= zones.size() || topic == kCanaryTopic) continue;
+    membership->zone_refusal = fmt::format(
+        "topic {} has replicas in {} zones, but only {} would be left; add {} to spec.rack.zones again, or "
+        "list another zone instead",
+        topic, used.size(), zones.size(), JoinWithAnd(unlisted));
+    zones.insert(zones.end(), unlisted.begin(), unlisted.end());
+    break;
+  }
+  return zones;
 }
 
 // After the deletion of their claims, only the retained volumes record the IDs of the brokers.
@@ -68,7 +138,6 @@ void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, 
       if (!resources::IsDedicated(id)) add(id, true);
     }
   }
-  const auto desired_brokers = static_cast<size_t>(cluster.spec.brokers);
   if (topology != nullptr) {
     // A registered broker without claims is having its volumes replaced. A newer broker must not take its
     // place.
@@ -84,22 +153,57 @@ void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, 
         add(broker.id.value(), false);
     }
   }
-  for (int32_t id = 0; members->size() < desired_brokers; ++id) add(id, false);
 }
 
-// Returns the IDs of the brokers to remove if there are more than the spec asks for.
-std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster, const Members& members) {
-  const auto desired_brokers = static_cast<size_t>(cluster.spec.brokers);
-  std::vector<int32_t> order =
-      resources::ParseIds(cluster.meta.Annotation(resources::kRemoveBrokersAnnotation));
-  for (auto it = members.rbegin(); it != members.rend(); ++it) order.push_back(it->first);
-  std::vector<int32_t> to_remove;
-  for (const int32_t id : order) {
-    if (members.size() - to_remove.size() <= desired_brokers) break;
-    if (members.contains(id) && std::ranges::count(to_remove, id) == 0) to_remove.push_back(id);
+// Adds the new brokers to `members`, and returns the IDs of the brokers to remove.
+std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster, const Members& recorded,
+                                    const ZoneScope& scope, bool may_replace, Members* members,
+                                    Nodes* nodes) {
+  BrokerChoiceInput input{
+      .zones = scope.zones,
+      .wanted = cluster.spec.brokers,
+      .brokers = scope.Place(*members, nodes),
+      .remove_first = resources::ParseIds(cluster.meta.Annotation(resources::kRemoveBrokersAnnotation)),
+      .may_replace = may_replace};
+  for (int32_t id = 0; id < api::kMaxBrokers; ++id) {
+    const Node& node = (*nodes)[id];
+    if (!members->contains(id) && (!node.zone.empty() || scope.IsTied(id, node)))
+      input.reserved[id] = node.zone;
   }
-  std::sort(to_remove.begin(), to_remove.end());
-  return to_remove;
+  const BrokerChoice choice = ChooseBrokers(input);
+  for (const auto& [id, zone] : choice.added) {
+    (*members)[id] = recorded.contains(id) ? recorded.at(id) : Member{.id = id};
+    nodes->by_id[id].zone = zone;
+  }
+  return choice.leaving;
+}
+
+// Finds the zones that are down and the brokers that have yet to join, and lets the drains wait for both.
+void AwaitZones(const api::ClusterSpec& spec, const Topology& topology, Membership* membership) {
+  std::set<std::string> serving, fenced;
+  std::string blocker;
+  for (const Member& member : membership->brokers()) {
+    const Node& node = membership->nodes[member.id];
+    if (member.zone.empty() || membership->IsLeaving(member.id)) continue;
+    if (node.serving) serving.insert(member.zone);
+    if (node.fenced) fenced.insert(member.zone);
+    if (spec.zones.empty() || node.serving || ReplicasOn(topology, node.id) > 0) continue;
+    blocker = fmt::format("broker {} must start in zone {} first", member.id, member.zone);
+    if (!node.fenced && node.pod.problem_reason == kReasonUnschedulable)
+      membership->unschedulable.push_back(member.id);
+  }
+  for (const std::string& zone : fenced) {
+    if (serving.contains(zone)) continue;
+    membership->down_zones.push_back(zone);
+    blocker = fmt::format("no broker is serving in zone {}", zone);
+  }
+  const auto has_replicas = [&](int32_t id) { return ReplicasOn(topology, NodeId(id)) > 0; };
+  if (blocker.empty() || std::ranges::none_of(membership->leaving, has_replicas)) return;
+  membership->drain_blocker = std::move(blocker);
+  // A cordon would keep new topics from using a broker that may have to stay for a long time.
+  std::erase_if(membership->leaving, [&](int32_t id) {
+    return membership->Find(id)->removal == Removal::kNone && has_replicas(id);
+  });
 }
 
 // Returns why the brokers in `to_remove` cannot be removed, or "" if they can.
@@ -181,15 +285,16 @@ Quorum NewClusterQuorum(const ClusterResource& cluster) {
 
 // Adds the brokers of a Cluster that has claims.
 void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded, const Topology* topology,
-                        const StorageState* storage, Membership* membership) {
+                        const ZoneScope& scope, Membership* membership) {
   Quorum& quorum = membership->quorum;
   quorum.formed = quorum.formed || !cluster.status.cluster_id.empty();
   Members members = recorded;
   std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
   AddMissingMembers(cluster, recorded, quorum, topology, &members);
+  const bool may_replace = topology != nullptr && !cluster.spec.hibernated;
+  std::vector<int32_t>& leaving = membership->leaving =
+      SurplusBrokers(cluster, recorded, scope, may_replace, &members, &membership->nodes);
   for (const auto& [id, member] : members) AddMember(member, membership);
-
-  std::vector<int32_t>& leaving = membership->leaving = SurplusBrokers(cluster, members);
   DOHLE_CHECK(std::ssize(members) - std::ssize(leaving) == cluster.spec.brokers);
   if (!leaving.empty()) membership->refusal = ScaleInRefusal(cluster.spec, leaving, members.size(), topology);
   // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
@@ -200,8 +305,9 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
       return members.at(id).removal != Removal::kStopping || holds;
     });
   }
+  if (topology != nullptr) AwaitZones(cluster.spec, *topology, membership);
   membership->broker_replacement =
-      ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, storage);
+      ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, scope.storage);
   DOHLE_CHECK(leaving.empty() || !membership->broker_replacement.node);
 
   for (Member& member : membership->members) {
@@ -232,7 +338,7 @@ bool CanDropControllerRole(const Quorum& before, bool wanted, const Topology* to
 
 // Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller
 // role.
-void AddControllers(const ClusterResource& cluster, const Topology* topology, const StorageState* storage,
+void AddControllers(const ClusterResource& cluster, const Topology* topology, const ZoneScope& scope,
                     Membership* membership) {
   Quorum& quorum = membership->quorum;
   const bool specified = cluster.spec.controllers.dedicated();
@@ -255,6 +361,11 @@ void AddControllers(const ClusterResource& cluster, const Topology* topology, co
   for (const int32_t id : quorum.initial_voters) {
     if (!quorum.formed && resources::IsDedicated(id)) want(id);
   }
+  // A controller keeps its ID, so it changes its zone by a replacement of its volume. The only one cannot do that.
+  const NodeZones placed = scope.Place(controllers, &membership->nodes);
+  const std::optional<int32_t> misplaced = MisplacedNode(scope.zones, placed);
+  if (misplaced && topology != nullptr && membership->wanted_controllers > 1)
+    membership->nodes.by_id[*misplaced].next_zone = SmallestZone(scope.zones, placed);
   for (auto [id, member] : recorded) {
     if (controllers.contains(id) || member.removal == Removal::kDone) continue;
     // A controller that is no longer desired is assumed to be a voter while the quorum is unknown.
@@ -265,7 +376,7 @@ void AddControllers(const ClusterResource& cluster, const Topology* topology, co
   for (const auto& [id, member] : controllers) AddMember(member, membership);
 
   membership->controller_replacement =
-      ChooseVolumeReplacement(cluster, *membership, Role::kController, topology, storage);
+      ChooseVolumeReplacement(cluster, *membership, Role::kController, topology, scope.storage);
   // The volume of a single controller holds the only copy of the metadata.
   DOHLE_CHECK(!membership->controller_replacement.node || membership->wanted_controllers > 1);
   for (Member& member : WithRole(membership->members, Role::kController)) {
@@ -292,13 +403,17 @@ Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& 
   if (topology == nullptr && storage != nullptr) AddRetainedBrokers(cluster, *storage, &recorded);
   // Claims without annotations start with a provisional cluster id (see adoption/volume_identity.h).
   const Quorum& quorum = membership.quorum = nodes.quorum ? *nodes.quorum : NewClusterQuorum(cluster);
+  const ZoneScope scope{ZonesInForce(cluster.spec, topology, &membership), storage};
   if (nodes.quorum || !recorded.empty()) {
-    AddExistingBrokers(cluster, recorded, topology, storage, &membership);
+    AddExistingBrokers(cluster, recorded, topology, scope, &membership);
   } else {
+    Members first;
     for (int32_t id = 0; id < cluster.spec.brokers; ++id)
-      AddMember({.id = id, .initial_voter = !quorum.formed && quorum.IsInitialVoter(id)}, &membership);
+      first[id] = {.id = id, .initial_voter = !quorum.formed && quorum.IsInitialVoter(id)};
+    scope.Place(first, &membership.nodes);
+    for (const auto& [id, member] : first) AddMember(member, &membership);
   }
-  AddControllers(cluster, topology, storage, &membership);
+  AddControllers(cluster, topology, scope, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());
 
@@ -321,7 +436,9 @@ bool Membership::IsLeaving(int32_t id) const {
 int32_t WantedVoters(const ClusterResource& cluster, const Membership& membership) {
   if (membership.wanted_controllers > 0)
     return membership.wanted_controllers - (membership.controller_replacement.node ? 1 : 0);
-  const auto brokers = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size());
+  auto brokers = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size());
+  // A replacement that waits for a drain does not make the cluster larger.
+  if (!membership.drain_blocker.empty() && !cluster.spec.zones.empty()) brokers = cluster.spec.brokers;
   return std::min(
       brokers, cluster.spec.controllers.combined_replicas().value_or(resources::DefaultVoterCount(brokers)));
 }

@@ -4,7 +4,7 @@
 // A broker exists if a claim carries its ID, unless the claim is marked as removed. A registered broker that
 // holds replicas exists even without claims, if its ID is below api::kMaxBrokers. New brokers get the lowest
 // free IDs. When scaling in, the brokers in the Cluster's annotation dohle.dev/remove-brokers are removed
-// first, and then those with the highest IDs.
+// first, and then those with the highest IDs. zones.h refines both choices for a Cluster with racks.
 //
 // The progress of a removal is stored in the claims' removal annotation (resources/member.h). It therefore
 // continues after a restart of the operator, and it is undone if the broker is wanted again. The transitions
@@ -52,6 +52,12 @@ struct Membership {
   std::vector<resources::Member> members;
   // The brokers that are being removed. It lists no controllers, but IsLeaving() covers both roles.
   std::vector<int32_t> leaving;
+  // The new brokers that have a zone in which no Node accepts them. The other brokers do not wait for them.
+  std::vector<int32_t> unschedulable;
+  // The zones in which no broker that stays is serving, although at least one is registered.
+  std::vector<std::string> down_zones;
+  // Explains why no broker may be drained yet, or is "". `leaving` then omits the brokers whose drain has not begun.
+  std::string drain_blocker;
   std::vector<int32_t> fenced;  // The members that the fence annotation stops.
   resources::Quorum quorum;
   int32_t wanted_controllers = 0;  // The desired number of dedicated controllers, or 0 if the brokers vote.
@@ -62,6 +68,7 @@ struct Membership {
 
   // These explain which requests the operator refuses. Each is "" if the request is followed.
   std::string refusal;        // The number of brokers cannot follow the spec.
+  std::string zone_refusal;   // The brokers cannot leave a zone that the spec no longer lists.
   std::string fence_refusal;  // Not all controllers in the fence annotation can be stopped.
 
   std::span<const resources::Member> brokers() const { return WithRole(members, Role::kBroker); }

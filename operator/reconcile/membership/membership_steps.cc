@@ -73,7 +73,7 @@ class ScalePlanner {
     for (const Member& member : WithRole(membership_.members, role)) {
       if (membership_.NeedsDrain(member.id) || !membership_.nodes[member.id].pod.controller) continue;
       const BrokerInfo* broker = FindBroker(topology_, NodeId(member.id));
-      candidates[NodeId(member.id)] = broker == nullptr ? "" : broker->rack;
+      candidates[NodeId(member.id)] = broker == nullptr ? member.zone : broker->rack;
     }
     return candidates;
   }
@@ -249,10 +249,19 @@ std::map<int32_t, std::string> RemovalReasons(const Membership& membership) {
 }
 
 PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership) {
-  if (membership.refusal.empty()) return {};
+  PlannedSteps steps;
+  if (!membership.zone_refusal.empty()) {
+    steps.push_back(
+        BlockedStep({"Scale", ObjectText(cluster), "spec.rack.zones omits a zone that has brokers"},
+                    Obstacle::NeedsUser(membership.zone_refusal)));
+  }
+  if (membership.refusal.empty() && membership.drain_blocker.empty()) return steps;
   const std::string reason = fmt::format("spec.brokers is {}, and the cluster has {}", cluster.spec.brokers,
                                          CountText(membership.brokers().size(), "broker"));
-  return {BlockedStep({"Scale", ObjectText(cluster), reason}, Obstacle::NeedsUser(membership.refusal))};
+  steps.push_back(BlockedStep({"Scale", ObjectText(cluster), reason},
+                              membership.refusal.empty() ? Obstacle::Brief(membership.drain_blocker)
+                                                         : Obstacle::NeedsUser(membership.refusal)));
+  return steps;
 }
 
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership) {
@@ -265,7 +274,8 @@ std::string ScalingRestartBlocker(const Membership& membership, const Topology* 
                                   const PlannedSteps& scale_steps) {
   // The verification may need the restart, for example for new credentials.
   const auto drains = [&](int32_t id) { return !AwaitsVerification(membership, id, topology); };
-  if (std::ranges::any_of(membership.leaving, drains))
+  // A drain that waits for another broker may also wait for that broker's restart.
+  if (membership.drain_blocker.empty() && std::ranges::any_of(membership.leaving, drains))
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
   if (membership.broker_replacement.node && drains(*membership.broker_replacement.node))
     return fmt::format("the volumes of broker {} are being replaced", *membership.broker_replacement.node);

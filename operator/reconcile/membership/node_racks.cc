@@ -63,19 +63,23 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
   if (!cluster->spec.rack_topology_key) co_return findings;
   const std::vector<PodState> pods = LivePods(*cluster, live);
   for (const PodState& pod : pods) {
-    if (pod.role() != resources::Role::kBroker || pod.node.empty() || pod.deleting || !pod.owned) continue;
+    if (pod.node.empty() || pod.deleting || !pod.owned) continue;
+    const bool broker = pod.role() == resources::Role::kBroker;
     RackFinding finding;
     finding.pod_uid = pod.uid;
     finding.node = pod.node;
-    finding.rack = pod.rack.value_or("");
-    finding.started_without_rack = pod.rack && pod.rack->empty();
+    // A new label restarts the brokers, but not the controllers.
+    if (broker || pod.zone_label == cluster->spec.rack_topology_key) finding.rack = pod.zone;
+    if (!broker) finding.label = *cluster->spec.rack_topology_key;
+    finding.started_without_rack = broker && pod.rack && pod.rack->empty();
     bool known = !finding.rack.empty();
     if (!known) {
       const k8s::ObjectName node_name{"", finding.node};
       const StatusOr<Json> node = co_await client->Get(k8s::kNodes, node_name);
       known = ReadNode(node, *cluster->spec.rack_topology_key, finding);
     }
-    if (known) findings.emplace(pod.name, std::move(finding));
+    // A controller works without a rack, so the status only reports its zone as unknown.
+    if (known && (broker || !finding.rack.empty())) findings.emplace(pod.name, std::move(finding));
   }
   co_return findings;
 }
@@ -91,6 +95,8 @@ void AddRacks(const RackFindings& findings, const LiveObjects& live, std::vector
     Json& annotations = metadata["annotations"];
     annotations[std::string(resources::kRackNodeAnnotation)] = finding->second.node;
     annotations[std::string(resources::kRackAnnotation)] = finding->second.rack;
+    if (!finding->second.label.empty())
+      annotations[std::string(resources::kZoneLabelAnnotation)] = finding->second.label;
     // The UID allows only an update. A new Pod may be scheduled on another Node and must not get this rack.
     metadata["uid"] = finding->second.pod_uid;
     if (finding->second.started_without_rack && !finding->second.rack.empty()) {

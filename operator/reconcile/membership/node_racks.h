@@ -1,4 +1,4 @@
-// Determines the rack of each broker from the label spec.rack.topologyKey of its Node. The operator reads the
+// Determines the rack of each node from the label spec.rack.topologyKey of its Node. The operator reads the
 // label once the Pod is scheduled and passes it to the Pod in annotations (see resources/pod.h). Brokers
 // therefore need no RBAC permissions, and the operator only needs `get` on Nodes.
 //
@@ -23,13 +23,14 @@ struct RackFinding {
   std::string node;
   std::string rack;                   // It is "" if there is no rack, and `problem` then explains why.
   bool started_without_rack = false;  // True if the Pod's annotations already state that it has no rack.
-  std::string problem;  // A description of the problem with its remedy, or "" if there is a rack.
+  std::string problem;     // A description of the problem with its remedy, or "" if there is a rack.
+  std::string label = {};  // The node label that was read. It is only set for a dedicated controller.
 };
 using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 
-// Returns the racks of the scheduled broker Pods, or an empty map if the spec has no rack. It reads a Node
-// only for a Pod that has no rack yet. A new Pod is omitted if its Node cannot be read at the moment.
-// `client` must outlive the returned task.
+// Returns the racks of the scheduled Pods, or an empty map if the spec has no rack. It reads a Node
+// only for a Pod that has no rack yet and is not pinned to a zone. A new Pod is omitted if its Node cannot be read at
+// the moment. `client` must outlive the returned task.
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
                                   LiveObjects live);
 

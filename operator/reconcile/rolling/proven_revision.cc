@@ -75,6 +75,9 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   ClusterResource earlier = cluster_;
   api::ClusterSpec& spec = earlier.spec = *proven_;
   spec.restore = cluster_.spec.restore;
+  // The zones of the members refer to the current label.
+  spec.zones.clear();
+  if (spec.rack_topology_key == cluster_.spec.rack_topology_key) spec.zones = cluster_.spec.zones;
   // The stages of internal TLS only work with the listeners and the authorisation that they were planned for.
   if (current_listeners || spec.internal_tls != cluster_.spec.internal_tls) {
     spec.listeners = cluster_.spec.listeners;

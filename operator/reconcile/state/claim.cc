@@ -48,6 +48,8 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   claim.host = meta.Annotation("volume.kubernetes.io/selected-node");
   claim.provisioned_for_host = !claim.host.empty();
   if (claim.host.empty()) claim.host = meta.Annotation(kHostAnnotation);
+  claim.zone = meta.Annotation(resources::kZoneAnnotation);
+  claim.zone_label = meta.Annotation(resources::kZoneLabelAnnotation);
   claim.deleting = meta.deleting();
   claim.has_finalizer = meta.HasFinalizer(kClaimFinalizer);
   const std::string phase = FindString(body, "status.phase");

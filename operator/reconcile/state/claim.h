@@ -47,10 +47,11 @@ struct Claim {
   // The Kubernetes Node for which the volume was provisioned, or else kHostAnnotation. It is "" if there is neither.
   std::string host;
   bool provisioned_for_host = false;
-  std::string storage_class;  // "" if the claim names no class.
-  bool has_class = false;     // True if spec.storageClassName is set, even to "".
-  int64_t requested = -1;     // The size that the claim requests.
-  int64_t capacity = -1;      // The capacity of the bound volume, or -1 while the claim is unbound.
+  std::string zone, zone_label;  // See resources::kZoneAnnotation and resources::kZoneLabelAnnotation.
+  std::string storage_class;     // "" if the claim names no class.
+  bool has_class = false;        // True if spec.storageClassName is set, even to "".
+  int64_t requested = -1;        // The size that the claim requests.
+  int64_t capacity = -1;         // The capacity of the bound volume, or -1 while the claim is unbound.
   // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).
   int64_t specified = -1;
   int64_t grown = -1;  // The size to which the volume was grown because it was full (kGrownAnnotation).

@@ -116,6 +116,32 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   return drained ? kPossible : kUnknown;
 }
 
+// A scheduled Pod proves where the node is. The claims remember that while the node has no such Pod.
+std::string ObservedZone(const api::ClusterSpec& spec, const Node& node, const BrokerInfo* broker) {
+  if (!spec.rack_topology_key) return "";
+  const std::string of_pod = node.pod.zone_label == spec.rack_topology_key ? node.pod.zone : "";
+  if (!of_pod.empty() && !node.pod.node.empty()) return of_pod;
+  for (const Claim& claim : node.claims) {
+    if (!claim.zone.empty() && claim.zone_label == spec.rack_topology_key) return claim.zone;
+  }
+  // The replicas of a broker that has lost its claims were placed by its rack, so it returns to that zone.
+  const bool returns = of_pod.empty() && node.claims.empty() && !spec.zones.empty() && broker != nullptr;
+  return returns ? broker->rack : of_pod;
+}
+
+// The status does the same as the registration above, but also while the cluster cannot be observed.
+void RecallZones(const ClusterResource& cluster, Nodes* nodes) {
+  if (cluster.spec.zones.empty()) return;
+  for (const api::ZoneStatus& zone : cluster.status.fault_tolerance.zones) {
+    for (const int32_t id : zone.nodes) {
+      if (id < 0 || id >= api::kMaxBrokers) continue;
+      Node& node = nodes->by_id[id];
+      node.id = node.pod.id = NodeId(id);
+      if (node.zone.empty() && node.claims.empty()) node.zone = zone.name;
+    }
+  }
+}
+
 }  // namespace
 
 const Node& Nodes::operator[](int32_t id) const {
@@ -177,7 +203,9 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
     if (cluster.spec.object_storage && !resources::IsDedicated(id))
       node.copies = CopiesOf(node.recorded.value_or(Member{}), broker);
+    node.zone = ObservedZone(cluster.spec, node, broker);
   }
+  RecallZones(cluster, &nodes);
   return nodes;
 }
 

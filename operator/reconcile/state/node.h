@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -33,6 +34,9 @@ struct Node {
   bool serving = false, fenced = false, votes = false;
   // The broker's current report, or else the last one that its claims record.
   resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
+  // The node's value of the label spec.rack.topologyKey, or "" if it is unknown. ComputeMembership() chooses it for a
+  // new node, and it sets `next_zone` for a dedicated controller that must move.
+  std::string zone = {}, next_zone = {};
 
   // Returns true if `claim`, which must be one of `claims`, is known to have lost its volume or its disk.
   bool HasLost(const Claim& claim) const {
@@ -48,7 +52,7 @@ struct Node {
 };
 
 struct Nodes {
-  std::map<int32_t, Node> by_id;    // Every node that has a Pod, a claim, a registration or a vote.
+  std::map<int32_t, Node> by_id;    // Every node that has a Pod, a claim, a registration, a vote or a zone.
   std::vector<Claim> other_claims;  // The claims that belong to no node.
   // The quorum, merged from all claims, or nullopt if no claim describes one. It is formed if any claim
   // records that. It has dedicated controllers only if a claim that is still in use records that.

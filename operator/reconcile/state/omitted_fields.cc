@@ -120,6 +120,8 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
     KeepBrokers(earlier, &spec);
     KeepVoters(earlier, &spec);
     KeepVolumes(earlier, &spec);
+    if (k8s::FindString(spec, "rack.topologyKey") == k8s::FindString(earlier, "rack.topologyKey"))
+      CopyIfOmitted(earlier, "rack.zones", &spec);
     if (IsStated(spec, "objectStorage.backup"))
       CopyIfOmitted(earlier, "objectStorage.backup.retentionDays", &spec);
     // Nodes without the keys would upload plain records during the rolling restart, and could not read the archive.
@@ -145,6 +147,7 @@ api::RawJson EffectiveSettings(const ClusterResource& cluster) {
        {"brokers", "controllers.replicas", "storage.volumes", "objectStorage", "autoscaling.minBrokers"}) {
     CopyIfOmitted(spec, path, &effective);
   }
+  if (!cluster.spec.zones.empty()) effective["rack"] = spec["rack"];
   if (!cluster.omitted_object_storage.empty())
     effective["objectStorage"] = k8s::ReadJson(cluster.omitted_object_storage);
   if (cluster.spec.controllers.dedicated()) {

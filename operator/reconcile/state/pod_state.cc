@@ -143,6 +143,15 @@ void ReadPodSecurity(const OwnedObject& pod, PodState& state) {
   state.has_certificates = std::ranges::count(state.secrets, secret) > 0;
 }
 
+void ReadPodZone(const k8s::ObjectMeta& pod, PodState& state) {
+  if (pod.Annotation(resources::kRackNodeAnnotation) == state.node)
+    state.rack = pod.Annotation(resources::kRackAnnotation);
+  const resources::RecordedZone recorded = resources::ReadRecordedZone(state.settings);
+  const std::string_view label = pod.Annotation(resources::kZoneLabelAnnotation);
+  state.zone_label = label.empty() ? recorded.label : std::string(label);
+  state.zone = label.empty() && !recorded.name.empty() ? recorded.name : state.rack.value_or("");
+}
+
 PodState Read(const OwnedObject& pod) {
   const Json& body = *pod.body;
   PodState state;
@@ -157,8 +166,7 @@ PodState Read(const OwnedObject& pod) {
   state.properties_map = resources::PropertiesMapOf(body);
   ReadPodSecurity(pod, state);
   state.node = FindString(body, "spec.nodeName");
-  if (pod.meta.Annotation(resources::kRackNodeAnnotation) == state.node)
-    state.rack = pod.meta.Annotation(resources::kRackAnnotation);
+  ReadPodZone(pod.meta, state);
   state.pod_ip = FindString(body, "status.podIP");
   state.host_ip = FindString(body, "status.hostIP");
   state.kubelet_silent = IsKubeletSilent(body);

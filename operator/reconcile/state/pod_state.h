@@ -72,6 +72,8 @@ struct PodState {
   std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
   std::string withheld_revision, recovery_request;  // The values of these annotations.
   std::optional<std::string> rack;  // The rack that the Pod was given on its present Node. It may be empty.
+  // The zone in which the Pod runs or must run, or "" if it is unknown, and the node label to which it refers.
+  std::string zone, zone_label;
   NodeState node_state = NodeState::kUnknown;  // See healing/node_states.h.
 
   bool exists() const { return !name.empty(); }

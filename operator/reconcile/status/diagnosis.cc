@@ -20,7 +20,8 @@ namespace {
 
 // The reasons of blocked steps that explain why Pods do not start or form no quorum, in the order of their rank.
 constexpr std::string_view kRootCauseSteps[] = {kReasonForeignVolume, kReasonAllVolumesLost,
-                                                kReasonQuorumLost, kReasonClassNotFound};
+                                                kReasonQuorumLost, kReasonClassNotFound,
+                                                kReasonImmediateBinding};
 // A kill is reported for this long after the container has recovered. The kubelet resets its back-off then.
 constexpr int64_t kRecentKillMs = 600'000;
 
@@ -238,8 +239,15 @@ class ProblemFinder {
       for (const PodState& pod : pods) {
         if (pod.problem_reason.empty()) continue;
         // A new Pod is unschedulable until its volume has been provisioned.
-        Add({pod.problem_reason, AsSentence(pod.problem_message),
-             pod.problem_reason == kReasonUnschedulable});
+        ClusterProblem problem{pod.problem_reason, AsSentence(pod.problem_message),
+                               pod.problem_reason == kReasonUnschedulable};
+        if (problem.transient && !pod.zone.empty()) {
+          problem.message +=
+              fmt::format(" It must run in zone {}. Add a Node there, or change spec.rack.zones.", pod.zone);
+          if (std::ranges::count(s_.membership.unschedulable, pod.id.value()) > 0)
+            problem.reason = kReasonZoneUnavailable;
+        }
+        Add(std::move(problem));
       }
     }
   }

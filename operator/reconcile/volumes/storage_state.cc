@@ -80,6 +80,14 @@ std::string StorageState::MissingClass(const api::StorageVolume& volume) const {
       *volume.storage_class_name, volume.name);
 }
 
+std::string StorageState::ImmediateBinding(const api::StorageVolume& volume) const {
+  if (!immediate_classes.contains(ClassOf(volume))) return "";
+  return fmt::format(
+      "the StorageClass {} of volume {} binds claims before the zone of their Pod is known; use a class with "
+      "volumeBindingMode WaitForFirstConsumer, or set spec.rack.zones to []",
+      ClassOf(volume), volume.name);
+}
+
 std::string StorageState::Overdue(const api::StorageVolume& volume, const Claim& claim,
                                   int64_t now_ms) const {
   if (now_ms - claim.created_ms < kProvisioningTimeoutMs) return "";
@@ -107,6 +115,12 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
   const std::string everything, ours = fmt::format("{}={}", kRetainedForLabel, owner);
   const Listing classes = co_await ListStorage(client, k8s::kStorageClasses, everything, &state.observed);
   if (classes) ReadClasses(*classes, *nodes, &state);
+  if (classes && !cluster->spec.zones.empty()) {
+    for (const OwnedObject& one : *classes) {
+      if (k8s::FindString(*one.body, "volumeBindingMode") == "Immediate")
+        state.immediate_classes.insert(one.meta.name.name);
+    }
+  }
   const std::string selector = UsesStaticVolumes(cluster->spec, state) ? everything : ours;
   const Listing volumes = co_await ListStorage(client, k8s::kPersistentVolumes, selector, &state.observed);
   if (!volumes) co_return state;

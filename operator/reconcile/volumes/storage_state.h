@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,8 +29,11 @@ struct StorageState {
   bool observed = false;
   // Maps each StorageClass to whether it has a provisioner. It is nullopt if the classes are unknown.
   std::optional<std::map<std::string, bool>> classes;
-  std::string default_class;   // It is "" if there is none.
-  bool reads_volumes = false;  // True if the operator may list PersistentVolumes.
+  std::string default_class;  // It is "" if there is none.
+  // The classes that bind a claim before its Pod is scheduled. It is empty unless the spec lists zones.
+  std::set<std::string> immediate_classes;
+  bool fits_every_zone = false;  // True in local mode, whose volumes are directories on one machine.
+  bool reads_volumes = false;    // True if the operator may list PersistentVolumes.
   // The size of the largest unclaimed PersistentVolume of each class. It is only read if the spec uses a
   // class without a provisioner.
   std::map<std::string, int64_t> available_bytes;
@@ -46,6 +50,9 @@ struct StorageState {
   bool HasAvailable(const api::StorageVolume& volume) const;
   // Returns the problem and the next step if `volume` needs a class that does not exist, and otherwise "".
   std::string MissingClass(const api::StorageVolume& volume) const;
+  // Returns the problem and the next step if a new claim for `volume` could be bound in the wrong zone, and otherwise
+  // "".
+  std::string ImmediateBinding(const api::StorageVolume& volume) const;
   // Returns the cause and the next step for `claim`, which requests `volume`, if it has waited unusually long
   // to be bound. Otherwise returns "". `now_ms` is the wall-clock time.
   std::string Overdue(const api::StorageVolume& volume, const Claim& claim, int64_t now_ms) const;

@@ -33,6 +33,16 @@ void PlanClaim(const StorageInput& input, int32_t node, const api::StorageVolume
   if (wanted == desired->end()) return;
   if (volume.storage_class_name)
     wanted->body["metadata"]["annotations"][std::string(kNamedClassAnnotation)] = *volume.storage_class_name;
+  if (claim == nullptr && !input.cluster.spec.zones.empty() &&
+      k8s::Find(wanted->body, "spec.volumeName") == nullptr) {
+    const std::string binding = input.storage.ImmediateBinding(volume);
+    if (!input.storage.observed || !binding.empty())
+      wanted->blocked_by = "the StorageClass must be known to create the volume in the node's zone";
+    if (!binding.empty()) {
+      steps->push_back(BlockedStep({"CheckVolume", ObjectText(key), "the node needs a volume in its zone"},
+                                   Obstacle::NeedsUser(binding, kReasonImmediateBinding)));
+    }
+  }
   const bool current = claim != nullptr && !claim->deleting && !IsOutdated(volume, *claim);
   if (claim != nullptr && !claim->deleting && !current) {
     steps->push_back(DeleteUnbound(*claim));

@@ -24,8 +24,17 @@ constexpr double kMaxDiskUsage = 0.85;
 
 // Returns true if another broker could take over the replica that broker `id` has of `partition`.
 bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id) {
+  // Returns true if a replica other than the moving one is in the rack of `broker`.
+  const auto shares_rack = [&](const BrokerInfo* broker) {
+    return std::ranges::any_of(partition.replicas, [&](NodeId other) {
+      const BrokerInfo* holder = FindBroker(topology, other);
+      return other != id && holder != nullptr && broker != nullptr && holder->rack == broker->rack;
+    });
+  };
+  const bool any_rack = !topology.keeps_racks || shares_rack(FindBroker(topology, id));
   return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerInfo& broker) {
-    return broker.id != id && !broker.fenced && !broker.cordoned && !Has(partition.replicas, broker.id);
+    return broker.id != id && !broker.fenced && !broker.cordoned && !Has(partition.replicas, broker.id) &&
+           (any_rack || !shares_rack(&broker));
   });
 }
 

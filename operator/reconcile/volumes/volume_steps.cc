@@ -136,6 +136,9 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
         if (state.claim.specified >= 0) state.size.specified = state.claim.specified;
       } else {
         DecideReplacement(cluster, &state);
+        if (state.replacement_reason.empty() && !node.next_zone.empty())
+          state.replacement_reason =
+              fmt::format("the node must move from zone {} to {}", node.zone, node.next_zone);
       }
       volumes.push_back(std::move(state));
     }

@@ -32,7 +32,8 @@ k8s::ObjectName TrialName(const ClusterResource& cluster, const VolumeState& sta
 
 bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const Nodes& nodes,
                  const StorageState& storage) {
-  if (!storage.MissingClass(state.volume).empty()) return false;
+  if (!storage.MissingClass(state.volume).empty() || !storage.ImmediateBinding(state.volume).empty())
+    return false;
   const Claim* trial = nodes.FindClaim(TrialName(cluster, state).name);
   if (trial != nullptr && !trial->unbound) return true;
   if (!storage.observed) return false;
@@ -100,7 +101,13 @@ std::string RunTrial(const StorageInput& input, const VolumeState& state,
   const auto model = std::ranges::find_if(*desired, [&](const DesiredObject& object) {
     return object.resource == k8s::kPods && NodeOf(object) == state.node;
   });
-  if (model != desired->end()) desired->push_back(TrialPod(input.cluster, state, model->body["spec"]));
+  if (model != desired->end()) {
+    Json spec = model->body["spec"];
+    // A controller only gives up its volume once its next zone has provided one.
+    if (const std::string& zone = input.nodes[state.node].next_zone; !zone.empty())
+      spec["nodeSelector"][input.cluster.spec.rack_topology_key.value_or("")] = zone;
+    desired->push_back(TrialPod(input.cluster, state, spec));
+  }
   return storage.Overdue(state.volume, *trial, input.now_ms);
 }
 
@@ -122,7 +129,11 @@ PlannedSteps PlanVolumeTrials(const StorageInput& input, std::span<const int32_t
       needed.insert(TrialName(input.cluster, state));
       if (IsAvailable(input.cluster, state, input.nodes, input.storage)) continue;
       std::string problem = input.storage.MissingClass(state.volume);
-      const std::string_view reason = problem.empty() ? kReasonNotProvisioned : kReasonClassNotFound;
+      std::string_view reason = problem.empty() ? kReasonNotProvisioned : kReasonClassNotFound;
+      if (std::string binding = input.storage.ImmediateBinding(state.volume); !binding.empty()) {
+        problem = std::move(binding);
+        reason = kReasonImmediateBinding;
+      }
       if (problem.empty() && std::ranges::count(checking, member.id) > 0)
         problem = RunTrial(input, state, desired);
       if (problem.empty()) continue;
