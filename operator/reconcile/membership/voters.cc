@@ -26,6 +26,11 @@ class Chooser {
     const QuorumVoter* to_remove = VoterToRemove(remaining);
     if (remaining < wanted_ && to_add != nullptr) return Add(*to_add, remaining);
     if (to_remove != nullptr) return Remove(*to_remove);
+    // The next change then removes the surplus voter from the rack that has the most.
+    if (to_add != nullptr && SpreadsVoters(*to_add)) {
+      return {Kind::kAdd, to_add->id, to_add->directory,
+              fmt::format("rack {} has two voters fewer than another rack", RackOf(to_add->id))};
+    }
     return {};
   }
 
@@ -54,6 +59,15 @@ class Chooser {
     return std::count_if(quorum_.voters.begin(), quorum_.voters.end(), [&](const QuorumVoter& voter) {
       return RemainsVoter(voter) && RackOf(voter.id) == rack;
     });
+  }
+  // Returns true if the quorum is healthy, and if `observer` should take over a vote from a more crowded rack.
+  bool SpreadsVoters(const QuorumVoter& observer) const {
+    int64_t most = 0;
+    for (const QuorumVoter& voter : quorum_.voters) {
+      if (RackOf(voter.id).empty() || !RemainsVoter(voter) || !CaughtUp(voter)) return false;
+      most = std::max(most, VotersIn(RackOf(voter.id)));
+    }
+    return !RackOf(observer.id).empty() && most >= VotersIn(RackOf(observer.id)) + 2;
   }
   // Returns true if `observer` is an old disk of a node that has a newer one. The leader keeps reporting the
   // old disk for a while, and as a voter it would never respond.

@@ -7,6 +7,7 @@
 // - Its disk was replaced, so that the same node is an observer with another directory ID.
 // - It has been unreachable for a long time, and another node has taken its place.
 // - There are more voters than desired.
+// - Its rack has at least two voters more than that of a node that can take its place.
 #pragma once
 
 #include <cstdint>

@@ -154,6 +154,17 @@ TEST(VotersTest, AreSpreadOverRacks) {
   EXPECT_EQ(Next(five, racks, 3), "remove 3: the desired number of voters is 3");
 }
 
+TEST(VotersTest, LeaveACrowdedRack) {
+  const Racks racks = {
+      {NodeId(0), "a"}, {NodeId(1), "a"}, {NodeId(2), "b"}, {NodeId(3), "b"}, {NodeId(4), "c"}};
+  TestTopology crowded({0, 1, 2, 3, 4}, {0, 1, 2});
+  EXPECT_EQ(Next(crowded, racks, 3), "add 4: rack c has two voters fewer than another rack");
+  crowded.SetLag(4, -1);
+  EXPECT_EQ(Next(crowded, racks, 3), "");
+  TestTopology four({0, 1, 2, 3, 4}, {1, 0, 2, 4});
+  EXPECT_EQ(Next(four, racks, 3), "remove 0: the desired number of voters is 3");
+}
+
 // Starts from random voters and checks that the changes never have to wait and end at the desired voters.
 TEST(VotersTest, ConvergesFromAnyState) {
   const auto seed = static_cast<unsigned>(env::TestSeed());
