@@ -109,6 +109,17 @@ class HealPlanner {
     plan_.node_problems.push_back({kReasonPodStuckTerminating, ProblemText(reason, obstacle)});
   }
 
+  // The failure of a zone's only broker looks like that of one Node, so it does not count.
+  bool IsWholeZoneDown(const HealNode& broker) const {
+    int brokers = 0;
+    for (const HealNode& other : input_.brokers) {
+      if (other.zone != broker.zone || resources::IsDedicated(other.id.value())) continue;
+      if (other.serving) return false;
+      ++brokers;
+    }
+    return !broker.zone.empty() && !resources::IsDedicated(broker.id.value()) && brokers > 1;
+  }
+
   std::optional<Obstacle> ReplacementObstacle(const HealNode& broker, Intent intent) const {
     if (auto report = ReportOnly()) return report;
     const int64_t seconds = input_.cluster.spec.healing.replace_after_seconds;
@@ -136,6 +147,12 @@ class HealPlanner {
       return Obstacle::NeedsUser(
           refusal->text +
           "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
+    }
+    if (intent == Intent::kWipeLostNode && IsWholeZoneDown(broker)) {
+      return Obstacle::NeedsUser(
+          fmt::format("all brokers in zone {} are down, so a new volume may end up in another zone or in "
+                      "none; if the Node will not return, run `kubectl dohle replace-volumes {} {}`",
+                      broker.zone, input_.cluster.meta.name.name, broker.id.value()));
     }
     if (may_recover)
       return Obstacle::Brief(

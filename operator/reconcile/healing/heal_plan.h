@@ -15,7 +15,7 @@
 // - RepeatedVolumeFailure: A claim would be replaced for the same cause as last time. This is only reported.
 // - VolumeLost: A claim has lost its PersistentVolume. The claim is replaced.
 // - NodeLost: The Pod cannot be scheduled, because its volumes are local to a Node that was deleted or is out
-//   of service. The claims are replaced.
+//   of service. The claims are replaced, unless all brokers of a zone with several are down.
 // - PodStuckTerminating: The Pod is kStuckMs past its deletion deadline. It is force-deleted if its Node was
 //   deleted or is out of service.
 //
