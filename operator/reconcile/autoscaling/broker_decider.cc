@@ -32,6 +32,17 @@ struct Requirements {
   std::optional<Requirement> out, in;
 };
 
+// The whole brokers that the cluster needs.
+struct BrokerNeed {
+  std::string_view reason;
+  int32_t brokers = 0;
+  std::string note;
+  int32_t per_zone = 0;  // The brokers that the busiest zone needs for a scale-out, or 0.
+};
+struct BrokerNeeds {
+  BrokerNeed out, in;
+};
+
 struct Target {
   std::string_view reason;
   std::optional<double> (*get)(const BrokerReading& reading);
@@ -62,13 +73,15 @@ BrokerScalingState::Demand Smooth(BrokerScalingState::Demand now, int64_t now_ms
 }
 
 // Evaluates one target and records it in `requirements` if it is the most demanding one so far. `smoothed` is
-// null for a load that changes slowly and needs no smoothing.
+// null for a load that changes slowly and needs no smoothing. A `zone` without a name stands for the whole cluster.
 void EvaluateTarget(const Target& kind, double target, const BrokerObservation& observed,
-                    BrokerScalingState::Smoothed* smoothed, Requirements& requirements) {
+                    const BrokerZone& zone, BrokerScalingState::Smoothed* smoothed,
+                    Requirements& requirements) {
   if (target <= 0) return;
   double known = 0;
   int32_t reporting = 0;
   for (const BrokerReading& reading : observed.readings) {
+    if (!zone.name.empty() && reading.rack != zone.name) continue;
     const std::optional<double> value = kind.get(reading);
     if (!value || !std::isfinite(*value) || *value < 0) continue;
     known += *value;
@@ -76,16 +89,17 @@ void EvaluateTarget(const Target& kind, double target, const BrokerObservation& 
   }
   if (reporting == 0) {
     // An unknown load counts as being on target, so that the other targets alone cannot remove a broker.
-    if (!requirements.in || requirements.in->brokers < observed.brokers)
-      requirements.in = Requirement{kind.reason, static_cast<double>(observed.brokers), ""};
+    if (!requirements.in || requirements.in->brokers < zone.brokers)
+      requirements.in = Requirement{kind.reason, static_cast<double>(zone.brokers), ""};
     return;
   }
   BrokerScalingState::Demand demand = {known / target,
-                                       known / target + std::max(observed.brokers - reporting, 0)};
+                                       known / target + std::max(zone.brokers - reporting, 0)};
   if (smoothed != nullptr) demand = Smooth(demand, observed.time_ms, *smoothed);
-  const std::string note = fmt::format("The average {} of {} is {}, and the target is {}.", kind.noun,
-                                       CountText(reporting, "broker"),
-                                       kind.format(demand.out * target / reporting), kind.format(target));
+  const std::string note =
+      fmt::format("The average {} of {}{} is {}, and the target is {}.", kind.noun,
+                  CountText(reporting, "broker"), zone.name.empty() ? "" : " in zone " + zone.name,
+                  kind.format(demand.out * target / reporting), kind.format(target));
   if (!requirements.out || demand.out > requirements.out->brokers)
     requirements.out = Requirement{kind.reason, demand.out, note};
   if (!requirements.in || demand.in > requirements.in->brokers)
@@ -102,6 +116,66 @@ int32_t BrokersForScaleOut(const Requirement& demand, int32_t brokers) {
 // Leaves the tolerance as headroom, so that a scale-in is not followed by a scale-out.
 int32_t BrokersForScaleIn(const Requirement& demand) { return Ceiling(demand.brokers / (1 - kTolerance)); }
 
+// Returns the zones as they will be with `brokers` brokers in total (see membership/zones.h).
+std::vector<BrokerZone> ResizedZones(std::vector<BrokerZone> zones, int32_t brokers) {
+  if (zones.empty()) return zones;
+  for (const BrokerZone& zone : zones) brokers -= zone.brokers;
+  for (; brokers > 0; --brokers) ++std::ranges::min_element(zones, {}, &BrokerZone::brokers)->brokers;
+  for (; brokers < 0; ++brokers) --std::ranges::max_element(zones, {}, &BrokerZone::brokers)->brokers;
+  return zones;
+}
+
+// Returns nothing if no load has been measured.
+std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const BrokerObservation& observed,
+                                        BrokerScalingState& state) {
+  std::vector<BrokerZone> zones = ResizedZones(observed.zones, observed.brokers);
+  // Until every zone has a broker, a new broker opens a zone and can relieve all others.
+  if (zones.empty() || std::ranges::count(zones, 0, &BrokerZone::brokers) > 0)
+    zones.assign(1, BrokerZone{"", observed.brokers});
+  const auto count = static_cast<int32_t>(zones.size());
+  const auto is_gone = [&](const auto& entry) {
+    return std::ranges::count(zones, entry.first, &BrokerZone::name) == 0;
+  };
+  std::erase_if(state.bytes, is_gone);
+  std::erase_if(state.cpu, is_gone);
+  BrokerNeeds needs;
+  double highest_load = -1;
+  int32_t sum = 0, missing = 0;
+  for (const BrokerZone& zone : zones) {
+    Requirements required;
+    EvaluateTarget(kBytes, limits.bytes_per_second, observed, zone, &state.bytes[zone.name], required);
+    EvaluateTarget(kCpu, limits.cpu_share, observed, zone, &state.cpu[zone.name], required);
+    EvaluateTarget(kDisk, limits.disk_share, observed, zone, nullptr, required);
+    if (required.in && count * BrokersForScaleIn(*required.in) >= needs.in.brokers)
+      needs.in = {required.in->reason, count * BrokersForScaleIn(*required.in), required.in->note};
+    if (!required.out) continue;
+    const int32_t brokers = BrokersForScaleOut(*required.out, zone.brokers);
+    sum += brokers;
+    missing += std::max(brokers - zone.brokers, 0);
+    if (brokers > zone.brokers && count > 1) needs.out.per_zone = std::max(needs.out.per_zone, brokers);
+    const double load = required.out->brokers / std::max(zone.brokers, 1);
+    if (load <= highest_load) continue;
+    highest_load = load;
+    needs.out.reason = required.out->reason;
+    needs.out.note = required.out->note;
+  }
+  if (highest_load < 0) return std::nullopt;
+  // If the scheduler has placed the brokers unevenly, a whole step can be smaller than the cluster.
+  needs.out.brokers = missing == 0 ? sum : std::max(count * needs.out.per_zone, observed.brokers + missing);
+  return needs;
+}
+
+// Returns a sentence with a leading space that names the zones for which `brokers` are too few, or "".
+std::string LackingZonesText(const BrokerObservation& observed, const BrokerNeed& demand, int32_t brokers) {
+  std::vector<std::string> names;
+  for (const BrokerZone& zone : ResizedZones(observed.zones, brokers)) {
+    if (zone.brokers < demand.per_zone) names.push_back(zone.name);
+  }
+  if (names.empty()) return "";
+  return fmt::format(" With {}, a broker is missing in zone{} {}.", CountText(brokers, "broker"),
+                     names.size() == 1 ? "" : "s", JoinWithAnd(names));
+}
+
 BrokerDecision Decision(bool scale, int32_t wanted, std::string_view cause, std::string note) {
   return {scale, wanted, std::string(cause), std::move(note)};
 }
@@ -112,14 +186,14 @@ bool IsInCooldown(const BrokerLimits& limits, const BrokerObservation& observed,
 }
 
 std::optional<BrokerDecision> ScaleOut(const BrokerLimits& limits, const BrokerObservation& observed,
-                                       const BrokerScalingState& state, const Requirement& demand) {
-  const int32_t now = BrokersForScaleOut(demand, observed.brokers);
-  if (now <= observed.brokers) return std::nullopt;
+                                       const BrokerScalingState& state, const BrokerNeed& demand) {
+  if (demand.brokers <= observed.brokers) return std::nullopt;
   if (observed.brokers >= limits.max_brokers) {
-    return Decision(false, observed.brokers, reason::kAtMaxBrokers,
-                    fmt::format("{} No broker is added, because spec.autoscaling.maxBrokers is {}. Raise it "
-                                "to allow more brokers.",
-                                demand.note, limits.max_brokers));
+    return Decision(
+        false, observed.brokers, reason::kAtMaxBrokers,
+        fmt::format("{}{} No broker is added, because spec.autoscaling.maxBrokers is {}. Raise it "
+                    "to allow more brokers.",
+                    demand.note, LackingZonesText(observed, demand, observed.brokers), limits.max_brokers));
   }
   const auto sustained_demand = state.scale_out_demand.Min(limits.scale_out_window_ms);
   if (sustained_demand.value_or(0) <= observed.brokers) {
@@ -137,18 +211,19 @@ std::optional<BrokerDecision> ScaleOut(const BrokerLimits& limits, const BrokerO
   DOHLE_CHECK(recent_demand >= *sustained_demand);  // A shorter window cannot have a lower minimum.
   const int32_t wanted = std::min(recent_demand, limits.max_brokers);
   return Decision(true, wanted, demand.reason,
-                  fmt::format("{} The load needs {}.", demand.note, CountText(recent_demand, "broker")));
+                  fmt::format("{} The load needs {}.{}", demand.note, CountText(recent_demand, "broker"),
+                              wanted < recent_demand ? LackingZonesText(observed, demand, wanted) : ""));
 }
 
 BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& observed,
-                       const BrokerScalingState& state, const Requirement& demand) {
+                       const BrokerScalingState& state, const BrokerNeed& demand) {
   const int32_t min_brokers = std::max(limits.min_brokers, observed.max_replication_factor);
   const auto within = [&] {
     return Decision(false, observed.brokers, reason::kWithinTargets,
                     fmt::format("The cluster keeps its size of {}, which is enough for its load.",
                                 CountText(observed.brokers, "broker")));
   };
-  if (std::max(BrokersForScaleIn(demand), min_brokers) >= observed.brokers) return within();
+  if (std::max(demand.brokers, min_brokers) >= observed.brokers) return within();
   const std::optional<int32_t> max_brokers = state.scale_in_demand.Max(limits.scale_in_window_ms);
   if (!max_brokers || std::max(*max_brokers, min_brokers) >= observed.brokers) return within();
   // The requirement is still falling. Wait and remove the brokers in one step, so that no replica moves
@@ -189,19 +264,14 @@ BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& o
     return Decision(false, observed.brokers, reason::kBusy,
                     fmt::format("{} No broker is removed yet, because {}.", note, observed.scale_in_blocker));
   }
-  Requirements requirements;
-  EvaluateTarget(kBytes, limits.bytes_per_second, observed, &state.bytes, requirements);
-  EvaluateTarget(kCpu, limits.cpu_share, observed, &state.cpu, requirements);
-  EvaluateTarget(kDisk, limits.disk_share, observed, nullptr, requirements);
-  if (!requirements.out)
+  const std::optional<BrokerNeeds> needs = EvaluateLoad(limits, observed, state);
+  if (!needs)
     return Decision(false, observed.brokers, reason::kNoData, "The load has not been measured yet.");
   const int64_t keep_ms = std::max(limits.scale_out_window_ms, limits.scale_in_window_ms);
-  state.scale_out_demand.Add(observed.time_ms, BrokersForScaleOut(*requirements.out, observed.brokers),
-                             keep_ms, kMaxObservationGapMs);
-  state.scale_in_demand.Add(observed.time_ms, BrokersForScaleIn(*requirements.in), keep_ms,
-                            kMaxObservationGapMs);
-  if (auto out = ScaleOut(limits, observed, state, *requirements.out)) return *std::move(out);
-  return ScaleIn(limits, observed, state, *requirements.in);
+  state.scale_out_demand.Add(observed.time_ms, needs->out.brokers, keep_ms, kMaxObservationGapMs);
+  state.scale_in_demand.Add(observed.time_ms, needs->in.brokers, keep_ms, kMaxObservationGapMs);
+  if (auto out = ScaleOut(limits, observed, state, needs->out)) return *std::move(out);
+  return ScaleIn(limits, observed, state, needs->in);
 }
 
 }  // namespace

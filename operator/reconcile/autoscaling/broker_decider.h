@@ -12,9 +12,13 @@
 // A tolerance prevents flapping. A load of up to 10% above the target does not cause a scale-out, and a
 // scale-in must leave the load 10% below the target. A broker without a reading counts as idle for scaling
 // out, and as exactly on target for scaling in.
+//
+// If the observation has zones, each zone is evaluated by itself, because its replicas cannot move to another one. All
+// zones then get as many brokers as the busiest one requires.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,9 +47,15 @@ struct BrokerReading {
   std::optional<double> bytes_per_second;  // The client traffic, in plus out, since the previous reading.
   std::optional<double> cpu_share;         // The fraction of its CPUs that it used since then.
   std::optional<double> disk_used_bytes, disk_bytes;
+  std::string rack = {};
 };
 // Returns the fraction of the broker's disks that is used, or nullopt if it is unknown.
 std::optional<double> DiskShare(const BrokerReading& reading);
+
+struct BrokerZone {
+  std::string name;
+  int32_t brokers = 0;
+};
 
 struct BrokerObservation {
   int64_t time_ms = 0;  // The current time on any monotonic clock.
@@ -56,6 +66,9 @@ struct BrokerObservation {
   std::string scale_in_blocker;
   // The largest replication factor that must be preserved. The load never scales the cluster below it.
   int32_t max_replication_factor = 1;
+  // The zones, in the order in which they get new brokers. It is empty if the cluster is evaluated as a whole. The
+  // sizes need not add up to `brokers` while the cluster scales.
+  std::vector<BrokerZone> zones = {};
 };
 
 // The values of BrokerDecision::reason. The first six accompany a decision to scale.
@@ -94,7 +107,7 @@ struct BrokerScalingState {
     std::optional<Demand> value;
     int64_t time_ms = 0;
   };
-  Smoothed bytes, cpu;
+  std::map<std::string, Smoothed> bytes, cpu;  // The key is the zone, or "" for the whole cluster.
   // The history of the required number of whole brokers, for scaling out and for scaling in respectively.
   SlidingExtremes scale_out_demand, scale_in_demand;
   std::optional<int64_t> scaled_ms;  // The time when the number of brokers last changed, for whatever reason.

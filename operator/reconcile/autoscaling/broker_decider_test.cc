@@ -329,5 +329,48 @@ TEST(UnknownBrokerLoad, EmptyDisksAloneRemoveNoBroker) {
     ASSERT_FALSE(DecideBrokers(limits, observed, state).scale);
 }
 
+// Returns the decision after ten minutes in which each zone holds `full` disks of data. A negative value means that the
+// zone is down.
+BrokerDecision DecideForZones(const std::vector<int32_t>& sizes, const std::vector<double>& full,
+                              int32_t max_brokers = 12) {
+  const BrokerLimits limits{
+      .min_brokers = 3, .max_brokers = max_brokers, .disk_share = 0.7, .scale_in_window_ms = 60'000};
+  BrokerObservation observed;
+  for (size_t i = 0; i < sizes.size(); ++i) {
+    const std::string zone(1, static_cast<char>('a' + i));
+    observed.zones.push_back({zone, sizes[i]});
+    observed.brokers += sizes[i];
+    for (int32_t n = 0; n < sizes[i] && full[i] >= 0; ++n)
+      observed.readings.push_back({.disk_used_bytes = full[i] / sizes[i], .disk_bytes = 1.0, .rack = zone});
+  }
+  BrokerScalingState state;
+  BrokerDecision decision;
+  for (; observed.time_ms < 600'000; observed.time_ms += kPeriodMs)
+    decision = DecideBrokers(limits, observed, state);
+  return decision;
+}
+
+TEST(ZoneScalingTest, EveryZoneGetsWhatTheBusiestNeeds) {
+  EXPECT_EQ(DecideForZones({1, 1, 1}, {0.76, 0.76, 0.76}).wanted, 3);
+  EXPECT_EQ(DecideForZones({1, 1, 1}, {0.78, 0.78, 0.78}).wanted, 6);
+  // The average of these four disks is below the target.
+  EXPECT_EQ(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8}).wanted, 6);
+  EXPECT_EQ(DecideForZones({4, 1, 1}, {0.8, 0.8, 0.8}).wanted, 8);
+  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.7}).wanted, 6);
+  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.6}).wanted, 3);
+}
+
+TEST(ZoneScalingTest, NamesTheZoneThatTheMaximumLeavesOut) {
+  const BrokerDecision step = DecideForZones({1, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/5);
+  EXPECT_EQ(step.wanted, 5);
+  EXPECT_THAT(step.note, HasSubstr("With 5 brokers, a broker is missing in zone c."));
+  EXPECT_THAT(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/4).note,
+              HasSubstr("missing in zones b and c."));
+}
+
+TEST(ZoneScalingTest, AZoneThatIsDownIsNotIdle) {
+  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.1, 0.1, -1}).wanted, 6);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile::autoscaling

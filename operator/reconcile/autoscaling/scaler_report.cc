@@ -1,6 +1,8 @@
 #include "operator/reconcile/autoscaling/scaler_report.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -33,14 +35,19 @@ ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& o
   ScalerReport report{{}, limits.min_brokers, limits.max_brokers, decision.wanted, decision.reason};
   const auto add = [&](std::string_view metric, double target, auto read) {
     if (target <= 0) return;
-    double sum = 0;
-    int count = 0;
+    std::map<std::string_view, std::pair<double, int>> sums;
     for (const BrokerReading& reading : observed.readings) {
       const std::optional<double> value = read(reading);
-      sum += value.value_or(0);
-      count += value.has_value();
+      if (!value) continue;
+      auto& [sum, count] = sums[observed.zones.empty() ? std::string_view() : std::string_view(reading.rack)];
+      sum += *value;
+      ++count;
     }
-    report.inputs.push_back({metric, target, count == 0 ? std::nullopt : std::optional(sum / count)});
+    // The busiest zone decides.
+    std::optional<double> highest;
+    for (const auto& [zone, total] : sums)
+      highest = std::max(highest.value_or(0), total.first / total.second);
+    report.inputs.push_back({metric, target, highest});
   };
   add(kBytesInput, limits.bytes_per_second, [](const BrokerReading& r) { return r.bytes_per_second; });
   add("cpu_ratio", limits.cpu_share, [](const BrokerReading& r) { return r.cpu_share; });

@@ -1,8 +1,11 @@
 #include "operator/reconcile/scalers/broker_inputs.h"
 
+#include <algorithm>
+
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/volume_size.h"
+#include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile::autoscaling {
@@ -22,7 +25,7 @@ std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const Li
   std::vector<BrokerReading> readings;
   const Nodes nodes = ObserveNodes(cluster, live);
   for (const BrokerInfo& broker : topology.brokers) {
-    BrokerReading reading;
+    BrokerReading reading{.rack = nodes[broker.id.value()].zone};
     for (const Claim& claim : nodes[broker.id.value()].claims) {
       const LogDirInfo* log_dir = FindLogDir(broker, claim.volume, claim.name);
       if (claim.index < 0 || log_dir == nullptr) continue;
@@ -34,6 +37,23 @@ std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const Li
     if (reading.disk_bytes) readings.push_back(reading);
   }
   return readings;
+}
+
+std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const BrokerObservation& observed) {
+  std::vector<BrokerZone> zones;
+  for (const std::string& name : cluster.spec.zones) zones.push_back({name});
+  for (const api::ZoneStatus& zone : cluster.status.fault_tolerance.zones) {
+    if (zone.brokers <= 0 || zone.brokers > api::kMaxBrokers) continue;
+    const auto listed = std::ranges::find(zones, zone.name, &BrokerZone::name);
+    (listed == zones.end() ? zones.emplace_back(BrokerZone{zone.name}) : *listed).brokers = zone.brokers;
+  }
+  const int32_t replicas =
+      std::max(observed.max_replication_factor, resources::DefaultReplicasFor(observed.brokers));
+  if (zones.size() < 2 || (cluster.spec.zones.empty() && std::ssize(zones) > replicas)) return {};
+  for (const BrokerReading& reading : observed.readings) {
+    if (std::ranges::count(zones, reading.rack, &BrokerZone::name) == 0) return {};
+  }
+  return zones;
 }
 
 }  // namespace dohle::reconcile::autoscaling

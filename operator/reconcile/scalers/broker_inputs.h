@@ -22,4 +22,9 @@ int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topolo
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology);
 
+// Returns the zones that the autoscaler evaluates one by one, or none if a reading in `observed` belongs to no known
+// zone. Unless the spec lists them, it also returns none if there are more zones than replicas, such as one for each
+// machine. The balancer can then move load between them.
+std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const BrokerObservation& observed);
+
 }  // namespace dohle::reconcile::autoscaling

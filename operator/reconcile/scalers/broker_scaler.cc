@@ -13,6 +13,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
+#include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/records_lost.h"
 
 namespace dohle::reconcile::autoscaling {
@@ -143,13 +144,22 @@ BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, const C
     if (observed.scale_in_blocker.empty()) observed.scale_in_blocker = "the usage of the disks is unknown";
   }
   const double cores = CoresOf(resource.spec.resources);
+  std::map<std::string, std::string> zone_of_host;
+  if (resource.spec.rack_topology_key) {
+    const Nodes nodes = ObserveNodes(resource, dependencies_.live(resource.meta.name));
+    for (const auto& [id, node] : nodes.by_id) zone_of_host[node.pod.pod_ip] = node.zone;
+  }
   for (const BrokerInterval& broker : cluster.window.brokers()) {
+    // The Pod has been replaced since the sample was taken.
+    if (resource.spec.rack_topology_key && !zone_of_host.contains(broker.host)) continue;
     BrokerReading& reading = observed.readings.emplace_back();
+    reading.rack = zone_of_host[broker.host];
     const std::optional<double> in = broker.Rate(&BrokerPage::bytes_in);
     const std::optional<double> out = broker.Rate(&BrokerPage::bytes_out);
     if (in && out) reading.bytes_per_second = *in + *out;
     if (const auto cpu = broker.Rate(&BrokerPage::cpu_seconds)) reading.cpu_share = *cpu / cores;
   }
+  observed.zones = ZonesToEvaluate(resource, observed);
   return observed;
 }
 
