@@ -68,6 +68,14 @@ Json WithoutStaleValues(Json cluster, int64_t now_ms) {
         node.erase(field);
     }
   }
+  if (k8s::Find(status, "faultTolerance.zones") != nullptr) {
+    for (Json& zone : status["faultTolerance"]["zones"]) {
+      if (!zone.is_object()) continue;
+      for (const char* field :
+           {"readyBrokers", "partitionsSurvive", "quorumSurvives", "survivesLoss", "message"})
+        zone.erase(field);
+    }
+  }
   for (Json& condition : status["conditions"]) {
     if (!condition.is_object()) continue;
     condition["message"] = fmt::format("The last report was {} ({}).", FindString(condition, "status"),

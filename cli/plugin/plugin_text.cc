@@ -154,6 +154,19 @@ std::string ControllersText(const Json& cluster) {
   return rows.size() == 1 ? "" : AlignedText(rows) + "\n";
 }
 
+// Returns a table of the zones, or an empty string if there are none.
+std::string ZonesText(const Json& cluster) {
+  std::vector<TextRow> rows = {{"ZONE", "NODES", "READY", "PARTITIONS SURVIVE LOSS", "QUORUM SURVIVES LOSS"}};
+  for (const Json& zone : k8s::FindList(cluster, "status.faultTolerance.zones")) {
+    std::vector<int64_t> ids;
+    for (const Json& node : k8s::FindList(zone, "nodes")) ids.push_back(FindInt(node, "id", -1));
+    rows.push_back({FindString(zone, "name"), OrDash(fmt::format("{}", fmt::join(ids, ","))),
+                    CountAt(zone, "readyBrokers") + "/" + CountAt(zone, "brokers"),
+                    YesOrNoAt(zone, "partitionsSurvive"), YesOrNoAt(zone, "quorumSurvives")});
+  }
+  return rows.size() == 1 ? "" : AlignedText(rows) + "\n";
+}
+
 std::string FenceAnnotation(const Json& cluster) {
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(cluster);
   return meta.ok() ? std::string(meta->Annotation(resources::kFenceAnnotation)) : "";
@@ -252,7 +265,7 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
     warnings += "Warning: " + warning + "\n";
   if (!warnings.empty()) warnings += "\n";
   return warnings + AlignedText(facts) + "\n" + BrokersText(cluster) + "\n" + ControllersText(cluster) +
-         PlanText(cluster);
+         ZonesText(cluster) + PlanText(cluster);
 }
 
 std::string_view EmptyPlanText(const Json& cluster) {

@@ -36,6 +36,17 @@ TEST(PluginTextTest, ObjectStorage) {
               HasSubstr("s3://acme/main, 1.5 GiB remote, Unknown waiting for upload\n"));
 }
 
+TEST(PluginTextTest, Zones) {
+  Json cluster = k8s::ReadJson(kCluster);
+  cluster["status"]["lastHeartbeatTime"] = "1970-01-01T00:00:01Z";
+  cluster["status"]["faultTolerance"] =
+      k8s::ReadJson(R"({"zones": [{"name": "a", "nodes": [{"id": 0}, {"id": 3}],
+      "brokers": 2, "readyBrokers": 1, "partitionsSurvive": true, "quorumSurvives": false}]})");
+  EXPECT_THAT(StatusText(cluster, 2000), ::testing::ContainsRegex("a +0,3 +1/2 +yes +no"));
+  EXPECT_THAT(StatusText(cluster, 86'400'000),
+              ::testing::ContainsRegex("a +0,3 +Unknown/2 +Unknown +Unknown"));
+}
+
 TEST(PluginTextTest, Status) {
   EXPECT_EQ(
       StatusText(k8s::ReadJson(kCluster), 0),

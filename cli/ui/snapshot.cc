@@ -205,10 +205,10 @@ std::string OperatorJson(const k8s::Json& stored, const StatusOr<std::vector<k8s
   const auto list = [&](std::string_view path) { return k8s::WriteJson(k8s::FindList(cluster, path)); };
   return fmt::format(
       R"({{"phase":{},"warnings":{}],"progress":{},"plan":{},"emptyPlan":{},"conditions":{},"brokers":{},)"
-      R"("keyOrder":{},"events":{}}})",
+      R"("keyOrder":{},"zones":{},"events":{}}})",
       Quoted(k8s::FindString(cluster, "status.phase", "Unknown")), warnings, progress, list("status.plan"),
       Quoted(plugin::EmptyPlanText(cluster)), list("status.conditions"), list("status.brokers"), key_order,
-      events.ok() ? EventsJson(*events) : std::string("[]"));
+      list("status.faultTolerance.zones"), events.ok() ? EventsJson(*events) : std::string("[]"));
 }
 
 }  // namespace dohle::ui

@@ -25,7 +25,7 @@ std::string LagJson(const kafka::lag::ClusterLag& lag);
 // Returns the name and status.keyOrder of each of `topics` that belongs to the Cluster `cluster` and has that field.
 std::string KeyOrderJson(const std::vector<k8s::Json>& topics, std::string_view cluster);
 
-// Returns the phase, the plan and the conditions of `cluster` as they are known at the Unix time `now_ms`,
+// Returns the phase, the plan, the zones and the conditions of `cluster` as they are known at the Unix time `now_ms`,
 // and the newest of `events`, which must begin with the oldest. `key_order` is a result of KeyOrderJson().
 std::string OperatorJson(const k8s::Json& cluster, const StatusOr<std::vector<k8s::Json>>& events,
                          int64_t now_ms, std::string_view key_order = "null");

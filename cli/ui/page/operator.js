@@ -1,4 +1,4 @@
-// Shows the operator's phase, its plan and its events.
+// Shows the operator's phase, its plan, its zones and its events.
 import { $, counted, duration, element, inWords, sentence, update } from "./view.js";
 
 const SHOWN_STEPS = 3;
@@ -39,6 +39,17 @@ function keyOrderOf({ topic, status }) {
   return texts.some(Boolean) && entry(troubled ? "degraded" : "change", phase, topic, null, ...texts);
 }
 
+// The status omits `survivesLoss` while it is unknown.
+function zoneOf(zone) {
+  const [className, verdict] = new Map([
+    [true, ["", "The cluster would survive the loss of this zone."]],
+    [false, ["degraded", "The cluster would not survive the loss of this zone."]],
+  ]).get(zone.survivesLoss) ?? ["", "It is unknown whether the cluster would survive the loss of this zone."];
+  const ready = `${zone.readyBrokers ?? "?"} of ${counted(zone.brokers ?? 0, "broker")} ready`;
+  const line = element("div", "line", element("b", "", zone.name), element("span", "note", ready));
+  return element("li", className, line, element("p", "", [verdict, zone.message].filter(Boolean).join(" ")));
+}
+
 function planOf(status) {
   const { plan, progress } = status;
   const steps = (allSteps ? plan : plan.slice(0, SHOWN_STEPS)).map((step) => {
@@ -65,6 +76,7 @@ function planOf(status) {
     steps.length < plan.length && more,
     !plan.length && element("p", "", completed(status.emptyPlan)),
     orders.length > 0 && [element("h3", "", "Order of keys"), element("ol", "", orders)],
+    status.zones?.length > 0 && [element("h3", "", "Zones"), element("ol", "", status.zones.map(zoneOf))],
   ];
 }
 

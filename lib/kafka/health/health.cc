@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -84,6 +85,7 @@ class Assessor {
         AddHangingTransactions();
       }
       for (const Broker& broker : observed_.brokers) AddBroker(broker);
+      AddRacks();
       AddVoters();
       AddLosses();
     }
@@ -162,6 +164,19 @@ class Assessor {
                          dir.path, BytesText(static_cast<double>(dir.total_bytes))),
              FullVolumeAdvice(broker.id), broker.id, 1, unusable_leaders_.contains(broker.id)});
       }
+    }
+  }
+
+  void AddRacks() {
+    std::map<std::string_view, int64_t> offline;
+    for (const Broker& broker : observed_.brokers) ++offline[broker.rack];
+    for (const Broker& broker : observed_.brokers) {
+      if (broker.state != BrokerState::kFenced || broker.rack.empty()) offline.erase(broker.rack);
+    }
+    for (const auto& [rack, brokers] : offline) {
+      if (brokers < 2) continue;
+      Add({ProblemKind::kOfflineRack, fmt::format("All {} brokers in rack {} are offline.", brokers, rack),
+           "Check the machines of that rack, and stop no other broker until it is back.", kNoNode, brokers});
     }
   }
 
@@ -306,10 +321,10 @@ class Assessor {
 
 std::string_view ProblemName(ProblemKind kind) {
   static constexpr std::string_view kNames[] = {
-      "unreachable",      "no_quorum",          "offline_broker",    "silent_broker",
-      "offline_log_dir",  "full_log_dir",       "lagging_voter",     "offline_partitions",
-      "refill_pending",   "leader_not_serving", "below_min_in_sync", "hanging_transaction",
-      "under_replicated", "lost_records"};
+      "unreachable",         "no_quorum",        "offline_rack",       "offline_broker",
+      "silent_broker",       "offline_log_dir",  "full_log_dir",       "lagging_voter",
+      "offline_partitions",  "refill_pending",   "leader_not_serving", "below_min_in_sync",
+      "hanging_transaction", "under_replicated", "lost_records"};
   static_assert(std::size(kNames) == static_cast<size_t>(ProblemKind::kLostRecords) + 1);
   return kNames[static_cast<size_t>(kind)];
 }

@@ -24,6 +24,7 @@ struct Deployment {
 enum class ProblemKind : uint8_t {
   kUnreachable,  // No broker responds.
   kNoQuorum,
+  kOfflineRack,  // All brokers of a rack that has several are offline.
   kOfflineBroker,
   kSilentBroker,
   kOfflineLogDir,

@@ -43,6 +43,14 @@ TEST_F(HealthTest, ACauseComesBeforeItsSymptoms) {
   EXPECT_EQ(Assessed().summary, "Some partitions refuse clients, and broker 3 is offline.");
 }
 
+TEST_F(HealthTest, NamesARackThatIsOffline) {
+  observed_.brokers[1].rack = observed_.brokers[2].rack = "b";
+  observed_.brokers[2].state = BrokerState::kFenced;
+  EXPECT_EQ(Kinds(), "offline_broker;");
+  observed_.brokers[1].state = BrokerState::kFenced;
+  EXPECT_EQ(Assessed().problems.front().text, "All 2 brokers in rack b are offline.");
+}
+
 TEST_F(HealthTest, StaleMetadataProvesNothingAboutPartitions) {
   observed_.quorum = {QuorumState::kNoLeader};
   observed_.brokers[1].state = BrokerState::kSilent;

@@ -60,6 +60,24 @@ void CollectCertificates(const std::map<k8s::ObjectName, api::ClusterStatus>& st
   sample(&api::CertificateStatus::renewal_ms);
 }
 
+void CollectZones(const std::map<k8s::ObjectName, api::ClusterStatus>& statuses, runtime::MetricSink& sink) {
+  const auto gauge = [&](std::string_view metric, std::string_view help,
+                         int32_t (*read)(const api::ZoneStatus&)) {
+    sink.Gauge(metric, help);
+    for (const auto& [name, status] : statuses) {
+      for (const api::ZoneStatus& zone : status.fault_tolerance.zones)
+        sink.Sample(SeriesOf(name, {{"zone", zone.name}}), read(zone));
+    }
+  };
+  using Z = const api::ZoneStatus&;
+  gauge("dohle_cluster_zone_brokers", "The number of brokers in the zone.", [](Z z) { return z.brokers; });
+  gauge("dohle_cluster_zone_brokers_ready", "The number of ready brokers in the zone.",
+        [](Z z) { return z.ready_brokers; });
+  gauge("dohle_cluster_zone_loss_survivable",
+        "1 if the Cluster would survive the loss of the zone, 0 if it would not, and -1 if that is unknown.",
+        [](Z z) { return z.survives_loss.known() ? static_cast<int32_t>(*z.survives_loss.get()) : -1; });
+}
+
 }  // namespace
 
 void CollectClusterState(const runtime::Informer<ClusterResource>& clusters,
@@ -131,6 +149,7 @@ void CollectClusterWork(const runtime::Informer<ClusterResource>& clusters, cons
   }
   CollectProgress(reporter, now_ms, sink);
   CollectCertificates(reporter.statuses(), sink);
+  CollectZones(reporter.statuses(), sink);
 }
 
 }  // namespace dohle::reconcile

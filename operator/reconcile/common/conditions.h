@@ -68,6 +68,7 @@ inline constexpr char kReasonContainerFailed[] = "ContainerFailed";
 inline constexpr char kReasonSidecarCrashLooping[] = "SidecarCrashLooping";
 inline constexpr char kReasonOutOfMemory[] = "OutOfMemory";
 inline constexpr char kReasonNodeDown[] = "NodeDown";
+inline constexpr char kReasonZoneDown[] = "ZoneDown";
 inline constexpr char kReasonNoQuorum[] = "NoQuorum";
 inline constexpr char kReasonStartOverdue[] = "StartOverdue";
 inline constexpr char kReasonUnreachable[] = "BrokerUnreachable";
@@ -156,6 +157,7 @@ inline constexpr char kReasonRemovingRoutes[] = "RemovingRoutes";
 // Reasons of the other conditions of a Cluster.
 inline constexpr char kReasonNoTopicAtRisk[] = "NoTopicAtRisk";
 inline constexpr char kReasonTopicsAtRisk[] = "TopicsAtRisk";
+inline constexpr char kReasonZonesAtRisk[] = "ZonesAtRisk";
 inline constexpr char kReasonUnacknowledged[] = "Unacknowledged";
 inline constexpr char kReasonSwitchInProgress[] = "SwitchInProgress";
 inline constexpr char kReasonIgnoredInLocalMode[] = "IgnoredInLocalMode";

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -195,10 +196,50 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
   return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 
+std::vector<api::ZoneStatus> ZoneStatuses(const ClusterObservation& s) {
+  std::map<std::string, api::ZoneStatus> by_name;
+  for (const std::string& name : s.cluster->spec.zones) by_name[name];
+  std::map<int32_t, std::string> zone_of;
+  for (const resources::Member& member : s.membership.members) {
+    if (member.zone.empty() || member.removal == resources::Removal::kDone) continue;
+    zone_of[member.id] = member.zone;
+    api::ZoneStatus& zone = by_name[member.zone];
+    zone.nodes.push_back(member.id);
+    if (member.role() != Role::kBroker) continue;
+    ++zone.brokers;
+    if (s.serves(s.membership.nodes[member.id].pod)) ++zone.ready_brokers;
+  }
+  std::vector<api::ZoneStatus> zones;
+  for (auto& [name, zone] : by_name) {
+    zone.name = name;
+    if (!s.observe_status.ok()) zone.message = "The operator cannot observe the cluster.";
+    // An invalid spec is decoded only in part.
+    if (!name.empty()) zones.push_back(std::move(zone));
+  }
+  if (s.observe_status.ok()) JudgeZoneLosses(s.topology, zone_of, &zones);
+  return zones;
+}
+
+// Returns the condition FaultTolerant of a Cluster in which no topic depends on a single broker.
+ConditionValue ZoneTolerant(const std::vector<api::ZoneStatus>& zones) {
+  for (const api::ZoneStatus& zone : zones) {
+    if (zone.survives_loss != api::Observed(false)) continue;
+    return {false, kReasonZonesAtRisk,
+            fmt::format("The cluster would not survive the loss of zone {}. {} See status.faultTolerance.",
+                        zone.name, zone.message)};
+  }
+  for (const api::ZoneStatus& zone : zones) {
+    if (!zone.survives_loss.known()) return {std::nullopt, kReasonRackUnknown, zone.message};
+  }
+  return {true, kReasonNoTopicAtRisk,
+          zones.empty() ? "No topic depends on a single broker."
+                        : "No topic depends on a single broker or zone."};
+}
+
 ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultToleranceStatus& status) {
   const int64_t* at_risk = status.topics_at_risk.get();
   if (at_risk == nullptr) return NotObserved(s);
-  if (status.topics.empty()) return {true, kReasonNoTopicAtRisk, "No topic depends on a single broker."};
+  if (status.topics.empty()) return ZoneTolerant(status.zones);
   const api::TopicAtRisk& first = status.topics.front();
   const std::string others = *at_risk == 1 ? "" : fmt::format(" and {} more", *at_risk - 1);
   return {false, kReasonTopicsAtRisk,
@@ -227,8 +268,12 @@ api::ClusterPhase PhaseOf(const ClusterObservation& s, const ConditionValue& rea
 template <typename NodeStatus>
 NodeStatus NodeStatusOf(const ClusterObservation& s, const PodState& pod) {
   const std::string version = s.versions.contains(pod.id) ? s.versions.at(pod.id) : "";
-  return {
-      .id = pod.id.value(), .pod = pod.name, .node = pod.node, .version = version, .ready = s.serves(pod)};
+  return {.id = pod.id.value(),
+          .pod = pod.name,
+          .node = pod.node,
+          .version = version,
+          .ready = s.serves(pod),
+          .rack = s.membership.nodes[pod.id.value()].zone};
 }
 
 std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s, const ClusterSummary* summary) {
@@ -349,6 +394,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
     status.cluster_id = s.cluster->status.cluster_id;
     status.last_known_voters = s.cluster->status.last_known_voters;
   }
+  status.fault_tolerance.zones = ZoneStatuses(s);
   set(kFaultTolerantCondition, FaultTolerant(s, status.fault_tolerance));
   set(kBalancedCondition, Balanced(s.plan.balance_verdict));
   status.brokers = BrokersOf(s, diagnosis.summary.get());

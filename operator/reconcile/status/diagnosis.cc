@@ -113,6 +113,8 @@ class ProblemFinder {
     if (!s_.step_failure.ok() && !retriable) Add(failed_step);
     if (!certificates.ready && !certificates.unusable_secrets.empty())
       Add({certificates.reason, certificates.message, certificates.transient});
+    // A lost Node or volume needs its own advice, even if the rest of its zone is down too.
+    if (failure == nullptr || hung || failure->reason == kReasonPodStuckTerminating) AddDownZones();
     if (failure != nullptr && !hung) Add({failure->reason, failure->message});
     AddDownNodes();
     AddMemoryKills(/*recovered=*/false);
@@ -186,6 +188,25 @@ class ProblemFinder {
       });
       if (step != s_.plan.steps.end())
         Add({step->obstacle->reason.value_or(kReasonBlocked), BlockedText(*step), transient});
+    }
+  }
+
+  // A rolling restart can also stop a whole zone, so the Nodes of all its brokers must be down or missing.
+  void AddDownZones() {
+    for (const std::string& zone : s_.membership.down_zones) {
+      size_t brokers = 0, without_node = 0;
+      for (const PodState& pod : s_.brokers()) {
+        if (s_.membership.nodes[pod.id.value()].zone != zone) continue;
+        ++brokers;
+        if (pod.kubelet_silent || pod.volume_affinity_conflict) ++without_node;
+      }
+      if (brokers < 2 || without_node < brokers || s_.local_mode) continue;
+      Add({kReasonZoneDown,
+           fmt::format(
+               "Zone {} is down with all of its {} brokers. The operator removes no broker and moves no "
+               "replica until it returns. If it will not return, replace it in spec.rack.zones, and delete "
+               "its Nodes.",
+               zone, brokers)});
     }
   }
 

@@ -1,6 +1,10 @@
-// Finds the topics that would not survive the failure of one broker. The rules are those of plan/safety.h. The function
-// is pure.
+// Finds out what the failure of one broker or of one zone would make unavailable. The rules for a broker are those of
+// plan/safety.h. The functions are pure.
 #pragma once
+
+#include <map>
+#include <string>
+#include <vector>
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/topology.h"
@@ -17,5 +21,13 @@ namespace dohle::reconcile {
 // All such topics are counted, and the first api::kMaxListedTopicsAtRisk by name are listed. The operator's
 // own canary topic is ignored.
 api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology);
+
+// Sets what the loss of each of `zones` would mean, in addition to the failures that `topology` already has. `zone_of`
+// has the zone of each node, by ID. A result stays unknown if it depends on a node that is missing there.
+//
+// The partitions survive if each one, including those of the internal topics, keeps min.insync.replicas serving in-sync
+// replicas. The quorum survives if the voters that have caught up keep a majority.
+void JudgeZoneLosses(const Topology& topology, const std::map<int32_t, std::string>& zone_of,
+                     std::vector<api::ZoneStatus>* zones);
 
 }  // namespace dohle::reconcile

@@ -57,6 +57,37 @@ TEST(FaultToleranceTest, ALaggingVoterDoesNotCount) {
   EXPECT_EQ(status.topics[0].name, "on-voter");
 }
 
+// `zones` has a letter for the zone of each node, or '-' if it is unknown. The result has the verdicts about the
+// partitions and the quorum for the zones a, b and c.
+std::string ZoneLossText(const Topology& topology, std::string_view zones) {
+  std::map<int32_t, std::string> zone_of;
+  for (size_t i = 0; i < zones.size(); ++i) {
+    if (zones[i] != '-') zone_of[static_cast<int32_t>(i)] = std::string(1, zones[i]);
+  }
+  std::vector<api::ZoneStatus> statuses = {{.name = "a"}, {.name = "b"}, {.name = "c"}};
+  JudgeZoneLosses(topology, zone_of, &statuses);
+  const auto word = [](bool value) { return std::string(value ? "yes" : "no"); };
+  std::string text;
+  for (const api::ZoneStatus& zone : statuses) {
+    EXPECT_EQ(zone.message.empty(), zone.survives_loss == api::Observed(true));
+    text += zone.partitions_survive.Text(word) + "/" + zone.quorum_survives.Text(word) + " ";
+  }
+  return text;
+}
+
+TEST(FaultToleranceTest, JudgesThePartitionsAndTheQuorumForEachZone) {
+  TestTopology topology({0, 1, 2, 3}, /*voters=*/{0, 1, 2});
+  topology.Topic("__consumer_offsets", {{0, 2, 3}}).Topic("__dohle_canary", {{0}});
+  topology->topics[0].min_in_sync_replicas = 2;
+  EXPECT_EQ(ZoneLossText(*topology, "abcb"), "yes/yes yes/yes yes/yes ");
+  EXPECT_EQ(ZoneLossText(*topology, "aabc"), "yes/no yes/yes yes/yes ");
+  EXPECT_EQ(ZoneLossText(*topology, "abca"), "no/yes yes/yes yes/yes ");
+  EXPECT_EQ(ZoneLossText(*topology, "a-bc"), "yes/Unknown yes/Unknown yes/yes ");
+  // While one zone is down, only its own loss is survivable.
+  topology.Fence(2).SetLag(2, 60'000);
+  EXPECT_EQ(ZoneLossText(*topology, "abcb"), "no/no no/no yes/yes ");
+}
+
 TEST(FaultToleranceTest, CountsAllTopicsButListsFew) {
   TestTopology topology({0});
   for (int i = 0; i < 80; ++i) topology.Topic("topic-" + std::to_string(i), {{0}, {0}});

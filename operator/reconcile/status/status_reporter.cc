@@ -30,8 +30,8 @@ bool RepairsFailedNode(Intent intent) {
 // The Pod that replaces a failed one would otherwise look like an ordinary start.
 std::map<NodeId, int64_t> FailedNodesIn(const api::ClusterStatus& status, const std::vector<PodState>& pods) {
   static constexpr std::string_view kFailures[] = {
-      kReasonBrokerHung,          kReasonUnreachable, kReasonNodeDown,  kReasonNodeLost,
-      kReasonPodStuckTerminating, kReasonDiskFailed,  kReasonVolumeLost};
+      kReasonBrokerHung, kReasonUnreachable,         kReasonNodeDown,   kReasonZoneDown,
+      kReasonNodeLost,   kReasonPodStuckTerminating, kReasonDiskFailed, kReasonVolumeLost};
   std::map<NodeId, int64_t> failed;
   if (std::ranges::count(kFailures, DegradedReason(status)) == 0) return failed;
   for (const PodState& pod : pods) failed[pod.id] = kFailedNodeSinceMs;
