@@ -3,6 +3,8 @@
 With --times, the summary has a table of all tests and one of all modules. A test is charged for the fixtures
 that it starts, and for all processes that pytest has started. The time of a process that ends as an orphan is
 lost, so the test that stops a Kubernetes lab is charged too little.
+
+The long suites use this option, so it also prints each failure at once instead of only in the summary.
 """
 
 import collections
@@ -16,6 +18,24 @@ _CHARGED = pytest.StashKey[float]()
 
 def pytest_addoption(parser):
     parser.addoption("--times", action="store_true", help="print how long each test and module has taken")
+
+
+class _EarlyFailures:
+    def __init__(self, config):
+        self._config = config
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            terminal = self._config.pluginmanager.get_plugin("terminalreporter")
+            terminal.write_sep("_", f"{report.nodeid} failed after {report.duration:.0f} s")
+            terminal.write_line(report.longreprtext)
+            terminal.flush()
+
+
+def pytest_configure(config):
+    if config.getoption("times") and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(_EarlyFailures(config))
 
 
 def _processor_seconds():

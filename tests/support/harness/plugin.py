@@ -9,6 +9,7 @@ returns to the report. CONTRIBUTING.md explains how to write a scenario.
 import os
 import random
 import shlex
+import signal
 
 import pytest
 
@@ -51,6 +52,10 @@ def pytest_configure(config):
     # The profile that the developer has selected for `dohle` may lead to a real cluster.
     os.environ["DOHLE_PROFILE"] = "none"
     config.stash[_FAILED_STEPS] = {}
+    # A shell starts a background job with SIGINT ignored. Such a run could not stop its servers and print its
+    # summary early, and the programs that the tests interrupt would inherit the setting.
+    if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
+        signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_report_header():
