@@ -10,11 +10,12 @@ dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
     promises/commands.cc promises/copies.cc promises/generator.cc promises/key_order_checker.cc
     promises/key_order_generator.cc promises/keyed_producer.cc promises/reader.cc promises/writer.cc
+    promises/zone_generator.cc
   DEPS product_world kafka_loss_admin sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised
   SRCS cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc cluster/kubernetes_commands.cc
-    cluster/loop_commands.cc
+    cluster/loop_commands.cc cluster/zone_commands.cc
   DEPS product_world)
 
 dohle_test(product_test

@@ -7,7 +7,8 @@
 namespace dohle::product {
 
 std::vector<Extension> AllExtensions() {
-  return {&promises::AddPromises, &AddKafkaCommands, &AddKubernetesCommands, &AddLoopCommands};
+  return {&promises::AddPromises, &AddKafkaCommands, &AddKubernetesCommands, &AddLoopCommands,
+          &AddZoneCommands};
 }
 
 }  // namespace dohle::product

@@ -118,6 +118,9 @@ StatusOr<Faults::Effect> Faults::Resolve(const Fault& fault) {
               (fault.kind != FaultKind::kCut || surroundings_.network.Knows(fault.argument));
       break;
   }
+  if (fault.kind == FaultKind::kPowerCut || fault.kind == FaultKind::kStopKubelet ||
+      fault.kind == FaultKind::kIsolate)
+    found = found || std::ranges::count(machines_.all(), fault.target, &Machine::zone) > 0;
   if (!found)
     return MakeStatus(StatusCode::kNotFound, "the target of `{}` does not exist or run", FaultText(fault));
   if (row.default_percent > 0) {
@@ -309,7 +312,8 @@ void Faults::RefreshMachines() {
   for (Machine& machine : machines_.all()) {
     const auto suffers = [&](FaultKind kind) {
       return std::ranges::any_of(InEffect(kind), [&](const Effect* effect) {
-        return effect->machine == &machine || effect->fault.target == machine.name;
+        return effect->machine == &machine || effect->fault.target == machine.name ||
+               effect->fault.target == machine.zone;
       });
     };
     machines_.SetState(machine, !machine.lost && !suffers(FaultKind::kPowerCut),
@@ -319,7 +323,12 @@ void Faults::RefreshMachines() {
 
 void Faults::RefreshNetwork() {
   std::vector<Network::Cut> cuts;
-  for (const Effect* effect : InEffect(FaultKind::kIsolate)) cuts.push_back({effect->fault.target, ""});
+  for (const Effect* effect : InEffect(FaultKind::kIsolate)) {
+    cuts.push_back({effect->fault.target, ""});
+    for (const Machine& machine : machines_.all()) {
+      if (machine.zone == effect->fault.target) cuts.push_back({machine.name, ""});
+    }
+  }
   for (const Effect* effect : InEffect(FaultKind::kCut))
     cuts.push_back({effect->fault.target, effect->fault.argument});
   surroundings_.network.SetCuts(std::move(cuts));

@@ -47,7 +47,8 @@ struct Event {
 
 // The comments begin with the command of a scenario (script.h). POD is the name of a Pod. NODE is the name of a
 // Node, or of a Pod that stands for its current Node. VOLUME is the name of a claim, or of a Pod that stands for all
-// of its claims. A HOST is a POD, a NODE, "operator", the name of a client, or "bucket".
+// of its claims. A HOST is a POD, a NODE, "operator", the name of a client, or "bucket". The faults power-cut,
+// stop-kubelet and isolate also accept the name of a zone, which stands for each of its Nodes.
 enum class FaultKind {
   // These faults are over at once.
   kCrash,         // crash POD: Kills the process, which the kubelet restarts.

@@ -18,6 +18,14 @@ void AddLoopCommands(Script& script);
 void AddKubernetesCommands(Script& script);
 // Adds the commands and checks for topics, replicas, voters and settings, and the Guard.
 void AddKafkaCommands(Script& script);
+// Adds the check `brokers-by-zone`, and the command `guard-zones`, which enforces these rules from then on:
+//
+// - While the Cluster lists zones, a partition never ends up in fewer zones unless its number of replicas changes.
+// - While a listed zone is down, the autoscaler removes no broker, and only a replacement of volumes begins to move a
+//   replica.
+// - The rack of a broker is the zone of its Node.
+// - The status is right about the loss of each zone, unless it calls that unknown.
+void AddZoneCommands(Script& script);
 
 // Returns a list such as "0,1,2", or "none".
 inline std::string IdList(const std::set<NodeId>& ids) {

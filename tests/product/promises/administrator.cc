@@ -133,6 +133,8 @@ void Administrator::RunQuotedCommands(std::string_view message) {
     const std::string name = k8s::FindString(*node, "metadata.name");
     if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
   }
+  if (Mentions(message, "to spec.rack.zones again"))
+    Try("patch Cluster/main {spec: {rack: {zones: [zone-a, zone-b, zone-c]}}}");
   if (Mentions(message, "`kubectl delete configmap main-healing`")) Try("delete ConfigMap/main-healing");
   if (Mentions(message, "remove the annotation dohle.dev/unverified-copies")) {
     for (const Object& claim : world_.List("PersistentVolumeClaim"))

@@ -98,6 +98,7 @@ class Observer {
   Status SetLoad(const Step& step);
   Status SetGroupStopped(const std::string& topic, bool stopped);
   Status WriteBack();
+  Status FailZone(const Step& step);
   Status Recover();
   Status Audit();
   Status Restore(const Step& step);
@@ -357,10 +358,13 @@ void Observer::ObserveCluster() {
   if (std::exchange(cluster_, cluster) == cluster) return;
   const api::ClusterStatus status = cluster ? api::DecodeClusterStatus(*cluster) : api::ClusterStatus();
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
+  // The condition FaultTolerant also covers zones, but a risk to a zone excuses nothing after the failure of one
+  // broker.
+  const bool tolerant = status.fault_tolerance.topics_at_risk == api::Observed<int64_t>(0);
   history_.statuses.push_back(
       {.at_ms = NowMs(),
        .claims_health = IsTrue(status, "Ready") && !IsTrue(status, "Degraded"),
-       .fault_tolerant = IsTrue(status, "FaultTolerant"),
+       .fault_tolerant = tolerant,
        .records_lost = IsTrue(status, "RecordsLost"),
        .all_volumes_lost = degraded != nullptr && degraded->reason == "AllVolumesLost",
        .busy = !status.plan.empty()});
@@ -375,8 +379,7 @@ void Observer::ObserveCluster() {
   // A user who stops the Cluster expects an outage. So does one who breaks a broker on which a topic depends.
   const bool broken = cluster && k8s::FindString(*cluster, "spec.image").ends_with(":broken");
   const bool stopped = !cluster || k8s::FindBool(*cluster, "spec.hibernated", false);
-  if (!std::exchange(stopped_on_purpose_, stopped || broken) &&
-      (stopped || (broken && !IsTrue(status, "FaultTolerant"))))
+  if (!std::exchange(stopped_on_purpose_, stopped || broken) && (stopped || (broken && !tolerant)))
     history_.disturbances.push_back({NowMs() - 1000});
 }
 
@@ -387,6 +390,20 @@ void Observer::Observe() {
     ObserveTopic(topic);
     application->Collect();
   }
+}
+
+Status Observer::FailZone(const Step& step) {
+  const Object cluster = world_.Get("Cluster", "main");
+  if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
+  const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
+  DOHLE_RETURN_IF_ERROR(script_.Run(fmt::format("{} {}\n", step.words[1], step.words[0])));
+  for (const api::ZoneStatus& zone : status.fault_tolerance.zones) {
+    if (zone.name != step.words[0] || zone.survives_loss != api::Observed(true)) continue;
+    world_.Note("The status has claimed that the Cluster survives this.");
+    world_.RunFor(absl::Seconds(1));
+    return AwaitApplications();
+  }
+  return OkStatus();
 }
 
 Status Observer::Recover() {
@@ -551,6 +568,7 @@ void AddPromises(Script& script) {
   script.AddCommand("start-group", 1,
                     [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], false); });
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
+  script.AddCommand("fail-zone", 2, [observer](const Step& step) { return observer->FailZone(step); });
   script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
   script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });
   script.AddCommand("restore", 1, [observer](const Step& step) { return observer->Restore(step); });

@@ -10,6 +10,7 @@
 
 #include "lib/base/xoshiro.h"
 #include "tests/product/promises/key_order_generator.h"
+#include "tests/product/promises/zone_generator.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -460,6 +461,7 @@ DrawnScenario Generator::Run() {
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   DrawnScenario drawn = Generator(seed).Run();
   if (extras.key_order) DrawKeyOrder(seed, drawn);
+  if (extras.zones) DrawZones(seed, drawn);
   return drawn;
 }
 
