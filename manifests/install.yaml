@@ -7978,6 +7978,7 @@ rules:
   - gateway.networking.k8s.io
   resources:
   - tcproutes
+  - tlsroutes
   verbs:
   - get
   - list

@@ -25,7 +25,7 @@ leaderElection:
   # The interval at which the Lease is renewed or checked.
   retryPeriodSeconds: 2
   # Adds a FlowSchema, so that a busy API server does not queue renewals behind the operator's other requests.
-  # A FlowSchema has no namespace, so the chart omits it if watch.namespaced is true or rbac.create is false.
+  # A FlowSchema has no namespace, so the chart adds it only for all namespaces, and only with rbac.create.
   flowSchema: true
 
 watch:
@@ -34,6 +34,9 @@ watch:
   namespaced: false
   # The namespace to watch if `namespaced` is true. An empty value means the release's namespace.
   namespace: ""
+  # Watches these namespaces instead, with a Role in each of them. They must exist. The first one names the Lease, so
+  # add new ones at the end.
+  namespaces: []
 
 # The namespaces whose Topics may use spec.bootstrapServers, or ["*"] for all. The author of such a Topic can make
 # the operator connect to any address, so list only namespaces that you trust.
@@ -50,7 +53,7 @@ rbac:
   create: true
   # Adds a ClusterRole that lets the operator get Nodes and PersistentVolumes. The operator needs it to find the
   # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
-  # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
+  # With auto, the chart adds the ClusterRole if the operator watches all namespaces.
   # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
   readNodes: auto
   # Extends that ClusterRole to listing and patching PersistentVolumes. The operator can then save the volume of a
@@ -58,7 +61,7 @@ rbac:
   retainVolumes: true
   # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
   # Users, and so gain access to records. The value is true, false or auto.
-  # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
+  # With auto, the chart adds these ClusterRoles if the operator watches all namespaces.
   aggregatedRoles: auto
   # Lets the operator manage the TCPRoutes and TLSRoutes of listeners of type Gateway. The CRDs need not be installed.
   gatewayRoutes: true

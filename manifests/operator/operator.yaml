@@ -59,7 +59,7 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [tcproutes]
+    resources: [tcproutes, tlsroutes]
     verbs: [get, list, create, patch, delete]
   - apiGroups: [events.k8s.io]
     resources: [events]

@@ -16,6 +16,7 @@ VARIANTS = {
     "two replicas": ["--set", "replicas=2"],
     "namespaced": ["--set", "watch.namespaced=true", "--set", "watch.namespace=default"],
     "namespaced, with racks": ["--set", "watch.namespaced=true", "--set", "rbac.readNodes=true"],
+    "two namespaces": ["--set", f"watch.namespaces={{default,{OPERATOR_NAMESPACE}}}"],
     "without CRDs": ["--set", "crds.install=false"],
 }
 
@@ -72,6 +73,7 @@ def test_install_leases_differ_between_namespaces(kubernetes):
         ([], "dohle-operator"),
         (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a"),
+        (["--set", "watch.namespaces={b,a}"], "dohle-operator-b"),
     ):
         text = kubernetes.helm(
             "template",

@@ -1,9 +1,13 @@
 """Tests the boundaries between tenants: NetworkPolicies, the operator's rights, and spec.bootstrapServers."""
 
+import contextlib
+import json
+
 from e2e import deadlines
 from e2e.policy_enforcer import enforced
-from e2e.world import CHART, OPERATOR_NAMESPACE, client_pod, incarnation, pod_ready
-from harness.scenario import check, equal, eventually
+from e2e.world import CHART, HELM_WAIT, OPERATOR_NAMESPACE, client_pod, incarnation, pod_ready, sum_of
+from harness.process import run
+from harness.scenario import check, contains, equal, eventually
 from harness.world import topic
 
 PORTS = {"interbroker": 9091, "open": 9092, "controller": 9093, "shop": 9094, "metrics": 9404}
@@ -135,3 +139,67 @@ def test_no_rights_in_other_namespaces(world):
         f"the operator has rights in its own namespace: {granted('home')}",
     )
     world.helm("uninstall", "one", "-n", "home", "--no-hooks")
+
+
+@contextlib.contextmanager
+def _operator_for(home, watched, *values):
+    """Replaces the lab's operator with a release in the namespace of `home` that watches the given Worlds."""
+    names = ",".join(one.namespace for one in watched)
+    settings = ",".join([f"watch.namespaces={{{names}}}", "crds.install=false", *values])
+    home.scale_operator(0)
+    try:
+        home.helm("install", "listed", CHART, "--set", settings, *HELM_WAIT)
+        yield
+        home.helm("uninstall", "listed", *HELM_WAIT)
+    finally:
+        home.scale_operator(1)
+
+
+def test_an_operator_for_a_list_of_namespaces_needs_only_roles(world):
+    """It also starts without its Role in one namespace, and manages that namespace once the Role is back."""
+    home, team, lost, outside = (world.neighbor(name) for name in ("base", "team", "lost", "outside"))
+    if not world.get("Cluster", "main"):
+        world.apply(world.cluster("main"))
+    world.ready("Cluster", "main")
+    before = world.incarnation()
+    servers = f"main-bootstrap.{world.namespace}.svc:9092"
+
+    def forbidden():
+        (pod,) = home.objects("Pod")
+        scraped = home.scrape(pod["status"]["podIP"])
+        return sum_of(scraped, "dohle_operator_namespace_forbidden", namespace="lost")
+
+    with _operator_for(home, [world, team, lost], "bootstrapServersNamespaces={team,lost}"):
+        kinds = "clusterroles,clusterrolebindings,flowschemas"
+        equal("", home.kubectl("get", kinds, "-l", "app.kubernetes.io/instance=listed")[1], f"the {kinds}")
+        (binding,) = lost.parse(lost.kubectl("get", "rolebinding", "listed-dohle-operator", "-o", "json")[1])
+        lost.kubectl("delete", "rolebinding", "listed-dohle-operator")
+        home.kubectl("delete", "pod", "--all")
+        home.kubectl("rollout", "status", "deployment/listed-dohle-operator")
+
+        for one in (team, lost, outside):
+            one.apply(topic(f"of-{one.namespace}", bootstrapServers=servers, deletionGracePeriodSeconds=1))
+        team.ready("Topic", "of-team")
+        equal(1, forbidden(), "the metric without the Role")
+        # One operator decides between the Topics of all its namespaces.
+        world.apply(topic("of-team"))
+        contains(
+            world.not_ready("of-team", "ResourceConflict"), "team/of-team", "the message of the second Topic"
+        )
+        world.remove("Topic", "of-team")
+        world.produce("of-team", ["x"])
+        team.remove("Topic", "of-team")
+        team.event("of-team", "TopicDeleted", deadlines.ROLLED)
+        world.kubectl("delete", "service", "main-bootstrap")
+        world.until("Service", "main-bootstrap", bool, "it is recreated")
+
+        binding["metadata"] = {"name": binding["metadata"]["name"]}
+        lost.kubectl("create", "-f", "-", stdin=json.dumps(binding))
+        lost.ready("Topic", "of-lost")
+        eventually(lambda: forbidden() == 0, "the metric is 0 again", deadlines.POD_BACK)
+        equal(0, outside.get("Topic", "of-outside")["status"]["observedGeneration"], "an unwatched Topic")
+        equal(before, world.incarnation(), "the broker")
+
+        upgrade = ["helm", "upgrade", "listed", CHART, "-n", home.namespace, "--reuse-values"]
+        error = run([*upgrade, "--set", "watch.namespaces={team}"], check=False)[2]
+        contains(error, "--replicas=0", "the error for another Lease with a shared namespace")

@@ -25,14 +25,17 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* Returns the namespace that the operator watches, or "" for all namespaces. */}}
+{{/* Returns the namespaces that the operator watches, separated by commas, or "" for all namespaces. */}}
 {{- define "dohle.watched" -}}
-{{- if .Values.watch.namespaced -}}{{ .Values.watch.namespace | default .Release.Namespace }}{{- end -}}
+{{- if and .Values.watch.namespaces .Values.watch.namespace -}}
+{{- fail "Set either watch.namespaces or watch.namespace, but not both." -}}
+{{- else if .Values.watch.namespaces -}}{{ join "," .Values.watch.namespaces }}
+{{- else if .Values.watch.namespaced -}}{{ .Values.watch.namespace | default .Release.Namespace }}{{- end -}}
 {{- end -}}
 
 {{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/commands/command_line.h. */}}
 {{- define "dohle.lease" -}}
-{{- $watched := include "dohle.watched" . -}}
+{{- $watched := include "dohle.watched" . | splitList "," | first -}}
 dohle-operator{{ if $watched }}-{{ $watched }}{{ end }}
 {{- end -}}
 
@@ -41,7 +44,7 @@ are reused from an older chart lack the key. */}}
 {{- define "dohle.clusterRoleEnabled" -}}
 {{- $values := (index . 0).Values -}}
 {{- $wanted := dig (index . 1) "auto" $values.rbac | toString -}}
-{{- if and $values.rbac.create (or (eq $wanted "true") (and (eq $wanted "auto") (not $values.watch.namespaced))) -}}yes{{- end -}}
+{{- if and $values.rbac.create (or (eq $wanted "true") (and (eq $wanted "auto") (not (include "dohle.watched" (index . 0))))) -}}yes{{- end -}}
 {{- end -}}
 
 {{/* Returns the default of podTemplate.userIds. Only OpenShift serves security.openshift.io. */}}

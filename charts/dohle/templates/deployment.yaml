@@ -6,6 +6,9 @@ metadata:
   labels: {{- include "dohle.labels" . | nindent 4 }}
   annotations:
     dohle.dev/lease: {{ include "dohle.lease" . }}
+    {{- with include "dohle.watched" . }}
+    dohle.dev/namespaces: {{ quote . }}
+    {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:

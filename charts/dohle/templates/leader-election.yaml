@@ -6,7 +6,7 @@
 {{- fail "leaderElection.renewDeadlineSeconds must exceed twice leaderElection.retryPeriodSeconds." }}
 {{- end }}
 {{- $served := .Capabilities.APIVersions.Has "flowcontrol.apiserver.k8s.io/v1" }}
-{{- if and $election.flowSchema $served .Values.rbac.create (not .Values.watch.namespaced) }}
+{{- if and $election.flowSchema $served .Values.rbac.create (not (include "dohle.watched" .)) }}
 {{- /* Kubernetes reserves a priority level for Leases, but uses it only for the controllers in kube-system. */}}
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema

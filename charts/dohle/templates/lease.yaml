@@ -7,7 +7,11 @@ they watch different namespaces. An operator without the annotation used the Lea
 {{- $running := lookup "apps/v1" "Deployment" .Release.Namespace $deployment }}
 {{- $unannotated := ternary "dohle-operator" $name (eq (include "dohle.watched" .) .Release.Namespace) }}
 {{- $previous := dig "metadata" "annotations" "dohle.dev/lease" $unannotated $running }}
-{{- if and (dig "status" "replicas" 0 $running) (ne $previous $name) (has "dohle-operator" (list $previous $name)) }}
+{{- $shared := has "dohle-operator" (list $previous $name) }}
+{{- range dig "metadata" "annotations" "dohle.dev/namespaces" (trimPrefix "dohle-operator-" $previous) $running | splitList "," }}
+{{- $shared = or $shared (has . (include "dohle.watched" $ | splitList ",")) }}
+{{- end }}
+{{- if and (dig "status" "replicas" 0 $running) (ne $previous $name) $shared }}
 {{- fail (printf "This upgrade changes the operator's Lease from %s to %s, so an old and a new replica would both act. Run `kubectl -n %s scale deployment %s --replicas=0`, and upgrade again. The brokers keep running." $previous $name .Release.Namespace $deployment) }}
 {{- end }}
 {{- $there := lookup "coordination.k8s.io/v1" "Lease" .Release.Namespace $name }}

@@ -33,7 +33,7 @@ metadata:
 spec:
   namespaceSelector:
     {{- with include "dohle.watched" . }}
-    matchNames: [{{ . }}]
+    matchNames: {{ splitList "," . | toJson }}
     {{- else }}
     any: true
     {{- end }}

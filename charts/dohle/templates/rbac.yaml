@@ -4,14 +4,16 @@
 {{- /* A ClusterRole has no namespace, so its name includes the namespace of the release. */}}
 {{- $roleName := ternary $name (printf "%s-%s" .Release.Namespace $name) (ne $watched "") }}
 {{- $prefix := ternary "" "Cluster" (ne $watched "") }}
+{{- range $namespace := splitList "," $watched }}
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $prefix }}Role
 metadata:
   name: {{ $roleName }}
-  {{- with $watched }}
-  namespace: {{ . }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
-  labels: {{- include "dohle.labels" . | nindent 4 }}
+  labels: {{- include "dohle.labels" $ | nindent 4 }}
 rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
@@ -20,14 +22,14 @@ rules:
     resources: [resourcequotas]
     verbs: [list]
   - apiGroups: [dohle.dev]
-    resources: [{{ include "dohle.kinds" (list . "") }}]
+    resources: [{{ include "dohle.kinds" (list $ "") }}]
     verbs: [get, list, watch, patch]
   - apiGroups: [dohle.dev]
-    resources: [{{ include "dohle.kinds" (list . "/status") }}, clusters/scale]
+    resources: [{{ include "dohle.kinds" (list $ "/status") }}, clusters/scale]
     verbs: [get, update, patch]
   {{- /* A restore creates Topics and Users. A rejected request reveals whether a CRD is being deleted. */}}
   - apiGroups: [dohle.dev]
-    resources: [{{ include "dohle.kinds" (list . "") }}]
+    resources: [{{ include "dohle.kinds" (list $ "") }}]
     verbs: [create]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]
@@ -45,7 +47,7 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
-  {{- if dig "gatewayRoutes" true .Values.rbac }}
+  {{- if dig "gatewayRoutes" true $.Values.rbac }}
   - apiGroups: [gateway.networking.k8s.io]
     resources: [tcproutes, tlsroutes]
     verbs: [get, list, create, patch, delete]
@@ -63,18 +65,19 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $prefix }}RoleBinding
 metadata:
   name: {{ $roleName }}
-  {{- with $watched }}
-  namespace: {{ . }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
-  labels: {{- include "dohle.labels" . | nindent 4 }}
+  labels: {{- include "dohle.labels" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ $prefix }}Role
   name: {{ $roleName }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "dohle.serviceAccount" . }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ include "dohle.serviceAccount" $ }}
+    namespace: {{ $.Release.Namespace }}
+{{- end }}
 {{- if include "dohle.clusterRoleEnabled" (list . "readNodes") }}
 ---
 {{- /* The operator reads Nodes and PersistentVolumes to find racks and lost volumes. They are not namespaced. */}}
@@ -130,7 +133,7 @@ rules:
   {{- with $watched }}
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [dohle-topic-deletions-{{ . }}]
+    resourceNames: [dohle-topic-deletions-{{ replace "," ", dohle-topic-deletions-" . }}]
     verbs: [list, create, patch, delete]
   {{- end }}
 ---

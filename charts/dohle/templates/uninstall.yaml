@@ -15,15 +15,16 @@ annotations:
 {{- if .Values.rbac.create }}
 {{- $kind := ternary "Role" "ClusterRole" (ne $watched "") }}
 {{- $roleName := printf "%s-%s" .Release.Namespace $name }}
+{{- range $namespace := splitList "," $watched }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}
 metadata:
   name: {{ $roleName }}
-  {{- with $watched }}
-  namespace: {{ . }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
-  {{- include "dohle.uninstallMetadata" (list . 0) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $ 0) | nindent 2 }}
 rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
@@ -36,10 +37,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}Binding
 metadata:
   name: {{ $roleName }}
-  {{- with $watched }}
-  namespace: {{ . }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
   {{- end }}
-  {{- include "dohle.uninstallMetadata" (list . 1) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $ 1) | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ $kind }}
@@ -47,7 +48,8 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: {{ $account }}
-    namespace: {{ .Release.Namespace }}
+    namespace: {{ $.Release.Namespace }}
+{{- end }}
 {{- end }}
 {{- if or .Values.rbac.create .Values.serviceAccount.create }}
 ---
