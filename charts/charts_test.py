@@ -71,6 +71,9 @@ class Charts(unittest.TestCase):
             set(schema["topics"]["additionalProperties"]["properties"]),
             fields_of_spec("topics") - {"cluster", "bootstrapServers", "tls", "authentication"},
         )
+        self.assertEqual(
+            set(schema["users"]["additionalProperties"]["properties"]), fields_of_spec("users") - {"cluster"}
+        )
 
     def test_rights_are_named(self):
         for path in (ROOT / "charts/dohle/templates/rbac.yaml", ROOT / "manifests/operator/operator.yaml"):

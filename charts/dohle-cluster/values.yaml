@@ -33,6 +33,13 @@ spec:
 # the topic and its records after 24 hours, unless the topic was adopted or has `deletionPolicy: Retain`.
 topics: {}
 
+# The Users of the Cluster. Each key is the name of a User, and its value is the spec without `cluster`. For example:
+#   shop:
+#     authentication: {type: SCRAM}
+#     authorization: {acls: [{resource: {type: Topic, name: orders}, operations: [Read, Write]}]}
+# The operator writes the credentials to a Secret of the same name. Removing an entry revokes the User's access.
+users: {}
+
 # The image that `helm test` runs. The tag defaults to the chart's appVersion.
 test:
   image:

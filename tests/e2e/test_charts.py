@@ -47,6 +47,7 @@ def test_install_values_are_checked(kubernetes):
         "spec.brokerz=3",
         "topics.orders.partition=3",
         "topics.orders.cluster=other",
+        "users.shop.acls=none",
         "spec.config.log.retention.ms=1",
     ):
         code, _, _ = run(["helm", "template", "x", CLUSTER_CHART, "--set", bad], check=False)

@@ -99,10 +99,13 @@ def test_cluster_by_chart_is_installed_and_removed(world):
         "topics.orders.partitions=3",
         "--set",
         "topics.audit.topicName=Audit_Log",
+        "--set",
+        "users.reader.authentication.type=SCRAM",
     )
     world.ready("Cluster", "books")
     for topic_name in ("orders", "audit"):
         world.ready("Topic", topic_name)
+    world.until("Secret", "reader", bool, "the User has its credentials")
     contains(
         world.helm("test", "books", "--timeout", f"{deadlines.HELM}s"),
         "Succeeded",

@@ -17,13 +17,15 @@ metadata:
 {{- end }}
 {{- end }}
 spec: {{- toYaml $spec | nindent 2 }}
-{{- range $name, $spec := .Values.topics }}
+{{- range $kind, $specs := dict "Topic" .Values.topics "User" .Values.users }}
+{{- range $name, $spec := $specs }}
 ---
 apiVersion: dohle.dev/v1alpha1
-kind: Topic
+kind: {{ $kind }}
 metadata:
   name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
   labels: {{- include "dohle-cluster.labels" $ | nindent 4 }}
 spec: {{- merge (dict "cluster" (include "dohle-cluster.name" $)) ($spec | default dict) | toYaml | nindent 2 }}
+{{- end }}
 {{- end }}
