@@ -11,6 +11,7 @@ import pytest
 from e2e import deadlines
 from e2e.examples import NAME, advertised, as_cluster, degraded, example, round_trip
 from e2e.test_clusters import BALANCERS, give_balancers
+from e2e.world import client_pod, pod_ready
 from harness import packages
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
@@ -18,10 +19,11 @@ from harness.world import condition, reachable, topic
 
 pytestmark = pytest.mark.story
 
-GUIDE, PLACE, TOPIC = "expose-cluster", "exposed", "visits"
+GUIDE, PLACE, TOPIC, TLS_TOPIC = "expose-cluster", "exposed", "visits", "private-visits"
 NODES = ("10.245.0.1", "10.245.0.2")  # up.sh assigns these addresses to the first two nodes.
 DNS_NAME = "external-dns.alpha.kubernetes.io/hostname"
 TCP_ROUTES = "tcproutes.gateway.networking.k8s.io"
+TLS_ROUTES = "tlsroutes.gateway.networking.k8s.io"
 # The guide's port of broker 0. The lab has its own network, so the guide's ports are free.
 FIRST_PORT = 19100
 TRAEFIK_VERSION = "3.7.1"
@@ -49,29 +51,71 @@ def _crds(world, version):
         return packages.go_module_files("sigs.k8s.io/gateway-api", version, "config/crd")
 
 
-def _routes(world):
-    return sorted(world.kubectl("get", TCP_ROUTES, "-o", "jsonpath={.items[*].metadata.name}")[1].split())
+def _routes(world, kind=TCP_ROUTES):
+    return sorted(world.kubectl("get", kind, "-o", "jsonpath={.items[*].metadata.name}")[1].split())
 
 
-def _route_names(brokers):
-    return sorted(f"main-edge-{suffix}" for suffix in ("bootstrap", *range(brokers)))
+def _route_names(brokers, listener="edge"):
+    return sorted(f"main-{listener}-{suffix}" for suffix in ("bootstrap", *range(brokers)))
 
 
 def _await_accepted_routes(world):
     world.cluster_until(lambda c: condition(c, "RoutesReady")["status"] == "True", "RoutesReady")
 
 
+def _round_trip_with_tls(world, brokers):
+    """Writes and reads through the Gateway's only TLS port, with a client that verifies the host names.
+
+    The client runs in a Pod, because only a Pod can have its own names for the Gateway.
+    """
+    hosts = {i: f"broker-{i}.kafka.example.com" for i in range(4)}
+    pod = {**client_pod(), "metadata": {"name": "tls-client"}}
+    pod["spec"]["hostAliases"] = [{"ip": NODES[0], "hostnames": ["kafka.example.com", *hosts.values()]}]
+    pod["spec"]["volumes"] = [{"name": "ca", "secret": {"secretName": "main-ca-bundle"}}]
+    pod["spec"]["containers"][0]["volumeMounts"] = [{"name": "ca", "mountPath": "/ca"}]
+    world.apply(pod)
+    world.until("Pod", "tls-client", pod_ready, "Ready")
+
+    def kcat(*words, stdin=""):
+        command = ["kcat", "-b", "kafka.example.com:443", "-m", "30", "-t", TLS_TOPIC, *words]
+        for setting in (
+            "security.protocol=ssl",
+            "ssl.ca.location=/ca/ca.crt",
+            "ssl.endpoint.identification.algorithm=https",
+        ):
+            command += ["-X", setting]
+        return world.kubectl("exec", "-i", "tls-client", "--", *command, stdin=stdin)[1]
+
+    def partitions():
+        metadata = json.loads(kcat("-L", "-J"))
+        equal(
+            {i: f"{hosts[i]}:443" for i in brokers},
+            {b["id"]: b["name"] for b in metadata["brokers"]},
+            "the brokers",
+        )
+        by_leader = {p["leader"]: p["partition"] for p in metadata["topics"][0]["partitions"]}
+        return by_leader if set(by_leader) == set(brokers) else None
+
+    for broker, partition in eventually(
+        partitions, "every broker leads a partition", deadlines.SCALED, 1
+    ).items():
+        value = f"{broker}-of-{len(brokers)}"
+        kcat("-P", "-p", partition, stdin=value + "\n")
+        equal(value, kcat("-C", "-p", partition, "-o", "-1", "-c", "1", "-q").strip(), "the last record")
+
+
 def test_external_services_are_created(world):
-    """The Cluster has the listeners of all three examples.
+    """The Cluster has the listeners of all four examples.
 
     It serves although the Gateway API is not installed.
     """
     (main,) = world.parse(as_cluster(example(GUIDE, "Use fixed node ports")))
     main["spec"]["listeners"] += [
         _listener(world, "Use load balancers with DNS names"),
+        world.parse(as_cluster(example(GUIDE, "Add a listener with TLSRoutes")))[0]["spec"]["listeners"][1],
         _listener(world, "Add the listener"),
     ]
-    world.apply(main, topic(TOPIC, NAME, partitions=8))
+    world.apply(main, topic(TOPIC, NAME, partitions=8), topic(TLS_TOPIC, NAME, partitions=8))
     degraded(world, "GatewayApiMissing", f"{TCP_ROUTES} is not installed")
     world.cluster_until(
         lambda c: c["status"].get("readyReplicas") == 3 and condition(c)["status"] == "True",
@@ -129,9 +173,9 @@ def test_external_load_balancers_enforce_source_ranges(world):
     check(not connects(NODES[0]), "a client outside the source range can connect")
 
     before = world.pod_uids()
-    node_ports, public, edge = _listeners(world)
+    node_ports, public, *gateways = _listeners(world)
     del public["loadBalancerSourceRanges"], public["brokerServices"]
-    _set_listeners(world, node_ports, public, edge)
+    _set_listeners(world, node_ports, public, *gateways)
     eventually(lambda: connects(NODES[0]), "every client connects", deadlines.CHANGE_SEEN)
     check(
         DNS_NAME not in world.get("Service", "main-public-1")["metadata"]["annotations"],
@@ -164,10 +208,10 @@ def test_external_gateway_reaches_every_broker(world):
             "spec": {"controllerName": "traefik.io/gateway-controller"},
         }
     )
-    world.apply(example(GUIDE, "Create the Gateway"))
+    world.apply(example(GUIDE, "Create the Gateway"), example(GUIDE, "Share one TLS port"))
     entry_points = [
         f"--entrypoints.port{port}.address={NODES[0]}:{port}"
-        for port in (19092, *range(FIRST_PORT, FIRST_PORT + 4))
+        for port in (443, 19092, *range(FIRST_PORT, FIRST_PORT + 4))
     ]
     world.cleanup.callback(
         Child(
@@ -190,6 +234,13 @@ def test_external_gateway_reaches_every_broker(world):
     round_trip(world, address, TOPIC, range(3))
 
 
+def test_external_brokers_share_one_tls_port(world):
+    equal(_route_names(3, "shared"), _routes(world, TLS_ROUTES), "the TLSRoutes")
+    addresses = {one["name"]: one["bootstrap"] for one in world.get("Cluster", NAME)["status"]["listeners"]}
+    equal("kafka.example.com:443", addresses["shared"], "the bootstrap address")
+    _round_trip_with_tls(world, range(3))
+
+
 def test_external_routes_follow_scaling(world):
     address = f"{NODES[0]}:19092"
     world.patch("Cluster", NAME, {"brokers": 4})
@@ -201,13 +252,16 @@ def test_external_routes_follow_scaling(world):
     )
     world.ready("Cluster", NAME, deadlines.SCALED)
     round_trip(world, address, TOPIC, range(4))
+    _round_trip_with_tls(world, range(4))
+    generation = world.kubectl("get", "gateway", "shared", "-o", "jsonpath={.metadata.generation}")[1]
+    equal("1", generation, "the generation of the Gateway with the TLS port")
     check(reachable(f"{NODES[0]}:30203"), "the new broker does not have its fixed node port")
 
     world.patch("Cluster", NAME, {"brokers": 3})
     world.kubectl("delete", TCP_ROUTES, "main-edge-0")
     eventually(
-        lambda: _routes(world) == _route_names(3),
-        "one route is restored, and the other is deleted",
+        lambda: (_routes(world), _routes(world, TLS_ROUTES)) == (_route_names(3), _route_names(3, "shared")),
+        "one route is restored, and those of the removed broker are deleted",
         deadlines.SCALED,
         1,
     )
@@ -243,7 +297,7 @@ def test_external_stable_routes_are_created_and_deleted(world):
         deadlines.CHANGE_SEEN,
         1,
     )
-    *others, edge = _listeners(world)
+    *others, _, edge = _listeners(world)
     edge["gateway"]["namespace"] = "gateways"
     _set_listeners(world, *others, edge)
     eventually(
@@ -253,5 +307,10 @@ def test_external_stable_routes_are_created_and_deleted(world):
         1,
     )
     _set_listeners(world, *others)
-    eventually(lambda: not routes(), "the routes are deleted", deadlines.CHANGE_SEEN, 1)
+    eventually(
+        lambda: not routes() and not _routes(world, TLS_ROUTES),
+        "the routes are deleted",
+        deadlines.CHANGE_SEEN,
+        1,
+    )
     world.cluster_until(lambda c: not condition(c, "RoutesReady"), "the condition RoutesReady is removed")
