@@ -243,14 +243,26 @@ def test_external_brokers_share_one_tls_port(world):
 
 def test_external_routes_follow_scaling(world):
     address = f"{NODES[0]}:19092"
-    world.patch("Cluster", NAME, {"brokers": 4})
+    wait = ["wait", f"clusters.dohle.dev/{NAME}", "--for=condition=Balanced"]
+    world.kubectl(*wait, f"--timeout={deadlines.SCALED}s")
+    # The status of the previous spec must not satisfy the command of docs/how-to/scale.md.
+    world.scale_operator(0)
+    world.kubectl("scale", f"clusters.dohle.dev/{NAME}", "--replicas=4")
+    code = world.kubectl(*wait, "--timeout=0", check=False)[0]
+    world.scale_operator(1)
+    check(code != 0, "kubectl wait has accepted the status from before the edit")
     degraded(world, "RouteRejected", f"a TCP listener on port {FIRST_PORT + 3}")
     check("main-broker-3" not in world.pod_uids(), "the broker has started although clients cannot reach it")
     world.apply(
         example(GUIDE, "Create the Gateway")
         + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n"
     )
-    world.ready("Cluster", NAME, deadlines.SCALED)
+    world.kubectl(*wait, f"--timeout={deadlines.SCALED}s")
+    counts = [broker["replicas"] for broker in world.get("Cluster", NAME)["status"]["brokers"]]
+    check(
+        len(counts) == 4 and min(counts) >= 0.7 * max(counts),
+        f"kubectl wait has returned with {counts} replicas",
+    )
     round_trip(world, address, TOPIC, range(4))
     _round_trip_with_tls(world, range(4))
     generation = world.kubectl("get", "gateway", "shared", "-o", "jsonpath={.metadata.generation}")[1]
