@@ -39,6 +39,17 @@ def _load():
             total("kafka_server_socket_server_metrics_connection_count", BROKER, BY),
         ),
         shared.leaders(BROKER),
+        graph(
+            "Traffic between zones",
+            "The bytes that readers fetch from other racks. A consumer needs client.rack to be known.",
+            styles.BYTE_RATE,
+            Series(
+                rate("dohle_rack_bytes_out_total", f'{BROKER}, location!="same"', "reader, location"),
+                "{{reader}}, {{location}} zone",
+            ),
+            stacked=True,
+            width=24,
+        ),
     ]
 
 

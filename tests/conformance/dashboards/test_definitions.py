@@ -28,6 +28,8 @@ STABLE_LABELS = {
     "operation",
     "metric",
     "cause",
+    "reader",
+    "location",
 }
 
 
