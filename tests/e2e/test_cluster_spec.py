@@ -3,8 +3,11 @@
 The Clusters are paused, so the operator reports their status but starts no brokers."""
 
 import json
+import re
+import textwrap
 
-from e2e.world import CLUSTER_CHART
+from e2e.examples import NAME, as_cluster
+from e2e.world import CLUSTER_CHART, ROOT
 from harness.scenario import check, contains, equal
 from harness.world import condition
 
@@ -185,3 +188,59 @@ def test_spec_omitted_values_of_the_chart(world):
     # Helm rounds this number, because it reads all numbers as doubles.
     effective = upgrade("  config: {log.retention.ms: 9223372036854775807}\n")
     equal({"log.retention.ms": "9223372036854775807"}, effective["config"], "the largest integer")
+
+
+def _examples(world):
+    """Returns every Cluster, Topic and User of the samples and the documentation, each with a unique name.
+
+    YAML that begins with `spec:` becomes an object of the first kind that has its fields.
+    """
+    texts = [path.read_text() for path in sorted(ROOT.glob("manifests/samples/*.yaml"))]
+    for page in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))):
+        texts += map(textwrap.dedent, re.findall(r"^ *```yaml\n(.*?)^ *```", page.read_text(), re.M | re.S))
+    documents = [document for text in texts for document in re.split(r"^---\n", text, flags=re.M)]
+    whole = [text for text in documents if re.search(r"^kind: (Cluster|Topic|User)$", text, re.M)]
+    fragments = [
+        as_cluster(text) for text in documents if re.match(r"spec:", text) and "\ntopics:" not in text
+    ]
+    things = world.parse("---\n".join(whole))
+    required = {
+        "Cluster": {},
+        "Topic": {"cluster": NAME},
+        "User": {"cluster": NAME, "authentication": {"type": "TLS"}},
+    }
+    fields = {}
+    for kind in required:
+        crd = json.loads(world.kubectl("get", "crd", f"{kind.lower()}s.dohle.dev", "-o", "json")[1])
+        schema = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+        fields[kind] = schema["properties"]["spec"]["properties"].keys()
+    for thing in world.parse("---\n".join(fragments)):
+        kinds = [kind for kind in required if thing["spec"].keys() <= fields[kind]]
+        things += [{**thing, "kind": kind, "spec": required[kind] | thing["spec"]} for kind in kinds[:1]]
+    for number, thing in enumerate(things):
+        thing["metadata"]["name"] = f"example-{number}"
+    return things
+
+
+def test_spec_a_second_apply_of_every_example_changes_nothing(world):
+    examples = world.neighbor("examples")
+    things = _examples(world)
+    check(len(things) > 50, f"only {len(things)} examples were found")
+    text = "".join(f"---\n{json.dumps(thing)}\n" for thing in things)
+
+    def apply(*options):
+        return examples.kubectl("apply", *options, "-f", "-", stdin=text)[1].splitlines()
+
+    world.scale_operator(0)  # It would start the brokers of all examples.
+    try:
+        apply()
+        equal(
+            [], [line for line in apply() if not line.endswith(" unchanged")], "the changes of a second apply"
+        )
+        for manager in ("one", "another"):
+            equal(
+                len(things), len(apply("--server-side", f"--field-manager={manager}")), "the applied objects"
+            )
+    finally:
+        examples.kubectl("delete", "dohle-all", "--all", "--wait=false")
+        world.scale_operator(1)
