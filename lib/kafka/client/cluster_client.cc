@@ -20,6 +20,8 @@ constexpr absl::Duration kMaxViewAge = absl::Minutes(1);
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
 constexpr size_t kMaxGroupsPerLookup = 1000;
+// A client keeps a link for each address that it has seen, and a broker can advertise any number of them.
+constexpr size_t kMaxLinks = 2000, kMaxAdvertisedHostBytes = 255;
 
 StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   const size_t colon = part.rfind(':');
@@ -33,6 +35,11 @@ StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   return env::Endpoint{std::string(host), static_cast<uint16_t>(port)};
 }
 
+Status CheckAddressCount(size_t advertised, size_t links) {
+  if (advertised <= kMaxLinks / 2 && links <= kMaxLinks) return OkStatus();
+  return UnavailableError("the cluster advertises more than {} different addresses", kMaxLinks / 2);
+}
+
 // `id` is the field with the id of a node, whose name depends on the response.
 template <typename Response, typename Node>
 ClusterView ViewOf(const Response& response, std::string_view cluster_id, int32_t Node::* id) {
@@ -40,7 +47,8 @@ ClusterView ViewOf(const Response& response, std::string_view cluster_id, int32_
   view.cluster_id = cluster_id;
   view.controller = NodeId(response.controller_id);
   for (const auto& broker : response.brokers) {
-    if (broker.port <= 0 || broker.port > 65535) continue;
+    if (broker.port <= 0 || broker.port > 65535 || broker.host.view().size() > kMaxAdvertisedHostBytes)
+      continue;
     view.brokers.push_back(
         {NodeId(broker.*id), {std::string(broker.host), static_cast<uint16_t>(broker.port)}});
   }
@@ -162,6 +170,7 @@ env::Task<StatusOr<ClusterView>> ClusterClient::RefreshControllers() {
       co_await Call<DescribeClusterResponse>(Route::Reachable(), std::move(request), kWithEndpointType);
   if (!result.ok()) co_return result.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result->message));
+  DOHLE_CO_RETURN_IF_ERROR(CheckAddressCount(result->message.brokers.size(), links_.size()));
   view_ = ViewOf(result->message, result->message.cluster_id.view(),
                  &DescribeClusterResponse::DescribeClusterBroker::broker_id);
   co_return view_;
@@ -173,6 +182,7 @@ env::Task<StatusOr<ClusterView>> ClusterClient::RefreshView() {
   request.allow_auto_topic_creation = false;
   auto result = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
   if (!result.ok()) co_return result.status();
+  DOHLE_CO_RETURN_IF_ERROR(CheckAddressCount(result->message.brokers.size(), links_.size()));
   view_ = ViewOf(result->message, client::View(result->message.cluster_id),
                  &MetadataResponse::MetadataResponseBroker::node_id);
   view_stale_at_ = executor_.clock().Now() + kMaxViewAge;
@@ -216,7 +226,9 @@ env::Task<Status> ClusterClient::FindCoordinatorsOf(std::vector<std::string> gro
   auto result =
       co_await Call<FindCoordinatorResponse>(Route::Any(), std::move(request), kFindCoordinatorVersions);
   if (!result.ok()) co_return result.status();
+  std::ranges::sort(groups);
   for (const auto& item : result->message.coordinators) {
+    if (!std::ranges::binary_search(groups, std::string(item.key))) continue;
     const Status status = StatusOfEntry(item);
     coordinators_.insert_or_assign(std::string(item.key),
                                    status.ok() ? StatusOr<NodeId>(NodeId(item.node_id)) : status);

@@ -94,8 +94,23 @@ env::Task<Status> GroupCollector::Refresh(client::ClusterClient* client) {
     if (shared[i].ok() && known != groups_.end()) MarkLostPositions(known->second.share_offsets, *shared[i]);
     status.Update(StoreOffsets(client, listed, share_ids[i], std::move(shared[i]), &Group::share_offsets));
   }
+  DropSurplusStaleGroups(client);
   co_await Describe(&admin, &listings.groups);
   co_return status;
+}
+
+// A broker could list new groups in each round and then fail for them, so that stale groups pile up.
+void GroupCollector::DropSurplusStaleGroups(client::ClusterClient* client) {
+  size_t fresh = 0, stale = 0;
+  for (const auto& [id, group] : groups_)
+    (group.stale ? stale : fresh) += 1 + group.offsets.size() + group.share_offsets.size();
+  most_fresh_entries_ = std::max(most_fresh_entries_, fresh);
+  constexpr size_t kAlwaysKept = 1000;
+  if (stale <= 2 * most_fresh_entries_ + kAlwaysKept) return;
+  for (const auto& [id, group] : groups_) {
+    if (group.stale) client->ForgetCoordinator(id);
+  }
+  std::erase_if(groups_, [](const auto& entry) { return entry.second.stale; });
 }
 
 template <typename Offsets>
@@ -110,7 +125,11 @@ Status GroupCollector::StoreOffsets(client::ClusterClient* client, const GroupTy
     return OkStatus();
   }
   if (!response.ok()) {
-    if (const auto known = groups_.find(id); known != groups_.end()) known->second.stale = true;
+    if (const auto known = groups_.find(id); known != groups_.end()) {
+      known->second.stale = true;
+    } else {
+      client->ForgetCoordinator(id);
+    }
     return response.status();
   }
   Group& group = groups_[id];

@@ -49,9 +49,11 @@ class GroupCollector {
   template <typename Offsets>
   Status StoreOffsets(client::ClusterClient* client, const GroupTypes& listed, const std::string& id,
                       StatusOr<Offsets> response, Offsets Group::* field);
+  void DropSurplusStaleGroups(client::ClusterClient* client);
   env::Task<void> Describe(client::Admin* admin, const std::vector<client::GroupListing>* listings);
 
   std::map<std::string, Group> groups_;
+  size_t most_fresh_entries_ = 0;  // The largest number of groups and offsets that one refresh has read.
 };
 
 }  // namespace dohle::kafka::lag
