@@ -116,6 +116,7 @@ nav:
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md
+      - runbooks/DohleGroupWaitsForPartition.md
       - runbooks/DohleOffsetBeyondLogEnd.md
       - runbooks/DohleOperatorAbsent.md
       - runbooks/DohleOperatorNotLeading.md

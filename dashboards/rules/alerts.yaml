@@ -234,6 +234,17 @@ groups:
           summary: Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.
           description: The group's consumers in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are too slow, stuck or not running.
           runbook: docs/runbooks/DohleConsumerLag.md
+      - alert: DohleGroupWaitsForPartition
+        # A group without members also waits, but nothing is withheld from a running application then.
+        expr: |
+          count by (namespace, dohle_cluster, consumergroup, topic) (dohle_consumergroup_withheld_partition)
+          and on (namespace, dohle_cluster, consumergroup) kafka_consumergroup_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.consumergroup }} has waited for new partitions of topic {{ $labels.topic }} for ten minutes.
+          description: The group in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} gets these partitions only after it has committed the older records of their keys.
+          runbook: docs/runbooks/DohleGroupWaitsForPartition.md
       - alert: DohleOffsetBeyondLogEnd
         expr: max by (namespace, dohle_cluster, consumergroup, topic) (dohle_consumergroup_partitions_beyond_end) > 0
         for: 1m

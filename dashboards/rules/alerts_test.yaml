@@ -326,6 +326,19 @@ tests:
         eval_time: 13m
         exp_samples: [{labels: 'ALERTS{alertname="DohleConsumerLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
       - {expr: 'ALERTS{alertname="DohleConsumerLag"}', eval_time: 14m}
+  - name: DohleGroupWaitsForPartition
+    interval: 1m
+    input_series:
+      - {series: 'dohle_consumergroup_withheld_partition{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="6"}', values: "0x12 stale"}
+      - {series: 'dohle_consumergroup_withheld_partition{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="6"}', values: "0x13"}
+      - {series: 'kafka_consumergroup_members{namespace="n", dohle_cluster="c", consumergroup="g"}', values: "2x13"}
+      - {series: 'kafka_consumergroup_members{namespace="n", dohle_cluster="c", consumergroup="stopped"}', values: "0x13"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleGroupWaitsForPartition", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleGroupWaitsForPartition", alertstate="firing"}
+        eval_time: 11m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleGroupWaitsForPartition", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
+      - {expr: 'ALERTS{alertname="DohleGroupWaitsForPartition"}', eval_time: 13m}
   - name: DohleOffsetBeyondLogEnd
     interval: 1m
     input_series:

@@ -7,6 +7,17 @@ from . import shared, styles
 from .board import TOPICS, board
 from .panels import Column, Series, graph, table
 from .queries import TABLE_WINDOW, TOPIC, largest, rate, top_rates, top_values
+from .styles import BUSY, GOOD, NEUTRAL, WARNING
+
+# The values of dohle_topic_key_order_phase.
+KEY_ORDER_PHASES = {
+    0: ("Verifying the partitioner", NEUTRAL),
+    1: ("The partitioner does not match", WARNING),
+    2: ("Ready to grow", GOOD),
+    3: ("Preparing", BUSY),
+    4: ("Switching", BUSY),
+    5: ("Draining", BUSY),
+}
 
 
 def _topic_graph(title, description, style, query, **options):
@@ -130,6 +141,50 @@ def _storage_and_errors():
     ]
 
 
+def _key_order():
+    return [
+        "Do growing topics keep the order of their keys?",
+        table(
+            "Order of keys",
+            "The Topics with preserveKeyOrder. The keys that move are paused while a topic is switching. "
+            "It is then draining until every group has read their older records.",
+            ["topic"],
+            Column(
+                "Phase",
+                largest("dohle_topic_key_order_phase", TOPIC, "topic"),
+                styles.Style("none", words=KEY_ORDER_PHASES),
+            ),
+            sort_by="Phase",
+            limit=50,
+            missing="Off or no data",
+            width=8,
+        ),
+        table(
+            "Withheld partitions",
+            "Up to 50 new partitions that a group gets only after it has committed the older records of "
+            "their keys.",
+            ["consumergroup", "topic", "partition"],
+            Column(
+                "Waits for partition",
+                largest("dohle_consumergroup_withheld_partition", TOPIC, "consumergroup, topic, partition"),
+                styles.Style("none"),
+            ),
+            sort_by="Waits for partition",
+            limit=50,
+            missing="Off or no data",
+            width=8,
+        ),
+        _topic_graph(
+            "Late records",
+            "The records that a producer has sent to the former partition of their key. They are refused, "
+            "unless the Topic has lateRecords: Accept.",
+            styles.RECORD_RATE,
+            top_rates("dohle_partition_late_records_total", TOPIC, "topic"),
+            missing="Off or no data",
+        ),
+    ]
+
+
 def _tiered_storage():
     return [
         "How much of the tiered topics is in object storage?",
@@ -175,6 +230,7 @@ def build():
         _traffic(),
         ["Do the consumers keep up?", shared.group_table(TOPIC, width=16), shared.lag_graph(TOPIC)],
         _partitions(),
+        _key_order(),
         _storage_and_errors(),
         _tiered_storage(),
     )

@@ -275,7 +275,10 @@ def test_dashboards_queries_have_data(replay, name):
     for place, query in boards.queries(dashboard):
         series = history(replay, dashboard, query)
         # The demo has no backup and no share group, and it collects no metrics from its clients.
-        unused = re.search("dohle_backup_|_sharegroup_", query) or boards.NEEDS_CLIENT_METRICS.search(query)
+        # Its groups may also get a new partition between two scrapes.
+        unused = re.search(
+            "dohle_backup_|_sharegroup_|_withheld_", query
+        ) or boards.NEEDS_CLIENT_METRICS.search(query)
         if not series and not unused:
             wrong.append(f"{place} has no data: {query}")
         if any({"instance", "pod", "job"} & labels.keys() for labels, _ in series):

@@ -165,6 +165,12 @@ WITHOUT_SERIES |= {
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 # This family has series only until a group's first commit.
 WITHOUT_SERIES |= {"dohle_consumergroup_start_offset"}
+# These families need spec.preserveKeyOrder. tests/local/test_key_order_status.py checks them.
+WITHOUT_SERIES |= {
+    "dohle_consumergroup_released_without_offset",
+    "dohle_consumergroup_withheld_partition",
+    "dohle_topic_key_order_phase",
+}
 # These families need a fault. broker/archive/tiering/tiering_test.cc checks them.
 WITHOUT_SERIES |= {
     "dohle_object_storage_problem",
@@ -305,6 +311,7 @@ spec:
 CHOICES = {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}
 NEEDS_SCENARIO = re.compile(
     r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total"
+    r"|_key_order_|_withheld_|_late_records_"
 )
 # The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
