@@ -204,6 +204,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
       if (config_.rules.record_election_losses)
         AppendLosses(context, LossesOfElections(context, changes.records), &additions);
+      AppendDoubtsOfElections(context.image, changes.records, &additions);
       DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(additions));
       std::ranges::move(encoded, std::back_inserter(records));
       return records;

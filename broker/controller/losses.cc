@@ -7,9 +7,11 @@
 #include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/unclean_recovery.h"
+#include "broker/metadata/doubtful_producers.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::controller {
 namespace {
@@ -22,10 +24,25 @@ VersionedRecord LossChange(std::string_view id, std::optional<std::string> text)
                       id, std::move(text));
 }
 
-VersionedRecord StoredLossChange(std::string_view id, std::optional<std::string> text) {
-  VersionedRecord change = LossChange(id, std::move(text));
+VersionedRecord InStoredForm(VersionedRecord change) {
   change.record = metadata::ToStoredForm(std::get<kafka::ConfigRecord>(std::move(change.record)));
   return change;
+}
+
+VersionedRecord StoredLossChange(std::string_view id, std::optional<std::string> text) {
+  return InStoredForm(LossChange(id, std::move(text)));
+}
+
+// Puts all producer ids that exist so far in doubt if `topic` is the transaction log.
+void DoubtProducers(const MetadataImage& image, std::string_view topic, PartitionIndex partition,
+                    RecordList* records) {
+  if (topic != kafka::kTransactionStateTopic ||
+      metadata::EndOfDoubtfulProducers(image, partition) >= image.next_producer_id)
+    return;
+  const metadata::ConfigResource resource{metadata::ConfigResourceType::kUserRegistry,
+                                          std::string(metadata::kDoubtfulProducersResourceName)};
+  records->push_back(InStoredForm(ConfigChange(resource, std::to_string(partition.value()),
+                                               std::to_string(image.next_producer_id.value()))));
 }
 
 // Returns true if `record` elects a replica that is not known to have all committed records.
@@ -120,6 +137,7 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
       continue;
     }
     log::Error("controller", "{}", DescribeLoss(loss));
+    DoubtProducers(context.image, loss.topic, PartitionIndex(loss.partition), records);
     if (room <= 0 && !removable.empty()) {
       records->push_back(StoredLossChange(removable.back()->id, std::nullopt));
       known[removable.back()->id] = nullptr;
@@ -158,6 +176,19 @@ std::vector<Loss> LossesOfElections(const DecisionContext& context, const Record
                       .leader_epoch = before->leader_epoch.value()});
   }
   return losses;
+}
+
+void AppendDoubtsOfElections(const MetadataImage& image, const RecordList& decided, RecordList* records) {
+  const TopicImage* topic = image.topics.Find(kafka::kTransactionStateTopic);
+  if (topic == nullptr) return;
+  for (const VersionedRecord& each : decided) {
+    const auto* record = std::get_if<kafka::PartitionChangeRecord>(&each.record);
+    if (record == nullptr || image.topics.Find(record->topic_id) != topic) continue;
+    const PartitionIndex index(record->partition_id);
+    const PartitionRegistration* before = topic->Partition(index);
+    if (before != nullptr && ElectsUncleanly(*before, *record))
+      DoubtProducers(image, topic->name, index, records);
+  }
 }
 
 ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records) {

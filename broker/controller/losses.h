@@ -25,6 +25,12 @@ void AppendLosses(const DecisionContext& context, std::vector<kafka::Loss> losse
 // A partition with one replica has no logs to compare, so its broker reports its losses.
 std::vector<kafka::Loss> LossesOfElections(const DecisionContext& context, const RecordList& records);
 
+// Appends the records that put the existing producer ids in doubt (see metadata/doubtful_producers.h) if `decided`
+// elects a leader of the transaction log that is not known to be complete. A power failure leaves no evidence of a
+// loss, so this applies even if LossesOfElections() finds none. AppendLosses() does the same for each new loss of
+// that log.
+void AppendDoubtsOfElections(const MetadataImage& image, const RecordList& decided, RecordList* records);
+
 // Appends the record that acknowledges the loss `id`, unless it is acknowledged already. The record is not yet in its
 // stored form. Returns INVALID_CONFIG if there is no such loss.
 ApiError AcknowledgeLoss(const DecisionContext& context, const std::string& id, RecordList* records);

@@ -6,6 +6,7 @@
 #include "broker/controller/decision_runner.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/doubtful_producers.h"
 #include "broker/metadata/losses.h"
 
 namespace dohle::controller {
@@ -35,6 +36,7 @@ class LossesTest : public ::testing::TestWithParam<bool> {
   }
   void Commit(RecordList records) {
     AppendLosses(cluster.Context(), LossesOfElections(cluster.Context(), records), &records);
+    AppendDoubtsOfElections(cluster.image(), RecordList(records), &records);
     cluster.Replay(records);
   }
   // Runs the elections, and returns the causes and the offsets of all losses.
@@ -71,6 +73,30 @@ class LossesTest : public ::testing::TestWithParam<bool> {
 };
 
 INSTANTIATE_TEST_SUITE_P(Elr, LossesTest, ::testing::Bool());
+
+TEST_P(LossesTest, AnUncleanElectionOrALossOfTheTransactionLogPutsTheExistingProducersInDoubt) {
+  const auto allocate = [&](int64_t next) {
+    kafka::ProducerIdsRecord record;
+    record.next_producer_id = next;
+    cluster.Replay(RecordList{{record, 0}});
+  };
+  const auto end = [&] { return metadata::EndOfDoubtfulProducers(cluster.image(), PartitionIndex(0)); };
+  topic_id = cluster.AddTopic("__transaction_state", {testing::Ids({1})});
+  allocate(1000);
+  CrashAll();
+  EXPECT_EQ(end(), ProducerId(0));
+  Report(1, 10);
+  Commit(ElectForLeaderless(cluster.Context()).records);
+  EXPECT_TRUE(Stored().empty());
+  allocate(2000);
+  EXPECT_EQ(end(), ProducerId(1000));
+
+  RecordList records;
+  AppendLosses(cluster.Context(), {{"__transaction_state", topic_id, 0, kafka::LossCause::kCorruptBatch}},
+               &records);
+  cluster.Replay(records);
+  EXPECT_EQ(end(), ProducerId(2000));
+}
 
 TEST_P(LossesTest, ACrashOfAllReplicasIsNoLoss) {
   CrashAll();

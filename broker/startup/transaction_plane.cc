@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/catalog/restore_state.h"
+#include "broker/metadata/doubtful_producers.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle {
@@ -47,7 +48,10 @@ TransactionPlane::TransactionPlane(env::Env& env, Components components, const U
                       return cache->Current()->features.Level(metadata::kTransactionVersion);
                     },
                     env.executors, components.gate,
-                    [cache = &components.metadata] { return FirstProducerId(*cache->Current()); }}),
+                    [cache = &components.metadata] { return FirstProducerId(*cache->Current()); },
+                    [cache = &components.metadata](PartitionIndex shard) {
+                      return metadata::EndOfDoubtfulProducers(*cache->Current(), shard);
+                    }}),
       publisher_(components.config.node_id, incarnation_id, coordinator_, markers_) {}
 
 env::Task<void> TransactionPlane::Stop() {

@@ -144,8 +144,6 @@ void TransactionCoordinator::OnDeleted(PartitionIndex partition) {
   if (auto* shard = runtime_->shards().Find(partition)) shard->Delete();
 }
 
-void TransactionCoordinator::OnLogInDoubt(PartitionIndex partition) { runtime_->OnLogInDoubt(partition); }
-
 PartitionIndex TransactionCoordinator::PartitionFor(std::string_view transactional_id) const {
   return runtime_->shards().For(transactional_id).partition();
 }

@@ -82,6 +82,8 @@ class TransactionCoordinator {
     // Returns the lowest producer id that this cluster has assigned itself. It is positive after the restore of a
     // cluster, and may be null.
     std::function<ProducerId()> first_producer_id = nullptr;
+    // Implements TransactionHost::EndOfDoubtfulProducers(). It is called inside lanes, and may be null.
+    std::function<ProducerId(PartitionIndex)> end_of_doubtful_producers = nullptr;
   };
   TransactionCoordinator(const TransactionConfig& config, Parts parts);
   // Stop() must have returned, unless the executors no longer run.
@@ -96,9 +98,6 @@ class TransactionCoordinator {
   void OnElected(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnResigned(PartitionIndex partition, LeaderEpoch leader_epoch);
   void OnDeleted(PartitionIndex partition);
-  // Reports that the partition may have lost committed records, whichever broker leads it. Until the process ends, a
-  // producer that starts afresh with an id from that log gets a new producer id. Call it before OnElected().
-  void OnLogInDoubt(PartitionIndex partition);
 
   // Returns the partition of __transaction_state that stores the id. Its leader is the id's coordinator.
   PartitionIndex PartitionFor(std::string_view transactional_id) const;

@@ -5,7 +5,6 @@
 #include <array>
 #include <atomic>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "broker/coordinator/runtime/shard_set.h"
@@ -27,11 +26,6 @@ class TransactionRuntime final : public TransactionHost {
   // Decides `call` in its shard, and returns the result once the state on which it is based is replicated.
   env::Task<TransactionResult> Execute(TransactionCall call);
   env::Task<TransactionStats> Stats() const;
-  // The calls must not overlap.
-  void OnLogInDoubt(PartitionIndex shard) {
-    auto next = std::make_shared<Partitions>(*in_doubt_.load());
-    if (next->insert(shard).second) in_doubt_.store(std::move(next));
-  }
 
   ShardSet<TransactionShard>& shards() { return shards_; }
   const TransactionCoordinator::Parts& parts() const { return parts_; }
@@ -39,14 +33,14 @@ class TransactionRuntime final : public TransactionHost {
 
   int16_t TransactionVersion() const override { return parts_.transaction_version(); }
   size_t MaxBatchBytes(PartitionIndex shard) const override { return parts_.log.MaxBatchBytes(shard); }
-  bool IsLogInDoubt(PartitionIndex shard) const override { return in_doubt_.load()->contains(shard); }
+  ProducerId EndOfDoubtfulProducers(PartitionIndex shard) const override {
+    return parts_.end_of_doubtful_producers ? parts_.end_of_doubtful_producers(shard) : ProducerId(0);
+  }
   void SendMarkers(MarkerJob job) override;
   void AbortWithProducerId(PartitionIndex shard, std::string transactional_id) override;
   void Count(Outcome outcome) override { ++outcomes_[static_cast<size_t>(outcome)]; }
 
  private:
-  using Partitions = std::set<PartitionIndex>;
-
   env::Task<void> RunMarkerJob(MarkerJob job, env::RunningTasks::Hold hold);
   env::Task<void> RunAbort(PartitionIndex shard, std::string transactional_id, env::RunningTasks::Hold hold);
 
@@ -54,7 +48,6 @@ class TransactionRuntime final : public TransactionHost {
   const TransactionCoordinator::Parts parts_;
   const std::shared_ptr<GroupBudget> budget_;
   std::array<std::atomic<uint64_t>, 3> outcomes_ = {};  // The index is an Outcome.
-  std::atomic<std::shared_ptr<const Partitions>> in_doubt_{std::make_shared<const Partitions>()};
   env::StopSignal stop_;
   env::RunningTasks running_;
   ShardSet<TransactionShard> shards_;

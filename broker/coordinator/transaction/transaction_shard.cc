@@ -127,8 +127,8 @@ void TransactionShard::Decide(WaitingTransactionRequests::Waiting waiting, Insta
   const TransactionCall& call = waiting.call;
   const std::string_view id = call.transactional_id;
   TransitionContext context = Context(call.unused_producer_id, now);
-  context.log_in_doubt =
-      std::holds_alternative<InitOperation>(call.request.operation) && host_.IsLogInDoubt(partition_);
+  if (std::holds_alternative<InitOperation>(call.request.operation))
+    context.end_of_doubtful_producers = host_.EndOfDoubtfulProducers(partition_);
   Transition transition = DecideRequest(table_.Latest(id), call.request, context);
   DOHLE_CHECK(!transition.result.needs_producer_id || !transition.next);
   const bool must_wait = transition.next ? table_.UncommittedWrites(id) >= kMaxUncommittedWritesPerId

@@ -40,8 +40,9 @@ class TransactionHost {
   virtual int16_t TransactionVersion() const = 0;
   // Returns the size of the largest batch that the shard's partition accepts, or 0 if it is unknown.
   virtual size_t MaxBatchBytes(PartitionIndex shard) const = 0;
-  // Returns whether the shard's partition may have lost committed records.
-  virtual bool IsLogInDoubt(PartitionIndex shard) const = 0;
+  // Returns the producer id below which the shard's partition may have lost epochs, or 0. A producer that starts
+  // afresh with such an id gets a new one.
+  virtual ProducerId EndOfDoubtfulProducers(PartitionIndex shard) const = 0;
   // Writes the markers in the background, and then calls OnMarkersWritten().
   virtual void SendMarkers(MarkerJob job) = 0;
   // Obtains a producer id in the background, and passes it to AbortIfTimedOut(). A transaction that times out in

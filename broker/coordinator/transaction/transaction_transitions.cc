@@ -103,7 +103,8 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
   if (replaced) next.previous_producer_id = producer.id;
   const int epoch = state->epoch + (retry ? 0 : 1);
   // A new instance cannot reveal the epochs of its predecessor. See GiveUpEpochs().
-  const bool may_be_used = !continues && state->loaded && context.log_in_doubt;
+  const bool may_be_used =
+      !continues && state->loaded && state->producer_id < context.end_of_doubtful_producers;
   if (epoch > kLastProducerEpoch || may_be_used) return ReplaceProducerId(std::move(next), context);
   next.epoch = static_cast<int16_t>(epoch);
   return MoveTo(std::move(next));

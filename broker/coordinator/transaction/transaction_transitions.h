@@ -69,7 +69,8 @@ struct TransitionContext {
   int16_t transaction_version = 0;  // The finalized level of the feature.
   ProducerId unused_producer_id = kNoProducerId;
   TransactionRules rules;
-  bool log_in_doubt = false;  // True if the log may have lost its end. Only InitProducerId needs it.
+  // The log may have lost epochs of the ids below this one. Only InitProducerId needs it.
+  ProducerId end_of_doubtful_producers{0};
 };
 
 // Decides `request`. `state` is null if the id is unknown. The error CONCURRENT_TRANSACTIONS without a next

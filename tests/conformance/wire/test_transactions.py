@@ -575,6 +575,10 @@ def test_only_an_unclean_restart_of_all_replicas_changes_the_producer_id(protoco
         single.restart()
         assert init() == (first_id, 1)
         single.kill_and_restart()
+        with contextlib.closing(Transcript(protocol, single)) as transcript:
+            transcript.await_transaction_coordinator()
+        # The doubt about the lost epochs must outlive the process that has seen the election.
+        single.restart()
         new_id, epoch = init()
         assert new_id != first_id and epoch == 0
         assert init() == (new_id, 1)

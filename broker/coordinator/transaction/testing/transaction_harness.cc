@@ -154,7 +154,7 @@ bool TransactionHarness::RunControl(const std::string& name, const Arguments& ar
   } else if (name == "feature") {
     transaction_version_ = static_cast<int16_t>(arguments.Number("level"));
   } else if (name == "doubt") {
-    log_in_doubt_ = true;
+    end_of_doubtful_producers_ = ProducerId(next_producer_id_);
   } else if (name == "max-batch") {
     max_batch_bytes_ = static_cast<size_t>(arguments.Number("bytes"));
   } else if (name == "show") {

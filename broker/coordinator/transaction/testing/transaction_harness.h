@@ -51,7 +51,7 @@ class TransactionHarness : private TransactionHost {
 
   int16_t TransactionVersion() const override { return transaction_version_; }
   size_t MaxBatchBytes(PartitionIndex) const override { return max_batch_bytes_; }
-  bool IsLogInDoubt(PartitionIndex) const override { return log_in_doubt_; }
+  ProducerId EndOfDoubtfulProducers(PartitionIndex) const override { return end_of_doubtful_producers_; }
   void SendMarkers(MarkerJob job) override;
   void AbortWithProducerId(PartitionIndex, std::string transactional_id) override {
     aborts_.push_back(transactional_id);
@@ -84,7 +84,7 @@ class TransactionHarness : private TransactionHost {
   std::vector<Write> writes_;
   std::vector<MarkerJob> jobs_;
   std::vector<std::string> aborts_;
-  bool log_in_doubt_ = false;
+  ProducerId end_of_doubtful_producers_{0};
   bool hold_writes_ = false;
   bool hold_markers_ = false;
   std::string output_;
