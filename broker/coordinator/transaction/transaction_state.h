@@ -81,6 +81,8 @@ struct TransactionState {
     return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
   }
   bool is_open() const { return status == TransactionStatus::kOngoing || is_prepared(); }
+  // Returns whether RetireProducerId() has ended the epochs. A transaction that has used the last one has a start time.
+  bool is_retired() const { return epoch == INT16_MAX && start_ms < 0; }
   // Estimates the heap memory of the object.
   size_t HeapBytes() const;
 };

@@ -169,7 +169,8 @@ Transition DecideEndWithNextEpoch(const TransactionState& state, ProducerIdAndEp
   const bool replaced = IsReplacedProducer(state, producer);
   if (producer.id != state.producer_id && !replaced) return Refuse(ErrorCode::kInvalidProducerIdMapping);
   const bool ongoing = state.status == TransactionStatus::kOngoing;
-  const bool completed = !ongoing && state.status != TransactionStatus::kEmpty;
+  // The stored outcome of a retired id belongs to an earlier epoch than the one before the current epoch.
+  const bool completed = !ongoing && state.status != TransactionStatus::kEmpty && !state.is_retired();
   if (completed && (replaced || producer.epoch + 1 == state.epoch))
     return DecideEndOfCompleted(state, commit, context);
   if (!IsCurrentEpoch(state, producer.epoch, context.rules)) return Refuse(ErrorCode::kProducerFenced);
@@ -245,6 +246,7 @@ void RetireProducerId(TransactionState& state) {
   DOHLE_CHECK(!state.is_open());
   state.epoch = INT16_MAX;
   state.last_epoch = kUnsetEpoch;
+  state.start_ms = -1;
 }
 
 }  // namespace dohle::coordinator
