@@ -17,6 +17,8 @@ namespace {
 
 constexpr absl::Duration kFirstReconnectDelay = absl::Milliseconds(100);
 constexpr absl::Duration kMaxViewAge = absl::Minutes(1);
+// A preferred address that accepts no connection must not cost every request a timeout.
+constexpr absl::Duration kBootstrapAvoidance = absl::Seconds(10);
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
 constexpr size_t kMaxGroupsPerLookup = 1000;
@@ -103,6 +105,8 @@ env::Task<StatusOr<RawResponse>> ClusterClient::CallRaw(Route route, AnyRequest 
     }
     if (!was_backing_off) view_stale_at_ = env::MonotonicTime();  // The broker's address may have changed.
     if (preferred_ == link) preferred_ = nullptr;
+    if (PrefersBootstrap() && link == LinkTo(bootstrap_.front()))
+      avoid_bootstrap_until_ = executor_.clock().Now() + kBootstrapAvoidance;
   }
   co_return last;
 }
@@ -110,6 +114,7 @@ env::Task<StatusOr<RawResponse>> ClusterClient::CallRaw(Route route, AnyRequest 
 env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route) {
   if (route.kind == Route::Kind::kReachable || (route.kind == Route::Kind::kAny && !options_.controllers))
     co_return AllLinks();
+  if (route.kind == Route::Kind::kController && PrefersBootstrap()) co_return AllLinks();
   if (route.kind == Route::Kind::kCoordinator) {
     std::vector<std::string> groups = {std::move(route.group)};
     const std::vector<StatusOr<NodeId>> found = co_await FindCoordinators(std::move(groups));
@@ -136,11 +141,16 @@ env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route)
   co_return links;
 }
 
+bool ClusterClient::PrefersBootstrap() const {
+  return options_.prefer_bootstrap && executor_.clock().Now() >= avoid_bootstrap_until_;
+}
+
 ClusterClient::Links ClusterClient::AllLinks() {
   Links links;
   const auto add = [&links](NodeClient* link) {
     if (std::find(links.begin(), links.end(), link) == links.end()) links.push_back(link);
   };
+  if (PrefersBootstrap()) add(LinkTo(bootstrap_.front()));
   if (preferred_ != nullptr) add(preferred_);
   for (const BrokerAddress& broker : view_.brokers) add(LinkTo(broker.endpoint));
   for (const env::Endpoint& endpoint : bootstrap_) add(LinkTo(endpoint));

@@ -45,6 +45,9 @@ struct ClusterClientOptions {
   // If true, the bootstrap addresses are those of controllers (KIP-919). The view then lists the controllers as its
   // brokers, and Route::Any() prefers the active controller, because controllers forward nothing.
   bool controllers = false;
+  // If true, Route::Any() and Route::Controller() use the first bootstrap address while it accepts connections. The
+  // caller can then avoid a frozen broker by choosing the address.
+  bool prefer_bootstrap = false;
 };
 
 // Selects the broker that receives a request.
@@ -125,6 +128,7 @@ class ClusterClient {
   env::Task<StatusOr<RawResponse>> CallRaw(Route route, AnyRequest request, VersionRange versions);
   // Returns the brokers that can serve `route`, in order of preference.
   env::Task<StatusOr<Links>> Candidates(Route route);
+  bool PrefersBootstrap() const;
   Links AllLinks();
   NodeClient* LinkTo(const env::Endpoint& endpoint);
   const BrokerAddress* FindBroker(NodeId id) const;
@@ -137,6 +141,7 @@ class ClusterClient {
   const ClusterClientOptions options_;
   std::map<std::string, NodeClient> links_;  // The key is "host:port".
   NodeClient* preferred_ = nullptr;          // The broker that was used most recently.
+  env::MonotonicTime avoid_bootstrap_until_;
   ClusterView view_;
   env::MonotonicTime view_stale_at_;
   StringMap<StatusOr<NodeId>> coordinators_;

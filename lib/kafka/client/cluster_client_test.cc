@@ -131,6 +131,16 @@ TEST_F(ClusterClientTest, RoutesRequestsToCorrectBroker) {
   EXPECT_EQ(brokers_[1]->connections, 1);
 }
 
+TEST_F(ClusterClientTest, CanPreferItsBootstrapAddress) {
+  client_ = client_->NewClient({.prefer_bootstrap = true});
+  EXPECT_EQ(*Ask(Route::Broker(NodeId(1))), 1);
+  EXPECT_EQ(*Ask(Route::Any()), 0);
+  EXPECT_EQ(*Ask(Route::Controller()), 0);
+  StopBroker(0);
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(*Ask(Route::Any()), 1);
+}
+
 TEST_F(ClusterClientTest, UsesHighestCommonVersion) {
   brokers_[0]->On<HeartbeatRequest, HeartbeatResponse>(
       [](const HeartbeatRequest&, int16_t) { return std::optional(HeartbeatResponse()); }, {0, 2});

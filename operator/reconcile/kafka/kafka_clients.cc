@@ -82,6 +82,8 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& add
   options.connection.request_timeout = kRequestTimeout;
   options.max_backoff = kMaxRetryPause;
   ChargeResponses(shares_, address.owner, options);
+  // The observer tries one broker after the other. Each attempt could otherwise wait for the same frozen broker.
+  options.prefer_bootstrap = true;
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<KafkaClient> client,
                          MakeKafkaClient(transport_, pool_, executor_, address, std::move(options)));
   clusters_.emplace(address.bootstrap, CacheEntry{address, client, now});
