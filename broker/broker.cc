@@ -376,7 +376,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock, live_config);
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
-  server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
+  server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, config(), cache);
   server::AddFindCoordinatorApi(
       table, {group_plane->groups, transactions->coordinator(), shares->coordinator(), cache,
               data->partitions(), startup_config, control->channel});

@@ -415,7 +415,8 @@ env::Task<kafka::ShareGroupDescribeResponse> GroupCoordinator::ShareGroupDescrib
 }
 
 env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request,
-                                                                  ResponseGate may_hold) {
+                                                                  ResponseGate may_hold,
+                                                                  LedPartitions leads) {
   kafka::ListGroupsResponse response;
   if (request.states_filter.size() + request.types_filter.size() > kMaxGroupRequestElements) {
     response.error_code = Code(ErrorCode::kInvalidRequest);
@@ -438,9 +439,10 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
     }
     if (may_hold && !may_hold(response_bytes)) co_return kafka::ListGroupsResponse();
     if (slice.IsOver(group_count * kWorkBytesPerGroup)) co_await slice.Pause();
-    if (error == ErrorCode::kNone || error == ErrorCode::kNotCoordinator) continue;
+    const bool foreign = error == ErrorCode::kNotCoordinator && !(leads && leads(shard->partition()));
+    if (error == ErrorCode::kNone || foreign) continue;
     response.groups.clear();
-    response.error_code = Code(error);
+    response.error_code = Code(ErrorCode::kCoordinatorLoadInProgress);
     co_return response;
   }
   co_return response;

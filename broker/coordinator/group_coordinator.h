@@ -145,7 +145,8 @@ class GroupCoordinator {
   env::Task<kafka::ShareGroupDescribeResponse> ShareGroupDescribe(std::vector<std::string_view> group_ids,
                                                                   ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
-                                                  ResponseGate may_hold = nullptr);
+                                                  ResponseGate may_hold = nullptr,
+                                                  LedPartitions leads = nullptr);
   // The states of a share group are deleted before the group.
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);
 

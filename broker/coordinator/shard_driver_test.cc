@@ -30,6 +30,9 @@ TEST_F(ShardDriverTest, ServesOnlyLoadedPartitions) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_EQ(CommitError(Commit("g", 2)), Code(ErrorCode::kNotCoordinator));
   EXPECT_TRUE(Do(coordinator_->ListGroups(list)).groups.empty());
+  const LedPartitions leads = [](PartitionIndex) { return true; };
+  EXPECT_EQ(Do(coordinator_->ListGroups(list, nullptr, leads)).error_code,
+            Code(ErrorCode::kCoordinatorLoadInProgress));
   // An election with a stale epoch is ignored.
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string_view>
 
+#include "lib/base/ids.h"
 #include "lib/env/task.h"
 #include "lib/kafka/append_verification.h"
 #include "lib/kafka/error_code.h"
@@ -29,5 +30,10 @@ using TransactionCheck = std::function<env::Task<kafka::ErrorCode>(kafka::Append
 // is false, the coordinator returns an empty response that must not be sent. An empty function allows any
 // size.
 using ResponseGate = std::function<bool(size_t response_bytes)>;
+
+// Returns whether the metadata names this broker as the leader of a partition of the coordinator's topic. Clients
+// expect its content in this broker's lists, so a list fails until that partition is loaded. An empty function names
+// none.
+using LedPartitions = std::function<bool(PartitionIndex)>;
 
 }  // namespace dohle::coordinator

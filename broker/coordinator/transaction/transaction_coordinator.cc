@@ -267,7 +267,7 @@ env::Task<std::vector<ShardProducers>> TransactionCoordinator::Producers(Produce
 }
 
 env::Task<kafka::ListTransactionsResponse> TransactionCoordinator::List(
-    const kafka::ListTransactionsRequest& request, ResponseGate may_hold) {
+    const kafka::ListTransactionsRequest& request, ResponseGate may_hold, LedPartitions leads) {
   kafka::ListTransactionsResponse response;
   const TransactionFilter filter(request, runtime_->parts().clock.WallTimeMs(),
                                  &response.unknown_state_filters);
@@ -279,7 +279,8 @@ env::Task<kafka::ListTransactionsResponse> TransactionCoordinator::List(
         from = ListSomeTransactions(shard, filter, *from, &response.transaction_states, &bytes);
       };
       const ErrorCode error = co_await driver->Inspect(std::move(list));
-      if (error == ErrorCode::kNotCoordinator && from->empty()) break;
+      if (error == ErrorCode::kNotCoordinator && from->empty() && !(leads && leads(driver->partition())))
+        break;
       if (error != ErrorCode::kNone) {
         // An incomplete list would make tools abort transactions that they believe to be hanging.
         response = kafka::ListTransactionsResponse();

@@ -126,7 +126,8 @@ class TransactionCoordinator {
   // Applies all filters of the request except for the pattern. If `may_hold` refuses the size of the response,
   // the response is empty and must not be sent.
   env::Task<kafka::ListTransactionsResponse> List(const kafka::ListTransactionsRequest& request,
-                                                  ResponseGate may_hold = nullptr);
+                                                  ResponseGate may_hold = nullptr,
+                                                  LedPartitions leads = nullptr);
 
   // Visits every loaded shard. The time that it takes is proportional to the number of open transactions.
   env::Task<TransactionStats> Stats() const;

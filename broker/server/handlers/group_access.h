@@ -63,6 +63,16 @@ inline env::Task<kafka::ErrorCode> AuthorizeSubscription(RequestContext& context
   co_return kafka::ErrorCode::kNone;
 }
 
+// Returns the partitions of `topic` that the current metadata assigns to this broker. It leads some of them without
+// having loaded them, for example while it waits for their records from the bucket.
+inline coordinator::LedPartitions PartitionsLedBy(NodeId self, std::string_view topic,
+                                                  const metadata::MetadataCache& cache) {
+  return [self, topic, image = cache.Current()](PartitionIndex index) {
+    const metadata::PartitionRegistration* partition = image->topics.Partition(topic, index);
+    return partition != nullptr && partition->leader == self;
+  };
+}
+
 // Makes a member join again if the coordinator may have lost its group, which needs a change of the leader.
 // GROUP_ID_NOT_FOUND is fatal for clients, so the loss would otherwise stop the application until it is restarted.
 template <typename Request, typename Response>

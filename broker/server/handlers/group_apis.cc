@@ -208,10 +208,14 @@ env::Task<kafka::DescribeGroupsResponse> HandleDescribeGroups(RequestContext& co
 // Serves ListGroups (key 16), which lists the groups that this broker coordinates.
 env::Task<kafka::ListGroupsResponse> HandleListGroups(RequestContext& context,
                                                       const kafka::ListGroupsRequest& request,
-                                                      coordinator::GroupCoordinator& groups) {
+                                                      coordinator::GroupCoordinator& groups,
+                                                      const BrokerConfig& config,
+                                                      const metadata::MetadataCache& metadata) {
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  kafka::ListGroupsResponse response = co_await groups.ListGroups(request, may_hold);
+  const coordinator::LedPartitions leads =
+      PartitionsLedBy(config.node_id, kafka::kConsumerOffsetsTopic, metadata);
+  kafka::ListGroupsResponse response = co_await groups.ListGroups(request, may_hold, leads);
   if (IsAllowedOnCluster(context, AclOperation::kDescribe)) co_return response;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   auto listed = std::exchange(response.groups, {});
@@ -311,7 +315,7 @@ void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const 
   table.Add(Route::kLocal, {1, 10}, CheckedByHandler(), &HandleOffsetFetch, groups, lag);
   table.Add(Route::kLocal, {0, 0}, OnGroup(AclOperation::kDelete), &HandleOffsetDelete, groups);
   table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleDescribeGroups, groups);
-  table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups);
+  table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups, config, metadata);
   table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteGroups, groups);
   // As in Apache Kafka, the next two handlers check that the protocol is enabled before any permission.
   table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleConsumerGroupHeartbeat, groups, config,

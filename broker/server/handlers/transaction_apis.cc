@@ -8,6 +8,7 @@
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "broker/server/config/internal_topics.h"
+#include "broker/server/handlers/group_access.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/add_offsets_to_txn_request.h"
@@ -172,7 +173,8 @@ env::Task<kafka::DescribeTransactionsResponse> HandleDescribeTransactions(
 // KIP-994, KIP-1152).
 env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
     RequestContext& context, const kafka::ListTransactionsRequest& request,
-    TransactionCoordinator& transactions) {
+    TransactionCoordinator& transactions, const BrokerConfig& config,
+    const metadata::MetadataCache& metadata) {
   kafka::ListTransactionsResponse response;
   if (!AdmitEntries(context, request.state_filters.size() + request.producer_id_filters.size()))
     co_return response;
@@ -186,7 +188,9 @@ env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
   }
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  response = co_await transactions.List(request, may_hold);
+  const coordinator::LedPartitions leads =
+      PartitionsLedBy(config.node_id, kafka::kTransactionStateTopic, metadata);
+  response = co_await transactions.List(request, may_hold, leads);
   env::TimeSlice slice(pattern ? 1 : env::TimeSlice::kCheapIterations);
   auto listed = std::exchange(response.transaction_states, {});
   for (auto& transaction : listed) {
@@ -202,13 +206,14 @@ env::Task<kafka::ListTransactionsResponse> HandleListTransactions(
 }  // namespace
 
 void AddTransactionApis(ApiTable& table, TransactionCoordinator& transactions,
-                        const coordinator::GroupCoordinator& groups,
+                        const coordinator::GroupCoordinator& groups, const BrokerConfig& config,
                         const metadata::MetadataCache& metadata) {
   table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleAddPartitionsToTxn, transactions, metadata);
   table.Add(Route::kLocal, {0, 4}, {&CheckAddOffsetsToTxn}, &HandleAddOffsetsToTxn, transactions, groups);
   table.Add(Route::kLocal, {0, 5}, {&CheckEndTxn}, &HandleEndTxn, transactions);
   table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleDescribeTransactions, transactions);
-  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleListTransactions, transactions);
+  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleListTransactions, transactions, config,
+            metadata);
 }
 
 }  // namespace dohle::server
