@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/admin_requests.h"
-#include "lib/kafka/group_partition.h"
+#include "lib/kafka/client/serving_coordinators.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
@@ -134,33 +134,18 @@ env::Task<Status> CheckMayListAllGroups(ClusterClient& client) {
   co_return absl::PermissionDeniedError("listing all groups needs the permission to describe the cluster");
 }
 
-// Returns the leaders of __consumer_offsets, or an error unless each of them serves its groups. ListGroups silently omits
-// the groups of a partition that has no leader, or whose leader has not started to load it after a restart. A request
-// for a single group fails instead, so this function queries one reserved group in each partition.
-env::Task<StatusOr<std::vector<NodeId>>> FindServingCoordinators(
-    ClusterClient& client, const std::vector<TopicDescription>* topics) {
-  std::vector<NodeId> leaders;
-  const auto topic = std::ranges::find(*topics, kConsumerOffsetsTopic, &TopicDescription::name);
-  if (topic == topics->end() || topic->partitions.empty()) co_return leaders;
-  const std::vector<std::string> ids =
-      GroupIdsForAllPartitions(kGrowthGroupPrefix, static_cast<int32_t>(topic->partitions.size()));
+env::Task<Status> ProbeGroups(ClusterClient& client, NodeId coordinator, std::vector<std::string> ids) {
   ReadersById probes;
-  std::map<NodeId, std::vector<std::string>> by_leader;
-  for (size_t i = 0; i < ids.size(); ++i) {
-    const NodeId leader = topic->partitions[i].leader;
-    if (leader == kNoNode) co_return UnavailableError("partition {} of {} has no leader", i, topic->name);
-    leaders.push_back(leader);
-    by_leader[leader].push_back(ids[i]);
-    probes.try_emplace(ids[i]);
-  }
-  for (const auto& entry : by_leader) {
-    const Status served = co_await ExamineReaders<OffsetFetchRequest, OffsetFetchResponse>(
-        client, entry.first, entry.second, kReaderOffsetVersions, &probes);
-    if (!served.ok())
-      co_return UnavailableError("broker {} may not list all groups: {}", entry.first.value(),
-                                 Message(served));
-  }
-  co_return leaders;
+  for (const std::string& id : ids) probes.try_emplace(id);
+  co_return co_await ExamineReaders<OffsetFetchRequest, OffsetFetchResponse>(client, coordinator, ids,
+                                                                             kReaderOffsetVersions, &probes);
+}
+
+env::Task<StatusOr<std::vector<NodeId>>> FindGroupCoordinators(ClusterClient& client,
+                                                               const std::vector<TopicDescription>& topics) {
+  const auto log = std::ranges::find(topics, kConsumerOffsetsTopic, &TopicDescription::name);
+  return FindServingCoordinators(client, log == topics.end() ? TopicDescription() : *log, kGrowthGroupPrefix,
+                                 &ProbeGroups);
 }
 
 // Marks every group whose id is a prefix of the internal topic `name`, and returns the longest match or null.
@@ -242,12 +227,12 @@ env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers, To
   Admin admin(client);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto before, co_await admin.ListTopics());
   Status status = co_await CheckMayListAllGroups(client);
-  const StatusOr<std::vector<NodeId>> earlier = co_await FindServingCoordinators(client, &before);
+  const StatusOr<std::vector<NodeId>> earlier = co_await FindGroupCoordinators(client, before);
   status.Update(earlier.status());
   const GroupListings listings = co_await admin.ListGroups();
   status.Update(listings.status);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await admin.ListTopics());
-  const StatusOr<std::vector<NodeId>> coordinators = co_await FindServingCoordinators(client, &topics);
+  const StatusOr<std::vector<NodeId>> coordinators = co_await FindGroupCoordinators(client, topics);
   status.Update(coordinators.status());
   if (coordinators != earlier)
     status.Update(UnavailableError("a group coordinator has moved while the groups were listed"));

@@ -9,8 +9,8 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
+#include "lib/kafka/client/serving_coordinators.h"
 #include "lib/kafka/client/topic_admin.h"
-#include "lib/kafka/group_partition.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/describe_producers_request.h"
 #include "lib/kafka/messages/describe_producers_response.h"
@@ -42,24 +42,10 @@ env::Task<StatusOr<TopicDescription>> DescribeTransactionLog(ClusterClient& clie
   co_return std::move(topics.front());
 }
 
-// Fails unless each of the `leaders` of __transaction_state serves its partition. ListTransactions silently omits a
-// partition that the broker has not started to load or has just unloaded, whereas a request for a single id fails.
-env::Task<Status> CheckCoordinatorsServe(ClusterClient& client, std::vector<NodeId> leaders) {
-  if (leaders.empty()) co_return OkStatus();
-  // Transactional ids map to partitions as group ids do.
-  const std::vector<std::string> ids =
-      GroupIdsForAllPartitions("?probe-", static_cast<int32_t>(leaders.size()));
-  std::map<NodeId, std::vector<std::string>> by_leader;
-  for (size_t i = 0; i < ids.size(); ++i) by_leader[leaders[i]].push_back(ids[i]);
-  for (const auto& entry : by_leader) {
-    const auto described = co_await DescribeTransactions(client, entry.first, entry.second);
-    // The list of such a user is incomplete anyway, and CheckTransactionsAreVisible() draws no conclusion from it.
-    if (absl::IsPermissionDenied(described.status())) break;
-    if (!described.ok())
-      co_return UnavailableError("Broker {} may not list all of its transactions. {}", entry.first.value(),
-                                 Message(described.status()));
-  }
-  co_return OkStatus();
+env::Task<Status> ProbeTransactions(ClusterClient& client, NodeId coordinator, std::vector<std::string> ids) {
+  const auto described = co_await DescribeTransactions(client, coordinator, std::move(ids));
+  // The list of such a user is incomplete anyway, and CheckTransactionsAreVisible() draws no conclusion from it.
+  co_return absl::IsPermissionDenied(described.status()) ? OkStatus() : described.status();
 }
 
 // Returns the leader of each partition of __transaction_state, or all brokers if the topic is not visible.
@@ -73,15 +59,12 @@ env::Task<StatusOr<std::vector<NodeId>>> TransactionCoordinators(ClusterClient& 
     co_return nodes;
   }
   if (!topic.ok()) co_return topic.status();
-  for (const PartitionDescription& partition : topic->partitions) {
-    if (partition.leader == kNoNode)
-      co_return UnavailableError(
-          "Cannot list the transactions, because {}-{} has no leader. Start its replicas first.",
-          kTransactionStateTopic, partition.index);
-    nodes.push_back(partition.leader);
-  }
-  DOHLE_CO_RETURN_IF_ERROR(co_await CheckCoordinatorsServe(client, nodes));
-  co_return nodes;
+  const StatusOr<std::vector<NodeId>> leaders =
+      co_await FindServingCoordinators(client, *topic, "?probe-", &ProbeTransactions);
+  if (leaders.ok()) co_return *leaders;
+  co_return UnavailableError(
+      "Cannot list the transactions, because {}. Start any stopped brokers, and try again.",
+      Message(leaders.status()));
 }
 
 env::Task<Status> CheckTransactionsAreVisible(ClusterClient& client, bool read_acls) {
