@@ -16,7 +16,6 @@
 #include "broker/server/api/response_charge.h"
 #include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/group_partition.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle::server {
@@ -73,19 +72,12 @@ inline coordinator::LedPartitions PartitionsLedBy(NodeId self, std::string_view 
   };
 }
 
-// Makes a member join again if the coordinator may have lost its group, which needs a change of the leader.
-// GROUP_ID_NOT_FOUND is fatal for clients, so the loss would otherwise stop the application until it is restarted.
-template <typename Request, typename Response>
-void RejoinIfGroupWasLost(const metadata::MetadataCache& cache, const Request& heartbeat,
-                          Response* response) {
-  if (response->error_code != Code(kafka::ErrorCode::kGroupIdNotFound) || heartbeat.member_epoch <= 0) return;
-  const metadata::ImagePtr image = cache.Current();
-  const metadata::TopicImage* topic = image->topics.Find(kafka::kConsumerOffsetsTopic);
-  if (topic == nullptr || topic->partition_count() == 0) return;
-  const metadata::PartitionRegistration* partition =
-      topic->Partition(kafka::PartitionForGroup(heartbeat.group_id.view(), topic->partition_count()));
-  if (partition != nullptr && partition->leader_epoch > LeaderEpoch(0))
-    response->error_code = Code(kafka::ErrorCode::kUnknownMemberId);
+// Makes a member join again if its group no longer exists, for example after a loss or a deletion of
+// __consumer_offsets. GROUP_ID_NOT_FOUND is fatal for clients, so the loss would otherwise stop the application until
+// it is restarted.
+inline void RejoinIfGroupWasLost(int32_t member_epoch, int16_t* error_code) {
+  if (member_epoch > 0 && *error_code == Code(kafka::ErrorCode::kGroupIdNotFound))
+    *error_code = Code(kafka::ErrorCode::kUnknownMemberId);
 }
 
 // Serves a request that describes consumer, share or streams groups. Unless `enabled` is true, each group gets

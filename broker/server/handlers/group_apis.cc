@@ -273,7 +273,7 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> HandleConsumerGroupHeartbeat(
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
   kafka::ConsumerGroupHeartbeatResponse response =
       co_await groups.ConsumerGroupHeartbeat(origin, request, context.api_version, may_describe);
-  RejoinIfGroupWasLost(metadata, request, &response);
+  RejoinIfGroupWasLost(request.member_epoch, &response.error_code);
   co_return response;
 }
 

@@ -55,7 +55,7 @@ env::Task<kafka::ShareGroupHeartbeatResponse> HandleShareGroupHeartbeat(
   if (refusal != ErrorCode::kNone) co_return kafka::ShareGroupHeartbeatResponse{.error_code = Code(refusal)};
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
   kafka::ShareGroupHeartbeatResponse response = co_await groups.share_requests().Heartbeat(origin, request);
-  RejoinIfGroupWasLost(metadata, request, &response);
+  RejoinIfGroupWasLost(request.member_epoch, &response.error_code);
   co_return response;
 }
 

@@ -159,7 +159,7 @@ env::Task<StreamsGroupHeartbeatResponse> HandleStreamsGroupHeartbeat(
   coordinator::MissingStreamsTopics missing;
   StreamsGroupHeartbeatResponse response =
       co_await components.groups.StreamsGroupHeartbeat(origin, request, &missing);
-  RejoinIfGroupWasLost(components.metadata, request, &response);
+  RejoinIfGroupWasLost(request.member_epoch, &response.error_code);
   if (response.error_code != 0 || missing.configured == nullptr) co_return response;
   const std::string explanation = co_await CreateStreamsTopics(context, missing, components);
   for (auto& status : *response.status) {

@@ -183,6 +183,15 @@ def _with_repeated_assignments(lines, positions):
         yield line
 
 
+def _with_rejoining_members(lines):
+    """Expects UNKNOWN_MEMBER_ID for a member of a missing group, because GROUP_ID_NOT_FOUND is fatal."""
+    is_member = False
+    for line in lines:
+        if line.startswith("> "):
+            is_member = bool(re.match(r'> \w+GroupHeartbeat .*"memberEpoch": [1-9]', line))
+        yield line.replace('"errorCode": 69,', '"errorCode": 25,', 1) if is_member else line
+
+
 def expected(scenario, lines):
     """Returns the transcript that Dohle must produce, given the lines of Apache Kafka's transcript."""
     if scenario.startswith("transactions/state_ongoing"):
@@ -191,7 +200,7 @@ def expected(scenario, lines):
         lines = _with_repeated_assignments(lines, REPEATED_ASSIGNMENTS[scenario])
     result = []
     request = ""
-    for line in lines:
+    for line in _with_rejoining_members(lines):
         if line.startswith("> "):
             request = line[2:]
         elif line.startswith("< "):
@@ -203,6 +212,14 @@ def expected(scenario, lines):
                     line = re.sub(found, lambda _, instead=instead: instead, line, count=1)
         result.append(line)
     return result
+
+
+def expected_permissions(lines):
+    """Does the same for the responses to permission_cases.py, whose heartbeats all come from members."""
+    return [
+        re.sub(r'69(, "errorMessage": "Consumer group \S+ not found.", "memberId")', r"25\1", line)
+        for line in lines
+    ]
 
 
 def comparable(scenario, lines):

@@ -14,7 +14,7 @@ import socket
 
 import pytest
 
-from conformance.wire import permission_cases
+from conformance.wire import deliberate, permission_cases
 from conformance.wire.group_member import ConsumerMember
 from conformance.wire.share_member import ShareMember, acknowledgement
 from conformance.wire.streams_member import StreamsMember, subtopology, topology
@@ -173,11 +173,11 @@ def session(protocol, broker_kind, tmp_path_factory):
         broker.kill()
 
 
-def _check(name, lines, recording):
+def _check(name, lines, recording, adapt=list):
     path = EXPECTED / f"{name}.txt"
     if recording:
         path.write_text("".join(f"{line}\n" for line in lines))
-    compare(path.read_text().splitlines(), lines)
+    compare(adapt(path.read_text().splitlines()), lines)
 
 
 def test_audit_log_matches_apache_kafka(session, record):
@@ -374,7 +374,7 @@ def test_controller_announces_the_apis_of_apache_kafka(session, record):
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
-def test_every_api_is_guarded(session, listener, record):
+def test_every_api_is_guarded(session, listener, record, broker_kind):
     port = session.broker.port if listener == "broker" else session.broker.controller_port
     served = session.served_apis(port)
     cases = permission_cases.all_cases(session.protocol, session.ids)
@@ -401,7 +401,8 @@ def test_every_api_is_guarded(session, listener, record):
                     else {name: clients[name] for name in _CLIENTS_OF_OLD_VERSIONS}
                 )
                 lines += [f"{case.api} {version}: {case.name}", *_responses(senders, case, version)]
-    _check(f"permissions_of_{listener}_apis", lines, record)
+    adapt = list if broker_kind == "apache" else deliberate.expected_permissions
+    _check(f"permissions_of_{listener}_apis", lines, record, adapt)
 
 
 def test_private_requests_need_their_permissions(session, broker_kind):
