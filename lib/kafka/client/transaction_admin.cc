@@ -121,6 +121,34 @@ env::Task<Status> CheckStillLeading(ClusterClient& client, std::vector<Partition
   co_return OkStatus();
 }
 
+// Fails unless all coordinators name the same leaders as `partitions`. A leader may not know yet that it was deposed.
+// But a coordinator that has sent a marker to the successor has newer metadata, and so has every later coordinator.
+env::Task<Status> CheckCoordinatorsKnowLeaders(ClusterClient& client,
+                                               std::vector<PartitionWithLeader> partitions) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto coordinators, co_await TransactionCoordinators(client));
+  const std::set<NodeId> nodes(coordinators.begin(), coordinators.end());
+  std::vector<std::string> names;
+  for (const PartitionWithLeader& partition : partitions) {
+    if (names.empty() || names.back() != partition.topic) names.push_back(partition.topic);
+  }
+  for (const NodeId node : nodes) {
+    TopicAdmin admin(client, Route::Broker(node));
+    const std::vector<StatusOr<TopicDescription>> topics = co_await admin.DescribeTopics(names);
+    for (const PartitionWithLeader& partition : partitions) {
+      const auto& topic =
+          topics[static_cast<size_t>(std::ranges::find(names, partition.topic) - names.begin())];
+      const auto index = static_cast<size_t>(partition.partition);
+      if (topic.ok() && index < topic->partitions.size() &&
+          topic->partitions[index].leader == partition.leader)
+        continue;
+      co_return UnavailableError("Broker {} does not confirm that broker {} still leads {}-{}. Try again.",
+                                 node.value(), partition.leader.value(), partition.topic,
+                                 partition.partition);
+    }
+  }
+  co_return OkStatus();
+}
+
 }  // namespace
 
 env::Task<StatusOr<std::vector<PartitionProducer>>> DescribeProducers(
@@ -254,6 +282,7 @@ env::Task<StatusOr<std::vector<OpenTransaction>>> FindOpenTransactions(
   }
   if (suspected.empty()) co_return open;
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckTransactionsAreVisible(client, read_acls));
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckCoordinatorsKnowLeaders(client, suspected));
   DOHLE_CO_RETURN_IF_ERROR(co_await CheckStillLeading(client, std::move(suspected)));
   co_return open;
 }

@@ -33,6 +33,8 @@ class OpenTransactionsTest : public testing::Test {
     broker.port = kSimulatedPort;
     metadata_.topics.emplace_back().name = Text(std::string("__transaction_state"));
     metadata_.topics[0].partitions.emplace_back().leader_id = 0;
+    metadata_.topics.emplace_back().name = Text(std::string("orders"));
+    metadata_.topics[1].partitions.emplace_back().leader_id = 0;
     producers_.topics.emplace_back().name = "orders";
     producers_.topics[0].partitions.emplace_back().active_producers.emplace_back().current_txn_start_offset =
         7;
@@ -83,6 +85,11 @@ TEST_F(OpenTransactionsTest, ALeaderThatHasNotLoadedItsTransactionsProvesNothing
     until_refusal_ = request;
     EXPECT_EQ(Outcome(), "unknown") << request;
   }
+}
+
+TEST_F(OpenTransactionsTest, ALeaderThatDoesNotKnowOfItsSuccessorProvesNothing) {
+  metadata_.topics[1].partitions[0].leader_id = 1;
+  EXPECT_EQ(Outcome(), "unknown");
 }
 
 TEST_F(OpenTransactionsTest, AFormerLeaderOfThePartitionProvesNothing) {
