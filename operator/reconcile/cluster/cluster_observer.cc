@@ -23,14 +23,26 @@ constexpr absl::Duration kTransactionSearchInterval = absl::Seconds(10);
 // A search fails whenever a leader or a coordinator moves, so the previous result stays valid for this many failures.
 constexpr int kMaxFailedTransactionSearches = 5;
 
+bool HasRespondingLeader(const Topology& topology, const PartitionInfo& partition) {
+  const BrokerInfo* leader = FindBroker(topology, partition.leader);
+  return leader != nullptr && !leader->fenced && !leader->silent;
+}
+
 std::vector<kafka::client::PartitionWithLeader> ServedPartitions(const Topology& topology) {
   std::vector<kafka::client::PartitionWithLeader> partitions;
   for (const PartitionInfo& partition : topology.partitions) {
-    const BrokerInfo* leader = FindBroker(topology, partition.leader);
-    if (leader != nullptr && !leader->fenced && !leader->silent)
+    if (HasRespondingLeader(topology, partition))
       partitions.push_back({topology.topics[partition.topic].name, partition.index, partition.leader});
   }
   return partitions;
+}
+
+// Returns true if `name` exists, but ServedPartitions() leaves it out.
+bool IsUnsearched(const Topology& topology, const TopicPartition& name) {
+  return std::ranges::any_of(topology.partitions, [&](const PartitionInfo& partition) {
+    return partition.index == name.partition.value() && topology.topics[partition.topic].name == name.topic &&
+           !HasRespondingLeader(topology, partition);
+  });
 }
 
 std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
@@ -249,7 +261,13 @@ env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observa
     const absl::Duration timeout = kObserveTimeoutWithMissingNodes + 2 * history.duration;
     const auto found = co_await env::WithTimeout(timeout, std::move(search));
     history.failed_transaction_searches = found.ok() ? 0 : history.failed_transaction_searches + 1;
-    if (found.ok()) history.hanging_transactions = *found;
+    if (found.ok()) {
+      // Only a search of its own partition can show that a transaction has ended.
+      std::vector<kafka::health::HangingTransaction>& known = history.hanging_transactions;
+      std::erase_if(known,
+                    [&](const auto& each) { return !IsUnsearched(observation->topology, each.partition); });
+      known.insert(known.end(), found->begin(), found->end());
+    }
   }
   observation->hanging_transactions = history.hanging_transactions;
   observation->transactions_known = history.failed_transaction_searches <= kMaxFailedTransactionSearches;
