@@ -64,8 +64,9 @@ void RecordHosts(const Nodes& nodes, std::vector<DesiredObject>* desired) {
     if (object.resource != k8s::kPersistentVolumeClaims) continue;
     const Claim* claim = nodes.FindClaim(KeyOf(object).name.name);
     if (claim == nullptr || !claim->bound || claim->provisioned_for_host) continue;
-    // A local volume never moves, so its first Node is its only one.
-    const std::string& host = claim->host.empty() ? nodes[claim->node].pod.node : claim->host;
+    // A claim that was restored from a backup has the annotation of its previous volume, so the Pod knows better.
+    const std::string& scheduled = nodes[claim->node].pod.node;
+    const std::string& host = scheduled.empty() ? claim->host : scheduled;
     if (!host.empty()) object.body["metadata"]["annotations"][std::string(kHostAnnotation)] = host;
   }
 }
