@@ -316,7 +316,16 @@ env::Task<void> LossWatcher::FindDirectories(metadata::ImagePtr image, bool at_s
 void LossWatcher::NoteComparisons(const std::vector<AssignedPartition>& changed) {
   std::map<TopicIdPartition, bool> was_in_sync;
   for (const AssignedPartition& each : changed) {
-    if (!metadata::HasNoCompleteReplica(*each.registration)) continue;
+    const PartitionRegistration& state = *each.registration;
+    const bool incomplete = metadata::HasNoCompleteReplica(state);
+    // A cancelled reassignment can leave an emptied replica alone. The controller then has no logs to compare.
+    if (state.replicas.size() == 1 &&
+        (incomplete || state.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering)) {
+      const auto emptied =
+          suspicions_.find(PartitionKey(SuspicionKind::kEmptied, each.topic->id, each.partition.value()));
+      if (emptied != suspicions_.end()) emptied->second.in_doubt = unsaved_ = true;
+    }
+    if (!incomplete) continue;
     const TopicIdPartition key{each.topic->id, each.partition};
     const auto start = starts_.find(key);
     if (start != starts_.end()) start->second.compared = true;

@@ -93,6 +93,17 @@ TEST_F(LossWatcherTest, ADiskThatIsFormattedAgainWithTheSameIdIsALoss) {
   EXPECT_EQ(Check(), "disks-lost from 0 on;");
 }
 
+TEST_F(LossWatcherTest, AnEmptiedReplicaThatACancelledMoveLeavesAloneIsALoss) {
+  Restart([&] {
+    ASSERT_TRUE(files().RemoveRecursively(Path()).ok());
+    ASSERT_TRUE(storage::FormatLogDirectory(files(), Path(), {"cluster", kSelf, kFirstDirectory}, 0).ok());
+    Change(0).replicas.push_back(NodeId(9));
+    Change(0).directories.push_back(kUnassignedDirectory);
+    Change(0).leader_recovery_state = metadata::LeaderRecoveryState::kRecovering;
+  });
+  EXPECT_EQ(Check(), "disks-lost from 0 on;");
+}
+
 TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
   CrashWithADamagedSecondBatch();
   ASSERT_EQ(Check(), "log-shortened 3 to 8;");
