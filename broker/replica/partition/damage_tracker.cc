@@ -70,6 +70,12 @@ bool DamageTracker::Add(const Damage& damage) {
   return true;
 }
 
+void DamageTracker::MarkLost(const Damage& damage) {
+  DOHLE_CHECK(damage.kind == Damage::Kind::kMissing);
+  const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
+  if (entry != entries_.end()) entry->lost = true;
+}
+
 void DamageTracker::Trim(Offset local_start_offset, Offset log_end_offset) {
   for (Entry& entry : entries_) {
     entry.damage.first_offset = std::max(entry.damage.first_offset, local_start_offset);

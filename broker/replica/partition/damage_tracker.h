@@ -89,13 +89,16 @@ class DamageTracker {
   // Records damage that has been seen. Returns false if it was already known or if the list is full.
   bool Add(const storage::Damage& damage);
 
+  // Records that compaction cannot explain the gap `damage`, so that readers wait for it like for a loss of Load().
+  void MarkLost(const storage::Damage& damage);
+
   // Forgets the damage outside [local_start_offset, log_end_offset).
   void Trim(Offset local_start_offset, Offset log_end_offset);
 
   // Decides how to respond to a fetch at `offset`. `can_wait` is false for the repair of another replica.
   //
-  // A consumer never skips the records that Load() has reported as lost while their repair can still succeed.
-  // A follower skips them only after all replicas have responded for kMaxRetriableMs without providing them,
+  // A consumer never skips the records that Load() or MarkLost() has reported as lost while their repair can still
+  // succeed. A follower skips them only after all replicas have responded for kMaxRetriableMs without providing them,
   // because the high watermark may be unable to advance without that follower.
   ReadDecision DecideRead(Offset offset, bool can_wait, bool from_follower = false) const;
 

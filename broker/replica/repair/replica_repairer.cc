@@ -261,6 +261,8 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     attempt.may_give_up =
         attempt.damage && ((rules.give_up_lost_segments && IsLostSegment(replica.log, *attempt.damage)) ||
                            (rules.give_up_corrupt_batches && IsCorrupt(replica.log, *attempt.damage)));
+    if (attempt.may_give_up && attempt.damage->kind == Damage::Kind::kMissing)
+      replica.damage.MarkLost(*attempt.damage);
     if (attempt.may_give_up && replica.leadership.leader == node_id_ &&
         !MayBeUploaded(replica.log, attempt.damage->first_offset))
       own_epochs = replica.log.epochs();

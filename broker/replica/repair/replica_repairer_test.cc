@@ -331,6 +331,18 @@ TEST_F(LostSegmentTest, IsNotSkippedByAFollowerWhileTheBackupIsUnreachable) {
   EXPECT_EQ(decision.action, ReadDecision::Action::kRetry);
 }
 
+TEST_F(LostSegmentTest, IsNotSkippedDuringAnOutageIfItDisappearsAfterTheStart) {
+  Lose(/*restart=*/false);
+  BackUp(lost_batches_);
+  backup_error_ = absl::UnavailableError("down");
+  RepairRepeatedly();
+  for (const bool from_follower : {false, true}) {
+    const ReadDecision decision =
+        partition_->local_log().damage().DecideRead(Offset(1), /*can_wait=*/true, from_follower);
+    EXPECT_EQ(decision.action, ReadDecision::Action::kRetry);
+  }
+}
+
 TEST_F(LostSegmentTest, IsNotRestoredIfALaterTombstoneWasRemoved) {
   config_.cleanup_compact = true;
   Lose(/*restart=*/true);
