@@ -57,6 +57,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Milliseconds(settings_.producer_id_expiration_check_interval_ms),
         [&logs] { return logs.ExpireProducers(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
+  every(absl::Milliseconds(250), [this] { return repairer_.RepairFromBackup(); });
   every(absl::Milliseconds(250), [this] { return rebuilder_.StartRebuilds(); });
   after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
   every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });

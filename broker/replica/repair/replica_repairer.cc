@@ -128,6 +128,8 @@ struct ReplicaRepairer::Attempt {
   bool gaps_expected = false;
   Offset local_start{0};
   bool used_peer = false;
+  bool may_use_backup = false;
+  bool needs_backup = false;
   bool used_backup = false;
   Offset first_hole_end{0};  // The end of the hole at the start of the log, if the backup was asked for it.
   Offset backup_removed_end{0};
@@ -187,9 +189,30 @@ env::Task<void> ReplicaRepairer::RepairAll() {
   });
   for (const auto& partition : partitions) {
     if (throttle_.stopped()) co_return;
+    if (std::ranges::count(need_backup_, partition) > 0) continue;
     co_await RunRequestedVerification(*partition);
-    co_await RepairNext(*partition);
+    const bool needs_backup = co_await RepairNext(*partition, /*may_use_backup=*/false);
+    if (needs_backup) need_backup_.push_back(partition);
   }
+}
+
+env::Task<void> ReplicaRepairer::RepairFromBackup() {
+  while (!need_backup_.empty() && !throttle_.stopped()) {
+    const std::shared_ptr<Partition> partition = need_backup_.front();
+    const bool left = co_await RepairNext(*partition, /*may_use_backup=*/true);
+    DOHLE_CHECK(!left);
+    need_backup_.pop_front();
+  }
+}
+
+env::Task<StatusOr<BackedUpBatches>> ReplicaRepairer::ReadBackup(Attempt& attempt, Offset from,
+                                                                 Offset until) {
+  attempt.needs_backup = !attempt.may_use_backup;
+  // A cancelled attempt does not count as a failure.
+  if (attempt.needs_backup) co_return MakeStatus(StatusCode::kCancelled, "the repair needs the backup");
+  StatusOr<BackedUpBatches> read = co_await backup_(attempt.partition, from, until);
+  attempt.source_unreachable = attempt.source_unreachable || !read.ok();
+  co_return read;
 }
 
 env::Task<void> ReplicaRepairer::RunRequestedVerification(Partition& partition) {
@@ -247,8 +270,9 @@ void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAcce
   replica.damage.Load(findings);
 }
 
-env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
+env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_backup) {
   Attempt attempt{partition};
+  attempt.may_use_backup = may_use_backup;
   std::optional<storage::LeaderEpochCache> own_epochs;
   auto take = [&](const ReplicaAccess& replica) {
     replica.damage.Trim(replica.log.local_start_offset(), replica.log.log_end_offset());
@@ -271,7 +295,7 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     return OkStatus();
   };
   (void)co_await partition.Inspect(take);
-  if (!attempt.damage) co_return;
+  if (!attempt.damage) co_return false;
   attempt.reader = make_reader_();
   const TopicIdPartition key{partition.topic_id(), partition.name().partition};
   if (own_epochs) attempt.survey.emplace(*attempt.reader, key, *std::move(own_epochs));
@@ -299,6 +323,7 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   co_await OnIoThread(env_.blocking_pool, [&attempt] { attempt.repair.reset(); });
   env::LaneGuard in_lane = co_await partition.local_log().EnterLane();
   LeaveAndNotify(in_lane, std::move(attempt.notifications));
+  co_return attempt.needs_backup;
 }
 
 env::Task<Status> ReplicaRepairer::RecordLostRanges(const Attempt& attempt) {
@@ -402,8 +427,7 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
         co_await FindEndOfLoss(attempt, damage.first_offset, damage.first_offset + 1, probed);
     if (!lost.ok()) co_return lost.status();
     if (backup_ != nullptr) {
-      const StatusOr<BackedUpBatches> known = co_await backup_(attempt.partition, damage.first_offset, *lost);
-      attempt.source_unreachable = attempt.source_unreachable || !known.ok();
+      const StatusOr<BackedUpBatches> known = co_await ReadBackup(attempt, damage.first_offset, *lost);
       if (!known.ok()) co_return known.status();
     }
   }
@@ -462,8 +486,7 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
 env::Task<StatusOr<Offset>> ReplicaRepairer::FetchFromBackup(Attempt& attempt, Offset from, Offset end) {
   // The backup can have many batches in the gap before the original of a corrupt batch.
   for (Offset next = from; next < end;) {
-    const StatusOr<BackedUpBatches> read = co_await backup_(attempt.partition, next, end);
-    attempt.source_unreachable = attempt.source_unreachable || !read.ok();
+    const StatusOr<BackedUpBatches> read = co_await ReadBackup(attempt, next, end);
     if (!read.ok()) co_return read.status();
     const BackedUpBatches& part = *read;
     if (part.batches.empty()) co_return next == from ? std::min(part.end, end) : end;

@@ -22,6 +22,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -38,8 +39,8 @@
 
 namespace dohle::replica {
 
-// One coroutine at a time calls RepairAll(), always on the same executor. All other methods may be called
-// from any thread.
+// One coroutine at a time calls RepairAll(), and another one calls RepairFromBackup(), both always on the same
+// executor. All other methods may be called from any thread.
 class ReplicaRepairer {
  public:
   using PeerReaderFactory = std::function<std::unique_ptr<PeerReader>()>;
@@ -64,8 +65,11 @@ class ReplicaRepairer {
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
   env::Task<void> RepairAll();
+  // Performs the repairs that RepairAll() has left, because they need the backup. A bucket that hangs therefore
+  // delays no other partition's repair from its peers.
+  env::Task<void> RepairFromBackup();
 
-  // Makes the current call of RepairAll() and all later ones return soon.
+  // Makes the current calls of these two methods and all later ones return soon.
   void Stop() { throttle_.Stop(); }
 
   // These return the number of damaged ranges that were found, and the number of repairs that changed a
@@ -80,7 +84,9 @@ class ReplicaRepairer {
 
   env::Task<void> RunRequestedVerification(Partition& partition);
   void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
-  env::Task<void> RepairNext(Partition& partition);
+  // Returns true if it has left the repair undone, because it needs the backup and `may_use_backup` is false.
+  env::Task<bool> RepairNext(Partition& partition, bool may_use_backup);
+  env::Task<StatusOr<BackedUpBatches>> ReadBackup(Attempt& attempt, Offset from, Offset until);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
   void ReportLoss(const Partition& partition, Offset first, Offset end, std::string set_aside = {}) const;
   env::Task<Status> Repair(Attempt& attempt);
@@ -113,6 +119,8 @@ class ReplicaRepairer {
   BackupSource backup_;  // It may be null.
   // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
   std::map<const Partition*, Offset> resume_offsets_;
+  // RepairAll() leaves these partitions to RepairFromBackup(), which is working on the first one.
+  std::deque<std::shared_ptr<Partition>> need_backup_;
   IoThrottle throttle_;  // It has no limit and only carries the stop signal.
   std::atomic<uint64_t> damage_found_{0};
   std::atomic<uint64_t> repairs_{0};

@@ -87,6 +87,7 @@ class ReplicaRepairerTest : public LeadTest {
     repairer_.SetBackup(std::bind_front(&ReplicaRepairerTest::ReadBackup, this));
   }
   env::Task<StatusOr<BackedUpBatches>> ReadBackup(Partition&, Offset from, Offset until) {
+    ++backup_reads_;
     if (!backup_error_.ok()) co_return backup_error_;
     BackedUpBatches part{{}, until};
     kafka::BatchCursor cursor(backup_);
@@ -98,7 +99,10 @@ class ReplicaRepairerTest : public LeadTest {
     co_return part;
   }
   void Scrub() { Run(Complete(scrubber_.ScrubAll())); }
-  void Repair() { Run(Complete(repairer_.RepairAll())); }
+  void Repair() {
+    Run(Complete(repairer_.RepairAll()));
+    Run(Complete(repairer_.RepairFromBackup()));
+  }
 
   PartitionRegistry partitions_;
   std::shared_ptr<Partition> partition_;
@@ -106,6 +110,7 @@ class ReplicaRepairerTest : public LeadTest {
   std::string peer_batches_;
   std::string backup_;
   Status backup_error_;
+  int backup_reads_ = 0;
   std::map<int32_t, StatusCode> peer_errors_;
   LogScrubber scrubber_{node_.env(), partitions_, [] { return 1e6; }};
   ReplicaRepairer repairer_{NodeId(1), node_.env(), partitions_,
@@ -223,6 +228,17 @@ TEST_F(ReplicaRepairerTest, ALeaderWaitsForTheBackupAndTakesTheBatchFromIt) {
   EXPECT_EQ(SegmentBytes(), damaged);
   backup_error_ = OkStatus();
   Repair();
+  EXPECT_EQ(SegmentBytes(), original_);
+}
+
+TEST_F(ReplicaRepairerTest, TheRepairsFromPeersNeverWaitForTheBackup) {
+  Prepare({1});
+  peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, StatusCode::kDataLoss}};
+  BackUp(original_);
+  Scrub();
+  for (int i = 0; i < 2; ++i) Run(Complete(repairer_.RepairAll()));
+  EXPECT_EQ(backup_reads_, 0);
+  Run(Complete(repairer_.RepairFromBackup()));
   EXPECT_EQ(SegmentBytes(), original_);
 }
 
