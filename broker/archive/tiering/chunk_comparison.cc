@@ -21,6 +21,7 @@ struct ArchivedBatch {
   Offset base_offset{0};
   Offset end_offset{0};
   uint32_t crc = 0;
+  bool follows_gap = false;
 };
 
 // Compares the consecutive pieces of a download with local segments.
@@ -45,8 +46,9 @@ struct PieceComparer {
       payload_left =
           header.plausible() ? static_cast<uint64_t>(header.size()) - storage::kBatchHeaderBytes : UINT64_MAX;
       if (header.plausible() && IsAsProduced(header) && header.base_offset < result.end)
-        batches.push_back(
-            {header.base_offset, header.next_offset(), kafka::RecordBatchView(header_bytes).crc()});
+        batches.push_back({header.base_offset, header.next_offset(),
+                           kafka::RecordBatchView(header_bytes).crc(), header.base_offset > next_archived});
+      if (header.plausible()) next_archived = header.next_offset();
       header_bytes.clear();
     }
   }
@@ -65,8 +67,12 @@ struct PieceComparer {
             std::ranges::upper_bound(archived, ours.base_offset, {}, &ArchivedBatch::end_offset);
         stopped = ours.base_offset >= std::min(archived.back().end_offset, result.end);
         if (stopped) return false;
-        if (IsAsProduced(ours) && theirs != archived.end() && theirs->base_offset < ours.next_offset() &&
-            (theirs->base_offset != ours.base_offset || theirs->crc != kafka::RecordBatchView(batch).crc())) {
+        const bool overlap =
+            IsAsProduced(ours) && theirs != archived.end() && theirs->base_offset < ours.next_offset();
+        const bool same = overlap && theirs->base_offset == ours.base_offset &&
+                          theirs->crc == kafka::RecordBatchView(batch).crc();
+        // No checksum covers a base offset, so damage can move a batch into a gap that compaction has left.
+        if (overlap && !same && !theirs->follows_gap && ours.base_offset <= next) {
           result.differs_at = std::max({theirs->base_offset, ours.base_offset, segment.base_offset});
           stopped = true;
           return false;
@@ -88,6 +94,7 @@ struct PieceComparer {
   WorkerContext& context;
   std::vector<storage::SegmentExport> segments;
   ChunkComparison result;
+  Offset next_archived;  // The end of the last parsed batch.
   Status error;
   size_t next_segment = 0;
   std::string header_bytes;   // The start of a header that continues in the next piece.
@@ -101,7 +108,8 @@ env::Task<StatusOr<ChunkComparison>> CompareWithSegments(WorkerContext& context,
                                                          std::vector<storage::SegmentExport> segments,
                                                          Offset end) {
   DOHLE_CHECK(end <= chunk.end_offset);
-  PieceComparer comparer{context, std::move(segments), {end, std::nullopt}, OkStatus(), 0, "", 0};
+  PieceComparer comparer{
+      context, std::move(segments), {end, std::nullopt}, chunk.base_offset, OkStatus(), 0, "", 0};
   const StoredObject object{id, chunk};
   const ChunkVisitor visit = [&comparer](std::string_view piece) { return comparer.Add(piece); };
   const ObjectVerdict verdict =

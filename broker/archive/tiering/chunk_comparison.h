@@ -3,7 +3,7 @@
 // Equal leader epochs usually prove equal records (KIP-101). But if a replica and the metadata are both replaced by
 // older copies, the leader can use an epoch and its offsets again. The evidence is a pair of intact batches that share
 // an offset and differ. Only batches that are still as their producers wrote them count, because compaction and repair
-// change the others on each replica separately. A damaged segment may provide no evidence.
+// change the others on each replica separately. A batch behind a gap and a damaged segment may provide no evidence.
 //
 // The functions must run on the first executor, and the references must outlive the tasks. They return the errors of
 // CheckObject(), and report an unusable object to the catalog. A local failure yields kInternal.

@@ -121,7 +121,8 @@ env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::A
 env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage::ArchivedRange archived) {
   LocalLog& local = partition.local_log();
   env::LaneGuard in_lane = co_await local.EnterLane();
-  if (!local.usable() || archived.max_timestamp_ms == INT64_MAX) co_return std::nullopt;
+  if (!local.usable() || local.GapsExpected() || archived.max_timestamp_ms == INT64_MAX)
+    co_return std::nullopt;
   const storage::Log& log = local.log();
   const std::vector<storage::EpochStart> epochs = log.epochs().entries();
   const Offset from = std::max(archived.start_offset, log.local_start_offset());

@@ -83,7 +83,8 @@ env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::A
 
 // Returns the offset from which the local records differ from `archived` despite equal leader epochs, or nothing. That
 // happens if the replica and the metadata were both replaced by older copies, and have used an epoch again. The evidence
-// is a local record that is newer than all archived ones. A replica that cannot be read provides none.
+// is a local record that is newer than all archived ones. A replica that cannot be read provides none. Neither does one
+// that was compacted, because another replica may have removed a record from the future before it uploaded the chunk.
 env::Task<std::optional<Offset>> FindReusedOffset(Partition& partition, storage::ArchivedRange archived);
 
 // Raises the log start offset to `offset` if this broker leads in `leader_epoch`. The followers adopt it with
