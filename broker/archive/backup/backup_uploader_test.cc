@@ -293,6 +293,28 @@ TEST_F(BackupUploaderTest, AFullListOfLossesIsNoChangeOfTheLeader) {
   EXPECT_EQ(backup().end_offset, Offset(2));
 }
 
+TEST_F(BackupUploaderTest, ReplacesRecordsWhoseOffsetsAndEpochWereUsedAgain) {
+  Write(1);
+  Lead(partition(), {1}, 1, 1);
+  Write(2);
+  Round();
+  // The log returns to its first batch, and uses the epoch 1 for other records.
+  Lead(partition(), {2}, 2, 2);
+  ASSERT_EQ(Run(partition().follower().TruncateToDiverging(LeaderEpoch(2), {LeaderEpoch(0), Offset(2)})),
+            OkStatus());
+  std::string other = storage::testing::SimpleBatch(4);
+  kafka::SetBaseOffset(other.data(), Offset(2));
+  kafka::SetPartitionLeaderEpoch(other.data(), LeaderEpoch(1));
+  ASSERT_TRUE(log().AppendReplicated(other, 0).ok());
+  Lead(partition(), {1}, 1, 3);
+  bucket_.faults().outage = absl::UnavailableError("down");
+  EXPECT_EQ(Round(), First(StaleCause::kUploadFailed));
+  bucket_.faults() = {};
+  ExpectCopy();
+  ASSERT_EQ(losses_.size(), 1u);
+  EXPECT_EQ(LostOffsetsText(losses_[0]), "2 to 5");
+}
+
 TEST_F(BackupUploaderTest, RefusesADamagedBatchUntilTheLogStartPassesIt) {
   Write(1);
   Round();

@@ -30,6 +30,48 @@ void LeaderBackup::SetSample(LogSample sample) {
   quiet_until_ = {};
 }
 
+bool LeaderBackup::NeedsComparison(const Catalog& catalog) {
+  if (sample_.unusable) return false;
+  if (!inherited_end_) {
+    const auto backup = catalog.FindBackup(id_);
+    const auto archived = FindOrEmpty(&catalog, id_);
+    const auto reaches_own_epoch = [&](const std::vector<storage::EpochStart>& epochs) {
+      return !epochs.empty() && epochs.back().epoch >= sample_.leader_epoch;
+    };
+    inherited_end_ = reaches_own_epoch(archived->epochs) ? archived->end_offset() : Offset(0);
+    if (backup != nullptr && reaches_own_epoch(backup->epochs))
+      inherited_end_ = std::max(*inherited_end_, backup->end_offset);
+    if ((backup == nullptr || backup->extents.empty()) && archived->chunks.empty())
+      compared_end_ = Offset(INT64_MAX);
+  }
+  return compared_end_ < std::min(sample_.high_watermark, *inherited_end_);
+}
+
+env::Task<void> LeaderBackup::Compare(std::shared_ptr<RoundUploads> round, std::shared_ptr<LeaderBackup>,
+                                      Hold) {
+  DOHLE_CHECK(!appending_);
+  appending_ = true;
+  round->exporting.Add();
+  round->uploading.Add();
+  const std::shared_ptr<const Catalog> catalog = context_.catalog.Current();
+  const auto archived = FindOrEmpty(catalog.get(), id_);
+  std::shared_ptr<const BackupLog> backup = catalog->FindBackup(id_);
+  if (backup == nullptr) backup = std::make_shared<const BackupLog>();
+  const Offset end = sample_.high_watermark;
+  const StatusOr<ReusedObjects> found =
+      co_await context_.comparisons.Run(FindReusedObjects(context_.store, *partition_, *archived, *backup));
+  comparison_failed_ = !found.ok();
+  if (found.ok()) {
+    reused_ = *found;
+    compared_end_ = end;
+    compared_sequence_ = catalog->sequence;
+  }
+  appending_ = false;
+  if (open_ && round->current) StartAppend(*context_.catalog.Current(), round);
+  round->exporting.Done();
+  round->uploading.Done();
+}
+
 bool LeaderBackup::AwaitsLossReport(const Catalog& catalog) const {
   const auto backup = catalog.FindBackup(id_);
   const std::string& topic = partition_->name().topic;
@@ -47,6 +89,12 @@ bool LeaderBackup::AwaitsLossReport(const Catalog& catalog) const {
 }
 
 BackupPlan LeaderBackup::Plan(const Catalog& catalog) {
+  if (NeedsComparison(catalog))
+    return {.stale = comparison_failed_ ? StaleCause::kUploadFailed : StaleCause::kUploading};
+  const auto backup = catalog.FindBackup(id_);
+  sample_.extents_differ_from =
+      backup == nullptr ? std::nullopt : reused_.InExtents(*backup, compared_sequence_);
+  sample_.chunks_differ_from = reused_.InChunks(*FindOrEmpty(&catalog, id_), compared_sequence_);
   if (AwaitsLossReport(catalog)) return {.stale = StaleCause::kUploading};
   BackupPlan plan = planner_.Plan(sample_, catalog, context_.env.clock.WallTimeMs());
   const absl::Duration delay = DelayAfterRefusals(planner_.refusals());
@@ -65,6 +113,11 @@ bool LeaderBackup::IsQuiet(const Catalog& catalog) const {
 void LeaderBackup::BeginRound(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round) {
   if (planner_.BeginRound(catalog)) refused_at_ = context_.env.clock.Now();
   if (appending_ || IsQuiet(catalog)) return;
+  if (!NeedsComparison(catalog)) return StartAppend(catalog, round);
+  env::Spawn(context_.executor(), Compare(round, shared_from_this(), context_.running.Take()));
+}
+
+void LeaderBackup::StartAppend(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round) {
   if (const auto request = Plan(catalog).append)
     env::Spawn(context_.executor(), Append(*request, round, shared_from_this(), context_.running.Take()));
 }

@@ -6,6 +6,7 @@
 
 #include "broker/archive/backup/pack_writer.h"
 #include "broker/archive/catalog/cut_source.h"
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/upload_probe.h"
 #include "lib/base/check.h"
 #include "lib/env/running_tasks.h"
@@ -65,6 +66,7 @@ struct BackupContext {
   // a snapshot can take hours.
   TransferSlots backlogs{4};
   TransferSlots merges{4};
+  TransferSlots comparisons{16};
   TransferSlots snapshots{2 * kMaxOptionalSnapshots};
   int optional_snapshots = 0;
 };
@@ -89,6 +91,11 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
  private:
   using Hold = env::RunningTasks::Hold;
 
+  // Returns true if the sample reaches objects of earlier leaders that have not been compared with the log.
+  bool NeedsComparison(const Catalog& catalog);
+  // Compares them, and then begins `round`.
+  env::Task<void> Compare(std::shared_ptr<RoundUploads> round, std::shared_ptr<LeaderBackup>, Hold);
+  void StartAppend(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round);
   // Reports the records that the backup would have to give up, and returns true until the metadata has their loss.
   bool AwaitsLossReport(const Catalog& catalog) const;
   // After repeated refusals, the plan has no uploads until the controller has accepted a probe.
@@ -113,7 +120,15 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
   std::atomic<bool> open_{true};
   // A partition that has been in a point catches up before those that are uploading their history.
   std::atomic<bool> was_covered_{false};
-  bool appending_ = false;
+  // The end of the objects that this leader has found, if its log can still grow into them with the same epoch. It is
+  // otherwise 0, and unset before the first plan.
+  std::optional<Offset> inherited_end_;
+  // The result of the last comparison, with the high watermark and the sequence of the catalog at its start.
+  ReusedObjects reused_;
+  Offset compared_end_ = kNoOffset;
+  int64_t compared_sequence_ = -1;
+  bool comparison_failed_ = false;
+  bool appending_ = false;  // It is also true during a comparison.
   bool rewriting_ = false;
   int rewrite_failures_ = 0;
   uint64_t snapshot_packs_ = 0;

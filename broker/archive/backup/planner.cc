@@ -32,7 +32,8 @@ bool HasExtent(const BackupLog& log, const Extent& extent) {
 Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Offset start) {
   if (archived.start_offset > start) return Offset(0);
   // A chunk beyond the last stable offset can know the outcome of a transaction that is open at the cut.
-  const Offset stable = std::min(std::max(sample.last_stable, sample.local_start), sample.high_watermark);
+  const Offset stable = std::min({std::max(sample.last_stable, sample.local_start), sample.high_watermark,
+                                  sample.chunks_differ_from.value_or(sample.high_watermark)});
   const Offset agreed = storage::AgreedEnd({archived.start_offset, archived.end_offset(), archived.epochs},
                                            sample.epochs, sample.log_start, stable);
   const auto next = std::ranges::upper_bound(archived.chunks, agreed, {}, &Chunk::end_offset);
@@ -42,10 +43,12 @@ Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Off
 // Returns the part of `log` that still describes the sampled log. `archived` may be null.
 BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* archived,
                     const ArchiveRules& rules) {
+  const Offset end =
+      std::min(sample.high_watermark, sample.extents_differ_from.value_or(sample.high_watermark));
   const Offset agreed = rules.truncate_diverged_backup
                             ? storage::AgreedEnd({log.start_offset, log.end_offset, log.epochs},
-                                                 sample.epochs, sample.log_start, sample.high_watermark)
-                            : std::min(log.end_offset, sample.high_watermark);
+                                                 sample.epochs, sample.log_start, end)
+                            : std::min(log.end_offset, end);
   // A new leader can still have records that its predecessor has deleted. They are left out, unless an unclean
   // election may have replaced them.
   if (agreed <= log.start_offset || log.start_offset < sample.log_start) log.start_offset = sample.log_start;
@@ -84,12 +87,13 @@ std::optional<BackupChange> Difference(const BackupLog& committed, const BackupL
 }  // namespace
 
 std::optional<kafka::Loss> LossOfBackup(const BackupLog& backup, const LogSample& sample) {
-  // A deposed leader can see a backup that its successor has extended.
-  if (sample.unusable || backup.epochs.empty() || backup.epochs.back().epoch >= sample.leader_epoch)
-    return std::nullopt;
+  if (sample.unusable || backup.epochs.empty()) return std::nullopt;
   const LeaderEpoch last_epoch = backup.epochs.back().epoch;
+  // A deposed leader can see a backup that its successor has extended, but none with other records in its own epochs.
+  if (last_epoch >= sample.leader_epoch && !sample.extents_differ_from) return std::nullopt;
   // Compaction can hide an older epoch from a replica, so only the start of a newer one is evidence.
-  Offset older_end = sample.high_watermark;
+  Offset older_end =
+      std::min(sample.high_watermark, sample.extents_differ_from.value_or(sample.high_watermark));
   for (const storage::EpochStart& entry : sample.epochs) {
     if (entry.epoch > last_epoch) older_end = std::min(older_end, entry.start_offset);
   }

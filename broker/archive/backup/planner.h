@@ -24,6 +24,9 @@ struct LogSample {
   bool tiered = false;
   std::optional<uint64_t> compacted_bytes;  // The size of the log, if the topic is or was compacted.
   std::vector<storage::EpochStart> epochs;
+  // The offsets from which the extents and the chunks have other records despite equal epochs (see ReusedObjects).
+  std::optional<Offset> extents_differ_from = {};
+  std::optional<Offset> chunks_differ_from = {};
 };
 
 // A request to upload the local batches in [from, end).

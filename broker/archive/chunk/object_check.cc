@@ -97,7 +97,7 @@ uint64_t NeededBytes(const StoredObject& object) {
 env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
                                      const ChunkVisitor* visit) {
   DOHLE_CHECK(object.chunk.has_value() == object.ranges.empty());
-  DOHLE_CHECK(visit == nullptr || (full && object.chunk.has_value()));
+  DOHLE_CHECK(visit == nullptr || (full && object.ranges.size() <= 1));
   ObjectCheck check{store, object.key(), {}, visit};
   check.verdict.status = co_await check.Run(object, full);
   co_return check.verdict;

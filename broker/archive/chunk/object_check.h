@@ -28,12 +28,12 @@ struct ObjectVerdict {
 // Returns the number of bytes that the catalog needs from `object`.
 uint64_t NeededBytes(const StoredObject& object);
 
-// Receives the batches of a chunk in consecutive pieces, which can end anywhere. Only the verdict confirms them.
+// Receives the batches of an object in consecutive pieces, which can end anywhere. Only the verdict confirms them.
 using ChunkVisitor = std::function<env::Task<void>(std::string_view piece)>;
 
 // Makes one attempt to check `object`. A full check compares all needed bytes with their checksums, and buffers a few
 // MiB. Otherwise it reads the last needed byte, which proves the existence, the size and the encryption key.
-// `visit` may be null, and otherwise requires a full check of a chunk.
+// `visit` may be null, and otherwise requires a full check of a chunk or of a single range.
 env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
                                      const ChunkVisitor* visit = nullptr);
 

@@ -5,7 +5,7 @@
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/refill/refill_plan.h"
 #include "broker/archive/restore/partition_fill.h"
-#include "broker/archive/tiering/planner.h"
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
@@ -34,6 +34,7 @@ struct PartitionRefill {
   env::Task<Status> Run() {
     DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     DOHLE_CO_RETURN_IF_ERROR(co_await FindUnfinishedRefill());
+    DOHLE_CO_RETURN_IF_ERROR(co_await IgnoreEndedHistory());
     for (int steps = 0;; ++steps) {
       const RefillStep step = PlanRefill(observed, {*source.archived, *source.log, progress.copying});
       if (step.action == RefillStep::Action::kNone) break;
@@ -57,6 +58,17 @@ struct PartitionRefill {
       return replica.log.file_system().Remove(env::JoinPath(replica.log.directory(), kRefillFile));
     };
     co_return co_await partition.Inspect(finish);
+  }
+
+  // A history that a rollback has ended cannot continue this log. Tiering and the backup replace it later.
+  env::Task<Status> IgnoreEndedHistory() {
+    const RefillStep step = PlanRefill(observed, {*source.archived, *source.log, progress.copying});
+    if (step.action == RefillStep::Action::kNone || progress.copying) co_return OkStatus();
+    DOHLE_CO_ASSIGN_OR_RETURN(
+        const ReusedObjects reused,
+        co_await FindReusedObjects(downloads.store, partition, *source.archived, *source.log));
+    if (reused.chunks || reused.extents) source = PartitionBackup(Catalog(), source.id);
+    co_return OkStatus();
   }
 
   // A compacted backup lacks tombstones and markers, so the followers behind its gaps must rebuild their logs. They
@@ -412,10 +424,6 @@ env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& 
                                   RefillProgress& progress) {
   PartitionBackup source(catalog, {partition.topic_id(), partition.name().partition});
   if (!options.uses_backup) source.log = std::make_shared<const BackupLog>();
-  const storage::ArchivedRange chunks = RangeWithUploadTimes(*source.archived);
-  const std::optional<Offset> reused = co_await replica::FindReusedOffset(partition, chunks);
-  // A history that a rollback has ended cannot continue this log. Tiering sets it aside.
-  if (reused) source = PartitionBackup(Catalog(), source.id);
   PartitionRefill refill{partition, std::move(source), downloads, options, progress, catalog.sequence};
   co_return co_await refill.Run();
 }

@@ -224,6 +224,21 @@ TEST_F(RefillTest, KeepsRecordsThatHaveReusedTheOffsetsAndTheEpochOfTheArchive) 
   EXPECT_EQ(Describe(*partition), "0-1:2 ");
 }
 
+TEST_F(RefillTest, AppendsNoOldRecordsOfTheBackupBehindReusedOffsets) {
+  const std::string common = SimpleBatch(1, 1000);
+  AddExtent(common, 2);
+  AddExtent(SimpleBatch(1, 1000));
+  AddExtent(SimpleBatch(1, 1000));
+  std::vector<std::string> own = {common, SimpleBatch(1, 999)};
+  for (int32_t i = 0; i < 2; ++i) {
+    kafka::SetBaseOffset(own[static_cast<size_t>(i)].data(), Offset(i));
+    kafka::SetPartitionLeaderEpoch(own[static_cast<size_t>(i)].data(), LeaderEpoch(2 + i));
+  }
+  const auto partition = Elect(own);
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 1-1:1 ");
+}
+
 TEST_F(RefillTest, EndsTheTransactionsOfTheLastChunkAsTheyEnded) {
   AddChunk(
       {ProducerBatchOf(7, 0, 0, 1, true), ProducerBatchOf(8, 0, 0, 1, true), ProducerBatchOf(9, 0, 0, 1)},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/archive/chunk/chunk_footer.h"
 #include "broker/archive/chunk/chunk_writer.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/tiering/partition_worker.h"
@@ -28,7 +29,7 @@ struct ArchivedBatch {
 struct PieceComparer {
   env::Task<void> Add(std::string_view piece) {
     auto compare = [&] { Compare(Parse(piece)); };
-    if (!result.differs_at && error.ok()) co_await replica::OnIoThread(context.env.blocking_pool, compare);
+    if (!result.differs_at && error.ok()) co_await replica::OnIoThread(pool, compare);
   }
 
   // Returns the comparable batches whose headers end in `piece`.
@@ -71,6 +72,7 @@ struct PieceComparer {
             IsAsProduced(ours) && theirs != archived.end() && theirs->base_offset < ours.next_offset();
         const bool same = overlap && theirs->base_offset == ours.base_offset &&
                           theirs->crc == kafka::RecordBatchView(batch).crc();
+        result.matched = result.matched || same;
         // No checksum covers a base offset, so damage can move a batch into a gap that compaction has left.
         if (overlap && !same && !theirs->follows_gap && ours.base_offset <= next) {
           result.differs_at = std::max({theirs->base_offset, ours.base_offset, segment.base_offset});
@@ -91,17 +93,179 @@ struct PieceComparer {
     }
   }
 
-  WorkerContext& context;
+  env::BlockingPool& pool;
   std::vector<storage::SegmentExport> segments;
   ChunkComparison result;
   Offset next_archived;  // The end of the last parsed batch.
-  Status error;
+  Status error = {};
   size_t next_segment = 0;
-  std::string header_bytes;   // The start of a header that continues in the next piece.
-  uint64_t payload_left = 0;  // The number of bytes before the next header.
+  std::string header_bytes = {};  // The start of a header that continues in the next piece.
+  uint64_t payload_left = 0;      // The number of bytes before the next header.
+};
+
+// A search gives up after this many downloads that show neither an equal nor a different batch.
+constexpr int kMaxBlindComparisons = 8;
+constexpr size_t kMaxComparedSegments = 4;
+
+LeaderEpoch LastEpochBetween(std::span<const storage::EpochStart> epochs, Offset from, Offset end) {
+  const std::vector<storage::EpochStart> between = storage::EpochsBetween(epochs, from, end);
+  return between.empty() ? kNoLeaderEpoch : between.back().epoch;
+}
+
+// Returns the end of the offsets whose records should be equal in both copies, according to the leader epochs.
+Offset EndOfPresumedHistory(const replica::ObservedLog& log, const storage::ArchivedRange& copy) {
+  if (LastEpochBetween(copy.epochs, copy.start_offset, copy.end_offset) ==
+      LastEpochBetween(log.epochs, log.log_start, log.log_end))
+    return std::min(copy.end_offset, log.log_end);
+  return storage::AgreedEnd(copy, log.epochs, log.log_start, log.log_end);
+}
+
+// Exports the last few segments that overlap [from, end), which may include the active one. The result is not cut at
+// `end`, because a batch that spans that offset is evidence too.
+StatusOr<std::vector<storage::SegmentExport>> ExportLastBatches(storage::Log& log, Offset from, Offset end) {
+  std::vector<storage::SegmentExport> exports;
+  const storage::SegmentList& segments = log.segments();
+  from = std::max(from, log.local_start_offset());
+  end = std::min(end, log.log_end_offset());
+  while (from < end && exports.size() < kMaxComparedSegments) {
+    const size_t index = segments.IndexOf(end - 1);
+    storage::Segment& segment = segments.at(index);
+    storage::SegmentExport part{std::max(from, segment.base_offset()),
+                                segments.EndOf(index, log.log_end_offset()),
+                                {},
+                                /*gaps_expected=*/true};
+    if (part.base_offset >= end) break;
+    end = part.base_offset;
+    if (segment.size() == 0) continue;
+    const StatusOr<uint64_t> position = segment.EndOfBatchesBelow(part.base_offset, /*may_block=*/true);
+    const StatusOr<std::shared_ptr<env::File>> file = segment.FileToRead();
+    const Status opened = position.ok() ? file.status() : position.status();
+    // A damaged segment provides no evidence. Its repair may need the very copy that is being compared.
+    if (absl::IsDataLoss(opened) || absl::IsNotFound(opened)) continue;
+    if (!opened.ok()) return opened;
+    if (*position >= segment.size()) continue;
+    part.records = {*file, *position, segment.size() - *position};
+    part.epochs = storage::EpochsBetween(log.epochs().entries(), part.base_offset, part.end_offset);
+    exports.push_back(std::move(part));
+  }
+  std::ranges::reverse(exports);
+  return exports;
+}
+
+// One call of FindReusedObjects().
+struct ReuseSearch {
+  // Compares one copy piece by piece from its end, until it finds an equal batch and no different one.
+  env::Task<StatusOr<std::optional<Offset>>> Search(bool in_chunks) {
+    storage::ArchivedRange copy{backup.start_offset, backup.end_offset, backup.epochs};
+    if (in_chunks) copy = {archived.start_offset, archived.end_offset(), archived.epochs};
+    const Offset start = std::max(copy.start_offset, log.local_start);
+    std::optional<Offset> reused;
+    Offset end = EndOfPresumedHistory(log, copy);
+    for (int blind = 0; start < end && blind < kMaxBlindComparisons;) {
+      PieceComparer comparer{partition.local_log().pool(), {}, {end, std::nullopt}, start};
+      env::Task<Status> comparison = in_chunks ? CompareBlock(comparer) : CompareExtent(comparer);
+      const Status compared = co_await std::move(comparison);
+      if (!compared.ok() && !IndicatesUnusableObject(compared)) co_return compared;
+      if (!comparer.error.ok()) co_return Status(StatusCode::kInternal, comparer.error.message());
+      DOHLE_CHECK(piece_start < end);
+      if (compared.ok() && comparer.result.differs_at) {
+        // A node starts a new epoch after a rollback, so the histories part at the start of an epoch.
+        const auto epochs =
+            storage::EpochsBetween(log.epochs, start, std::min(*comparer.result.differs_at + 1, end));
+        reused = end = epochs.empty() ? start : epochs.back().start_offset;
+      } else if (compared.ok() && comparer.result.matched) {
+        break;
+      } else {
+        end = piece_start;
+        ++blind;
+      }
+    }
+    co_return reused;
+  }
+
+  // Prepares `comparer` for a piece that begins at `base`.
+  env::Task<Status> BeginPiece(PieceComparer& comparer, Offset base) {
+    comparer.next_archived = piece_start = base;
+    auto open = [&](storage::Log& local, Offset) -> Status {
+      DOHLE_ASSIGN_OR_RETURN(comparer.segments, ExportLastBatches(local, base, comparer.result.end));
+      return OkStatus();
+    };
+    comparer.error = co_await partition.SearchLog(open, /*only_from_leader=*/false);
+    co_return comparer.error.ok() ? OkStatus() : Status(StatusCode::kInternal, comparer.error.message());
+  }
+
+  // These two methods compare the piece that holds the last offset of `comparer`, and set `piece_start`.
+  env::Task<Status> CompareExtent(PieceComparer& comparer) {
+    const Offset last = comparer.result.end - 1;
+    const auto extent = std::ranges::upper_bound(backup.extents, last, {}, &Extent::end_offset);
+    piece_start = Offset(0);
+    if (extent == backup.extents.end() || extent->base_offset > last) co_return OkStatus();
+    DOHLE_CO_RETURN_IF_ERROR(co_await BeginPiece(comparer, extent->base_offset));
+    if (extent->range.bytes == 0) co_return OkStatus();
+    StoredObject object;
+    object.ranges.push_back(extent->range);
+    const ChunkVisitor visit = [&comparer](std::string_view piece) { return comparer.Add(piece); };
+    const ObjectVerdict verdict = co_await CheckObject(store, object, /*full=*/true, &visit);
+    co_return verdict.status;
+  }
+
+  env::Task<Status> CompareBlock(PieceComparer& comparer) {
+    const Offset last = comparer.result.end - 1;
+    const Chunk* chunk = archived.Find(last);
+    piece_start = chunk == nullptr ? Offset(0) : chunk->base_offset;
+    if (chunk == nullptr || chunk->record_bytes == 0 || chunk->footer_bytes == 0) co_return OkStatus();
+    const PartitionId id{partition.topic_id(), partition.name().partition};
+    const std::string key = ChunkKey(id, *chunk);
+    DOHLE_CO_ASSIGN_OR_RETURN(const std::string encoded,
+                              co_await store.Get(key, chunk->record_bytes, chunk->footer_bytes));
+    DOHLE_CO_ASSIGN_OR_RETURN(const ChunkFooter footer, DecodeFooter(encoded, id, *chunk));
+    if (footer.blocks.empty()) co_return OkStatus();
+    const size_t index = std::min(footer.BlockOf(last), footer.blocks.size() - 1);
+    const ChunkBlock previous = footer.Before(index);
+    const ChunkBlock block = footer.blocks[index];
+    DOHLE_CO_ASSIGN_OR_RETURN(
+        const std::string bytes,
+        co_await store.Get(key, previous.end_position, block.end_position - previous.end_position));
+    if (!BlockIsIntact(bytes, previous, block)) co_return DataLossError("The object {} is damaged.", key);
+    DOHLE_CO_RETURN_IF_ERROR(
+        co_await BeginPiece(comparer, std::max(previous.end_offset, chunk->base_offset)));
+    co_await comparer.Add(bytes);
+    co_return OkStatus();
+  }
+
+  object_store::ObjectStore& store;
+  replica::Partition& partition;
+  const replica::ObservedLog& log;
+  const ArchivedLog& archived;
+  const BackupLog& backup;
+  Offset piece_start{0};
 };
 
 }  // namespace
+
+std::optional<Offset> ReusedObjects::InChunks(const ArchivedLog& archived, int64_t sequence) const {
+  if (!chunks) return std::nullopt;
+  const auto first = std::ranges::upper_bound(archived.chunks, *chunks, {}, &Chunk::end_offset);
+  return first != archived.chunks.end() && first->sequence < sequence ? chunks : std::nullopt;
+}
+
+std::optional<Offset> ReusedObjects::InExtents(const BackupLog& backup, int64_t sequence) const {
+  if (!extents) return std::nullopt;
+  const auto first = std::ranges::upper_bound(backup.extents, *extents, {}, &Extent::end_offset);
+  return first != backup.extents.end() && first->range.pack.sequence < sequence ? extents : std::nullopt;
+}
+
+env::Task<StatusOr<ReusedObjects>> FindReusedObjects(object_store::ObjectStore& store,
+                                                     replica::Partition& partition,
+                                                     const ArchivedLog& archived, const BackupLog& backup) {
+  const StatusOr<replica::ObservedLog> log = co_await replica::ObserveLog(partition);
+  if (!log.ok()) co_return Status(StatusCode::kInternal, log.status().message());
+  ReuseSearch search{store, partition, *log, archived, backup};
+  ReusedObjects reused;
+  DOHLE_CO_ASSIGN_OR_RETURN(reused.chunks, co_await search.Search(/*in_chunks=*/true));
+  DOHLE_CO_ASSIGN_OR_RETURN(reused.extents, co_await search.Search(/*in_chunks=*/false));
+  co_return reused;
+}
 
 env::Task<StatusOr<ChunkComparison>> CompareWithSegments(WorkerContext& context, PartitionId id,
                                                          const Chunk& chunk,
@@ -109,7 +273,7 @@ env::Task<StatusOr<ChunkComparison>> CompareWithSegments(WorkerContext& context,
                                                          Offset end) {
   DOHLE_CHECK(end <= chunk.end_offset);
   PieceComparer comparer{
-      context, std::move(segments), {end, std::nullopt}, chunk.base_offset, OkStatus(), 0, "", 0};
+      context.env.blocking_pool, std::move(segments), {end, std::nullopt}, chunk.base_offset};
   const StoredObject object{id, chunk};
   const ChunkVisitor visit = [&comparer](std::string_view piece) { return comparer.Add(piece); };
   const ObjectVerdict verdict =

@@ -220,6 +220,8 @@ TieringStep PartitionWorker::Plan(const ObservedLog& log, const Catalog* catalog
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
   options.reused_from = reused_from_ ? reused_from_ : guard_->reused_from();
+  if (!options.reused_from && compared_epoch_ == log.leader_epoch)
+    options.reused_from = compared_.InChunks(archived, compared_sequence_);
   if (backup != nullptr) options.backup_start = backup->start_offset;
   if (catalog != nullptr) options.unusable_bytes = UnusableBytes(*catalog, archived);
   if (log.leader && !archived.set_aside.empty() && context_.options.stored_losses != nullptr) {
@@ -351,9 +353,28 @@ env::Task<StatusOr<StepResult>> PartitionWorker::ContinueTransfer(TieringStep st
   co_return committed;
 }
 
+env::Task<Status> PartitionWorker::CompareArchive(LeaderEpoch leader_epoch) {
+  if (compared_epoch_ == leader_epoch) co_return OkStatus();
+  const std::shared_ptr<const Catalog> catalog = context_.catalog.Current();
+  DOHLE_CHECK(catalog != nullptr);
+  const auto archived = FindOrEmpty(catalog.get(), id_);
+  const BackupLog no_backup;
+  if (!archived->chunks.empty()) {
+    DOHLE_CO_ASSIGN_OR_RETURN(compared_, co_await context_.checks.Run(FindReusedObjects(
+                                             context_.store, *partition_, *archived, no_backup)));
+  } else {
+    compared_ = {};
+  }
+  compared_epoch_ = leader_epoch;
+  compared_sequence_ = catalog->sequence;
+  co_return compared_.chunks ? absl::AbortedError("the archive has other records") : OkStatus();
+}
+
 env::Task<void> PartitionWorker::RunTransfer(std::shared_ptr<PartitionWorker>, env::RunningTasks::Hold) {
   Transfer& transfer = transfers_.transfer();
-  const Status done = co_await context_.transfers.Run(*partition_, transfer, signals_->follower_waits);
+  Status done;
+  if (!transfers_.recalls()) done = co_await CompareArchive(transfer.leader_epoch);
+  if (done.ok()) done = co_await context_.transfers.Run(*partition_, transfer, signals_->follower_waits);
   signals_->follower_waits = false;
   if (!transfers_.recalls() && !absl::IsAborted(done)) {
     context_.metrics.Count(id_.topic_id, &TieringCounts::copy_requests);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/chunk_repair.h"
 #include "broker/archive/tiering/drop_guard.h"
 #include "broker/archive/tiering/tiering_metrics.h"
@@ -75,6 +76,8 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   env::Task<StatusOr<StepResult>> ContinueTransfer(TieringStep step, const replica::ObservedLog& log,
                                                    LogChange change);
   env::Task<void> RunTransfer(std::shared_ptr<PartitionWorker> self, env::RunningTasks::Hold);
+  // Succeeds if an upload in `leader_epoch` may extend the archive, because that has the leader's history.
+  env::Task<Status> CompareArchive(LeaderEpoch leader_epoch);
   // Logs the last of `failures` if they have persisted.
   void LogFailures(const WorkerFailures& failures) const;
   void PublishReport();
@@ -90,6 +93,10 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   PassState passes_{context_.options};
   TransferState transfers_;
   std::optional<Offset> reused_from_;  // Synchronize() sets it for the plan of the same step.
+  // The result of CompareArchive(), the leader epoch of that call, and the sequence of its catalog.
+  ReusedObjects compared_;
+  LeaderEpoch compared_epoch_ = kNoLeaderEpoch;
+  int64_t compared_sequence_ = -1;
 
   std::optional<DirectoryId> directory_id_;  // The directory whose path is in the report.
   PartitionReport report_;                   // Its problem comes from the last plan.

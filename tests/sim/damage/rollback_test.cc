@@ -26,6 +26,8 @@ class RollbackTest : public testing::TestWithParam<bool> {
             .object_storage = true,
             .properties = {{"dohle.backup.enable", GetParam() ? "false" : "true"},
                            {"dohle.backup.interval.ms", "1000"},
+                           {"dohle.object.storage.owner", "main"},
+                           {"dohle.object.storage.previous.owner", "main"},
                            {"dohle.backup.retention.ms", "10000"},
                            {"dohle.object.storage.delete.delay.ms", "2000"}}};
   }
@@ -115,6 +117,28 @@ TEST_P(RollbackTest, ReusedOffsetsAreReportedAndTheBucketKeepsTheirRecords) {
   // The last record was in the active segment, which is not tiered.
   EXPECT_EQ(kafka::LostOffsetsText(losses_[0]), GetParam() ? "5 to 8" : "5 to 9");
   EXPECT_EQ(run_.Retry([this] { return CheckKept(losses_[0]); }), OkStatus());
+}
+
+TEST_P(RollbackTest, AnOlderCopyOfTheMetadataRepeatsTheLeaderEpoch) {
+  EndOutage();
+  const std::vector<size_t> nodes{kController, 1, kLeader};
+  DiskImages images(cluster_.size());
+  for (const size_t node : nodes) images[node] = CaptureDisk(cluster_.node(node).disk());
+  // Both histories begin in the same way, so they get the same epochs.
+  for (const int records : {3, 5}) {
+    for (const size_t node : nodes) cluster_.Crash(node, env::SimNode::CrashKind::kPower);
+    if (records == 5) cluster_.bucket()->faults().outage = UnavailableError("outage");
+    for (const size_t node : nodes) {
+      cluster_.node(node).disk().Replace();
+      RestoreDisk(images[node], cluster_.node(node).disk());
+      cluster_.Start(node);
+    }
+    Write(records);
+  }
+  ASSERT_EQ(run_.last_offset, 14);
+  EndOutage();
+  ASSERT_EQ(losses_.size(), 1U);
+  EXPECT_EQ(kafka::LostOffsetsText(losses_[0]), GetParam() ? "10 to 11" : "10 to 12");
 }
 
 TEST_P(RollbackTest, NeitherARestartNorACrashStopsTheWritesOrReportsALoss) {
