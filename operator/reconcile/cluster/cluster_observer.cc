@@ -45,6 +45,14 @@ bool IsUnsearched(const Topology& topology, const TopicPartition& name) {
   });
 }
 
+std::set<NodeId> WithRecordedCopies(const Nodes& nodes) {
+  std::set<NodeId> ids;
+  for (const auto& [id, node] : nodes.by_id) {
+    if (node.recorded && node.recorded->copies == resources::UnverifiedCopies::kPossible) ids.insert(node.id);
+  }
+  return ids;
+}
+
 std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
 
 void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* addresses) {
@@ -111,6 +119,8 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   if (dependencies_.fetch_reports)
     observed.quorum_reports = co_await dependencies_.fetch_reports(reporters, context_.AdmitPageOf(name));
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
+  if (cluster->spec.object_storage && observation.observe_status.ok())
+    histories_[name].unreported_copies.Observe(WithRecordedCopies(for_nodes), &observation.topology);
   const NodeStates node_states =
       co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
   observation.topology.keeps_racks = !cluster->spec.zones.empty();

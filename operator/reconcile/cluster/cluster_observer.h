@@ -25,6 +25,7 @@
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_observation.h"
 #include "operator/reconcile/tiering/object_storage_observer.h"
+#include "operator/reconcile/tiering/unreported_copies.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -82,6 +83,7 @@ class ClusterObserver {
     BrokerTraffic traffic;
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
+    UnreportedCopies unreported_copies;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;
