@@ -86,9 +86,11 @@ bool Application::WorksSince(int64_t ms) const {
       std::ranges::count_if(newest_received_ms_, [ms](const auto& entry) { return entry.second >= ms; });
   const int64_t fault_ms = history_.disturbances.empty() ? 0 : history_.disturbances.back().from_ms;
   return partitions_ > 0 && (options_.group == GroupKind::kNone || current == partitions_) &&
-         std::ranges::all_of(
-             consumers_,
-             [&](const Consumer& consumer) { return consumer.stopped || consumer.heard_ms >= fault_ms; }) &&
+         std::ranges::all_of(consumers_,
+                             [&](const Consumer& consumer) {
+                               return consumer.stopped ||
+                                      (consumer.heard_ms >= fault_ms && !consumer.member.has_failed());
+                             }) &&
          !journal_.WaitsSince(ms);
 }
 
@@ -253,7 +255,7 @@ env::Task<void> Application::Transact() {
 
 env::Task<void> Application::KeepMembership(Consumer* consumer) {
   consumer->stepping = true;
-  while (consuming_ && !consumer->stopped) {
+  while (consuming_ && !consumer->stopped && !consumer->member.has_failed()) {
     const int64_t began_ms = metadata_.wall_ms();
     const sim::groups::Member::Attempt attempt = consumer->member.BeginAttempt();
     co_await consumer->membership->Step();

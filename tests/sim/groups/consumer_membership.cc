@@ -130,7 +130,7 @@ class ConsumerMembership final : public Membership {
     // The instance id is free again when the session of the killed predecessor ends.
     if (joining && error == ErrorCode::kUnreleasedInstanceId) return;
     const bool removed = error == ErrorCode::kUnknownMemberId || error == ErrorCode::kFencedMemberEpoch ||
-                         error == ErrorCode::kFencedInstanceId || error == ErrorCode::kGroupIdNotFound;
+                         error == ErrorCode::kFencedInstanceId;
     if (!removed || joining || member_.has_lease()) member_.Violation("ConsumerGroupHeartbeat", error);
     ++workload_.history.events["expulsions"];
     member_.identity().epoch = 0;

@@ -161,6 +161,9 @@ void Member::OnJoined(bool consumer_group) {
 }
 
 void Member::Violation(std::string_view request, kafka::ErrorCode error) {
+  using enum kafka::ErrorCode;
+  if (error != kUnknownMemberId && error != kFencedMemberEpoch && error != kStaleMemberEpoch)
+    has_failed_ = true;
   workload_.history.violations.push_back(
       fmt::format("{} of {} failed with {} at {:.3f} s{}", request, name(), kafka::Name(error),
                   absl::ToDoubleSeconds(now() - MonotonicTime()),

@@ -92,6 +92,8 @@ class Member {
   void OnJoined(bool consumer_group);
   // Records that `request` must not have failed with `error`.
   void Violation(std::string_view request, kafka::ErrorCode error);
+  // Returns true after a violation that is fatal for the Java client, whose application must then be restarted.
+  bool has_failed() const { return has_failed_; }
 
  private:
   // Extends the lease after a successful commit. `heartbeat` is the last clean one before the commit was sent.
@@ -111,6 +113,7 @@ class Member {
   std::optional<Attempt> clean_heartbeat_;
   MonotonicTime lease_end_;
   MonotonicTime lost_at_;
+  bool has_failed_ = false;
 };
 
 }  // namespace dohle::sim::groups

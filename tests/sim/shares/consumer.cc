@@ -115,6 +115,9 @@ env::Task<absl::Duration> ShareConsumer::Heartbeat(bool leave) {
       client_.Forget(coordinator);
     } else if (error != ErrorCode::kCoordinatorLoadInProgress) {
       workload_.Violation(client_, "ShareGroupHeartbeat", error);
+      // Every other error is fatal for the Java client.
+      member_.assigned.clear();
+      co_return absl::Hours(24);
     }
     co_return workload_.BetweenMs(100, 500);
   }
