@@ -57,6 +57,7 @@ class Checker {
   bool ShowedRisk(const Destruction& cause) const;
   // Returns whether retention or compaction may have removed the record by `at_ms`.
   bool MayBeCleanedUp(const Write& write, int64_t at_ms) const;
+  bool IsServedAfter(const Write& write, int64_t ms) const;
   bool IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator = false) const;
 
   // Records a violation, unless `rule` already has one.
@@ -100,6 +101,14 @@ bool Checker::IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator)
   return std::ranges::any_of(h_.disturbances, [&](const Disturbance& disturbance) {
     return disturbance.from_ms <= until_ms && from_ms <= disturbance.until_ms &&
            (disturbance.silences_operator || !only_operator);
+  });
+}
+
+bool Checker::IsServedAfter(const Write& write, int64_t ms) const {
+  return std::ranges::any_of(h_.scans, [&](const Scan& scan) {
+    return scan.began_ms > ms && !scan.point_ms && scan.partition == write.record->partition &&
+           std::ranges::any_of(scan.records,
+                               [&](const ServedRecord& record) { return record.id == write.id; });
   });
 }
 
@@ -186,7 +195,8 @@ void Checker::JudgeLoss(const Write& write, const Scan& scan) {
     result_.limits.insert(excuse->name);
   } else if (cause->power_cut && ShowedRisk(*cause)) {
     result_.limits.insert(kUnflushedTail.name);
-  } else if (scan.settled) {
+  } else if (scan.settled || (!scan.point_ms && !IsServedAfter(write, scan.began_ms))) {
+    // The record may expire before any scan of a healthy Cluster.
     Violate("A loss is not reported", fmt::format("{}, after the fault at {}", details, Time(cause->at_ms)));
   }
 }
@@ -219,10 +229,19 @@ void Checker::CheckServed(const Scan& scan) {
 
 void Checker::CheckMissing(const Scan& scan) {
   std::set<RecordId> served;
-  for (const ServedRecord& record : scan.records) served.insert(record.id);
+  int64_t newest_sent_ms = 0;
+  for (const ServedRecord& record : scan.records) {
+    served.insert(record.id);
+    if (const auto found = writes_.find(record.id); found != writes_.end())
+      newest_sent_ms = std::max(newest_sent_ms, found->second.sent_ms());
+  }
   const int64_t due_ms = scan.point_ms ? *scan.point_ms - kRestorePointSlackMs : scan.began_ms;
   const auto is_due = [&](const Write& write) {
-    return write.committed_ms() < due_ms && (scan.settled || write.record->offset < scan.end);
+    // A log that has a later record is no deposed leader's, even if it is shorter than before. The records of a
+    // transaction can also lie behind the last stable offset.
+    const bool overtaken =
+        write.committed_ms() < newest_sent_ms && write.transaction->transactional_id.empty();
+    return write.committed_ms() < due_ms && (scan.settled || write.record->offset < scan.end || overtaken);
   };
   for (const Write* write : partitions_[scan.partition]) {
     if (!served.contains(write->id)) {

@@ -66,6 +66,17 @@ class PromiseCheckerTest : public testing::Test {
 constexpr char kLost[] = "A record with an intact copy is lost";
 constexpr char kUnreported[] = "A loss is not reported";
 
+TEST_F(PromiseCheckerTest, ALossMustBeReportedEvenIfItsRecordsExpireBeforeTheAudit) {
+  Destroy();
+  scan().settled = false;
+  EXPECT_EQ(Verdict(), kUnreported);
+  Write(60'000).records[0].offset = -1;
+  scan().end = 1;
+  EXPECT_EQ(Verdict(), kUnreported) << "The log is shorter than before.";
+  ReportLoss(900'000);
+  EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
+}
+
 // A key has moved from orders-0 to orders-1 between the two records. The group has committed the first at 15 s.
 class KeyOrderCheckerTest : public PromiseCheckerTest {
  protected:
