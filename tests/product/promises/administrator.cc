@@ -141,6 +141,13 @@ void Administrator::RunQuotedCommands(std::string_view message) {
       Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
                       k8s::FindString(*claim, "metadata.name")));
   }
+  // Only a Cluster that was recreated may need this advice.
+  constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";
+  if (const size_t found = message.find(kTakeOver); found != std::string_view::npos && recreated_) {
+    const std::string_view rest = message.substr(found + kTakeOver.size());
+    Try(fmt::format(R"(patch Cluster/main {{spec: {{objectStorage: {{takeOverFrom: "{}"}}}}}})",
+                    rest.substr(0, rest.find(' '))));
+  }
   constexpr std::string_view kRestart = "`kubectl dohle restart main ";
   if (const size_t at = message.find(kRestart);
       at != std::string_view::npos && Mentions(message, "no other broker")) {
@@ -179,14 +186,30 @@ bool Administrator::AbortHangingTransactions() {
   return false;
 }
 
+Status Administrator::DeleteCluster(k8s::Json* spec) {
+  const Object cluster = world_.Get("Cluster", "main");
+  if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
+  *spec = *k8s::Find(*cluster, "spec");
+  DOHLE_RETURN_IF_ERROR(script_.Run("delete Cluster/main\n"));
+  const auto gone = [&] { return world_.Get("Cluster", "main") == nullptr && world_.List("Pod").empty(); };
+  return world_.RunUntil(gone, kMaxRecovery) ? OkStatus()
+                                             : UnavailableError("The deleted Cluster does not disappear.");
+}
+
+Status Administrator::RecreateCluster() {
+  k8s::Json spec;
+  DOHLE_RETURN_IF_ERROR(DeleteCluster(&spec));
+  recreated_ = true;
+  world_.RunFor(absl::Seconds(5));
+  return script_.Run(Step{.name = "cluster", .words = {"main"}, .block = k8s::WriteJson(spec)});
+}
+
 // Follows the section "All volumes are lost" of docs/how-to/restore.md.
 Status Administrator::ReplaceCluster() {
   stop_applications_();
-  k8s::Json spec = *k8s::Find(*world_.Get("Cluster", "main"), "spec");
-  Try("delete Cluster/main");
-  const auto gone = [&] { return world_.Get("Cluster", "main") == nullptr && world_.List("Pod").empty(); };
-  if (!world_.RunUntil(gone, kMaxRecovery))
-    return UnavailableError("The deleted Cluster does not disappear.");
+  world_.Note("The administrator follows the advice.");
+  k8s::Json spec;
+  DOHLE_RETURN_IF_ERROR(DeleteCluster(&spec));
   for (const Object& claim : world_.List("PersistentVolumeClaim"))
     Try("delete PersistentVolumeClaim/" + k8s::FindString(*claim, "metadata.name"));
   if (!world_.RunUntil([&] { return world_.List("PersistentVolumeClaim").empty(); }, kMaxRecovery))

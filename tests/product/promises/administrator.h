@@ -31,6 +31,8 @@ class Administrator {
 
   // Follows the advice until the Cluster is healthy. Returns an error after kMaxRecovery.
   Status Recover();
+  // Deletes the Cluster by mistake, and applies the same spec again.
+  Status RecreateCluster();
   // Adds the cluster's list of losses to the history, and acknowledges them.
   Status AcknowledgeLosses();
   // Remembers the details of the backup, which the status no longer shows when they are needed.
@@ -45,6 +47,8 @@ class Administrator {
   void GiveUpDestroyedVolumes();
   // Returns true if no transaction hangs any more.
   bool AbortHangingTransactions();
+  // Deletes the Cluster, waits until its Pods are gone, and sets `spec` to its last spec.
+  Status DeleteCluster(k8s::Json* spec);
   Status ReplaceCluster();
   // Runs a command of a scenario. A failure is only noted, because the advice may be outdated.
   void Try(const std::string& command);
@@ -58,6 +62,7 @@ class Administrator {
   kafka::client::ClusterClient cluster_;
   api::BackupStatus backup_;
   BucketDamage bucket_damage_{world_, history_};
+  bool recreated_ = false;
 };
 
 }  // namespace dohle::product::promises

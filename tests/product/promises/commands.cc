@@ -100,6 +100,10 @@ class Observer {
   Status WriteBack();
   Status FailZone(const Step& step);
   Status Recover();
+  Status RecreateCluster() {
+    if (!running_.empty()) history_.disturbances.push_back({NowMs()});
+    return administrator_.RecreateCluster();
+  }
   Status Audit();
   Status Restore(const Step& step);
   Status Finish();
@@ -570,6 +574,7 @@ void AddPromises(Script& script) {
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("fail-zone", 2, [observer](const Step& step) { return observer->FailZone(step); });
   script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
+  script.AddCommand("recreate-cluster", 0, [observer](const Step&) { return observer->RecreateCluster(); });
   script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });
   script.AddCommand("restore", 1, [observer](const Step& step) { return observer->Restore(step); });
   script.AtEnd([observer] { return observer->Finish(); });

@@ -456,12 +456,34 @@ DrawnScenario Generator::Run() {
   return std::move(drawn_);
 }
 
+// Adds rare accidents to the first episode of a scenario with faults.
+void DrawAccidents(uint64_t seed, DrawnScenario& drawn) {
+  if (drawn.features.contains("no-fault")) return;
+  Xoshiro random(seed ^ 0x6163636964656e74);
+  constexpr std::string_view kEndOfEpisode = "recover\naudit\n";
+  const size_t end = drawn.text.find(kEndOfEpisode);
+  // Another fault could keep a Pod from disappearing, so the deletion follows the recovery.
+  if (random.Chance(0.08)) {
+    drawn.features.insert("delete-cluster");
+    drawn.text.insert(end, "recover\nrecreate-cluster\n");
+  }
+  if (drawn.text.find("objectStorage:") < end && random.Chance(0.15)) {
+    drawn.features.insert("damage-journal");
+    const std::array faults{"remove", "truncate", "corrupt"};
+    const std::array choices{" one", " first", " last", ""};
+    const char* fault = faults[random.Below(faults.size())];
+    const char* choice = choices[random.Below(choices.size())];
+    drawn.text.insert(end, fmt::format("try {}-objects */journal/*{}\nsleep 10s\n", fault, choice));
+  }
+}
+
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   DrawnScenario drawn = Generator(seed).Run();
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);
+  if (extras.accidents) DrawAccidents(seed, drawn);
   return drawn;
 }
 

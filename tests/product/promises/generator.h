@@ -22,6 +22,7 @@ struct DrawnScenario {
 // The features that have their own random numbers. A seed draws the rest of its scenario alike with and without them.
 struct Extras {
   bool key_order = true;  // Its feature is "key-order".
+  bool accidents = true;  // Its features are "damage-journal" and "delete-cluster".
   bool zones = true;      // Its feature is "zones".
 };
 

@@ -57,7 +57,9 @@ void SearchRevertedFault(const Step& fix) {
   setenv(kWithoutRuleVariable, fix.name.c_str(), /*overwrite=*/1);
   // A row keeps its seed when the generator gains a feature that the row does not list.
   const auto lists = [&](const char* feature) { return std::ranges::count(fix.words, feature) > 0; };
-  const Extras extras{.key_order = lists("key-order"), .zones = lists("zones")};
+  const Extras extras{.key_order = lists("key-order"),
+                      .accidents = lists("damage-journal") || lists("delete-cluster"),
+                      .zones = lists("zones")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;
