@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "absl/strings/escaping.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::cli {
 namespace {
@@ -28,12 +29,6 @@ Status ReadJsonBytes(const json_t* object, const std::string& name, std::optiona
 std::optional<int64_t> JsonInteger(const json_t* object, const char* name) {
   const json_t* field = json_object_get(object, name);
   return json_is_integer(field) ? std::optional<int64_t>(json_integer_value(field)) : std::nullopt;
-}
-
-uint32_t LittleEndianWord(std::string_view bytes) {
-  uint32_t word = 0;
-  for (size_t i = 0; i < bytes.size(); ++i) word |= uint32_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
-  return word;
 }
 
 }  // namespace
@@ -77,16 +72,7 @@ StatusOr<InputRecord> ParseJsonRecord(std::string_view line) {
 }
 
 int32_t PartitionOfKey(std::string_view key, int32_t partitions) {
-  // This is the 32-bit MurmurHash2 with Kafka's seed.
-  constexpr uint32_t kSeed = 0x9747b28c, kMultiplier = 0x5bd1e995;
-  uint32_t hash = kSeed ^ static_cast<uint32_t>(key.size());
-  for (; key.size() >= 4; key.remove_prefix(4)) {
-    const uint32_t word = LittleEndianWord(key.substr(0, 4)) * kMultiplier;
-    hash = (hash * kMultiplier) ^ ((word ^ (word >> 24)) * kMultiplier);
-  }
-  if (!key.empty()) hash = (hash ^ LittleEndianWord(key)) * kMultiplier;
-  hash = (hash ^ (hash >> 13)) * kMultiplier;
-  return static_cast<int32_t>((hash ^ (hash >> 15)) & INT32_MAX) % partitions;
+  return static_cast<int32_t>(kafka::KeyHash(kafka::Partitioner::kMurmur2, key)) % partitions;
 }
 
 }  // namespace dohle::cli

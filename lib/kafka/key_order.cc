@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "absl/strings/ascii.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/crc32.h"
 
@@ -38,6 +39,12 @@ std::string_view TakeGrowthField(std::string_view& text, char separator) {
   const std::string_view field = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(text.size(), field.size() + 1));
   return field;
+}
+
+// The metadata stores a value as the client has sent it.
+std::string_view WithoutSpaces(std::string_view value) {
+  const absl::string_view stripped = absl::StripAsciiWhitespace({value.data(), value.size()});
+  return {stripped.data(), stripped.size()};
 }
 
 std::optional<KeyGrowth> ParseKeyGrowth(std::string_view text) {
@@ -137,6 +144,24 @@ std::optional<KeyParent> KeyGrowths::ParentOf(PartitionIndex partition) const {
 bool KeyGrowths::IsClosed(PartitionIndex partition) const {
   const std::optional<KeyParent> parent = ParentOf(partition);
   return parent.has_value() && !parent->barrier.has_value();
+}
+
+bool KeyOrder::IsEnabledBy(std::string_view value) {
+  return WithoutSpaces(value) == kUnknownPartitioner || ParsePartitioner(WithoutSpaces(value)).has_value();
+}
+
+std::optional<KeyOrder> KeyOrder::Of(const std::map<std::string, std::string, std::less<>>& settings,
+                                     int32_t partition_count) {
+  const auto named = settings.find(kPartitionerProperty);
+  if (named == settings.end() || !IsEnabledBy(named->second) || partition_count <= 0) return std::nullopt;
+  KeyOrder order;
+  order.partitioner = ParsePartitioner(WithoutSpaces(named->second));
+  order.partitions = partition_count;
+  if (const auto late = settings.find(kLateRecordsProperty); late != settings.end())
+    order.accepts_late_records = WithoutSpaces(late->second) == kAcceptLateRecords;
+  if (const auto stored = settings.find(kGrowthsProperty); stored != settings.end())
+    order.growths = KeyGrowths::Parse(stored->second, partition_count);
+  return order;
 }
 
 }  // namespace dohle::kafka

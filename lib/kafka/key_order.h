@@ -8,6 +8,8 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -61,6 +63,11 @@ inline constexpr std::string_view kLateRecordsMetric = "dohle_partition_late_rec
 
 // Combines the values of kMatchingKeysMetric of several partitions.
 constexpr int32_t AddMatchingKeys(int32_t a, int32_t b) { return a < 0 || b < 0 ? kKeysMismatch : a + b; }
+// The values of kMatchingKeysMetric, in the order of kPartitioners.
+using MatchingKeys = std::array<int32_t, kPartitioners.size()>;
+constexpr void AddMatchingKeys(const MatchingKeys& keys, MatchingKeys* sum) {
+  for (size_t i = 0; i < keys.size(); ++i) (*sum)[i] = AddMatchingKeys((*sum)[i], keys[i]);
+}
 // Returns the number of matching keys that verifies a partitioner. Another partitioner matches as many with a
 // probability below one in a billion. Nothing can be verified with a single partition, which needs INT32_MAX.
 int32_t RequiredMatchingKeys(int32_t partitions);
@@ -119,6 +126,22 @@ struct KeyGrowths {
   bool IsClosed(PartitionIndex partition) const;
 
   bool operator==(const KeyGrowths&) const = default;
+};
+
+// The decoded settings of a topic that keeps the order of its keys.
+struct KeyOrder {
+  std::optional<Partitioner> partitioner;  // It is absent for kUnknownPartitioner.
+  bool accepts_late_records = false;
+  int32_t partitions = 0;  // The topic's current count.
+  KeyGrowths growths;
+
+  // Returns nothing unless a topic with these stored `settings` keeps the order of its keys.
+  static std::optional<KeyOrder> Of(const std::map<std::string, std::string, std::less<>>& settings,
+                                    int32_t partition_count);
+  // Returns whether this value of kPartitionerProperty asks for the order of keys.
+  static bool IsEnabledBy(std::string_view value);
+
+  bool operator==(const KeyOrder&) const = default;
 };
 
 }  // namespace dohle::kafka
