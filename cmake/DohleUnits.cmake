@@ -18,6 +18,7 @@ dohle_unit(data_path broker
   "broker/server/(api|fetch|metrics)/[a-z_]*"
   "broker/server/handlers/(fetch|metadata_lookup|produce|produce_validator)"
   "broker/server/network/(client_connection|dispatcher|frame_reader|memory_.*|message_codec|request_context|response_.*)"
+  broker/server/network/connection_usage
   "broker/storage/(batch_validator|files/segment_place|flush_schedule|log|log_reader|producers/producer_state)"
   "broker/storage/segment/(append|batch_.*|index_file|leader_epoch_cache|segment|segment_index|segment_list)")
 

@@ -25,10 +25,11 @@ enum class CloseReason : uint8_t {
   kAuthenticationTimeout,  // SASL authentication took too long.
   kSessionExpired,         // The client sent a request after the end of its SASL session.
   kCredentialRevoked,      // The client's User, SCRAM credential or delegation token was deleted.
+  kTopicGrown,             // A topic has more partitions, and the client should refresh its metadata.
 };
 
 // The label values, in the order of the enumerators.
-inline constexpr std::array<std::string_view, 16> kCloseReasonNames = {"client",
+inline constexpr std::array<std::string_view, 17> kCloseReasonNames = {"client",
                                                                        "idle",
                                                                        "invalid_request",
                                                                        "wrong_protocol",
@@ -43,6 +44,7 @@ inline constexpr std::array<std::string_view, 16> kCloseReasonNames = {"client",
                                                                        "authentication_failed",
                                                                        "authentication_timeout",
                                                                        "session_expired",
-                                                                       "credential_revoked"};
+                                                                       "credential_revoked",
+                                                                       "topic_grown"};
 
 }  // namespace dohle::server

@@ -13,6 +13,7 @@
 #include "lib/env/memory_file.h"
 #include "lib/env/sleep.h"
 #include "lib/env/yield.h"
+#include "lib/kafka/endian.h"
 
 namespace dohle::server {
 namespace {
@@ -22,6 +23,10 @@ constexpr size_t kSizeBytes = 4;  // The length of the size prefix of a request.
 // A muted socket is not read, so a disconnect goes unnoticed, and a mute can last for weeks. After this time,
 // a muted connection therefore counts as idle.
 constexpr absl::Duration kLongestActiveMute = absl::Minutes(10);
+
+// Closing a socket with unread requests resets the connection, which destroys the responses that the client has not
+// read. A drained connection therefore stays open for this long.
+constexpr absl::Duration kDrainedLinger = absl::Milliseconds(100);
 
 using Wait = MemoryAccount::Wait;
 
@@ -128,6 +133,21 @@ void ClientConnection::Close(CloseReason reason) {
     if (WaitsForGroup(exchange->context)) memory_.Release(std::exchange(exchange->overhead_bytes, 0));
   }
   WakeReader();
+}
+
+void ClientConnection::Drain() {
+  if (info_.closed) return;
+  info_.draining = true;
+  EndLongPolls();
+  LingerIfDrained();
+}
+
+void ClientConnection::LingerIfDrained() {
+  DOHLE_CHECK(info_.draining);
+  if (writing_ || !exchanges_.empty() || std::exchange(lingering_, true)) return;
+  stream_->executor().RunAfter(kDrainedLinger, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Close(CloseReason::kTopicGrown);
+  });
 }
 
 void ClientConnection::CloseAfterReadError(const Status& error) {
@@ -297,6 +317,9 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     last_active_ = clock.Now();
     if (frames_.TakeWaited()) turn_began = last_active_;
     metrics_.incoming_bytes.Increment(frame->bytes().size() + kSizeBytes);
+    if (info_.draining && !info_.usage.sends_without_acks()) continue;
+    if (frame->bytes().size() >= sizeof(int16_t))
+      info_.usage.OnRequest(kafka::LoadBigEndian<int16_t>(frame->bytes().data()));
     exchanges_.push_back(std::make_unique<InFlightRequest>(std::move(*frame), info_, last_active_));
     InFlightRequest* exchange = exchanges_.back().get();
     exchange->overhead_bytes = kRequestOverheadBytes;
@@ -398,6 +421,7 @@ env::Task<void> ClientConnection::WriteResponses([[maybe_unused]] std::shared_pt
     if (close) Close(*close);
   }
   writing_ = false;
+  if (info_.draining) LingerIfDrained();
   WakeReader();
 }
 

@@ -72,6 +72,9 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   // Closes the socket, ends all long polls and discards unsent responses. The function may be called more
   // than once, and the first reason is counted.
   void Close(CloseReason reason);
+  // Answers the requests that have started, discards the later ones, and then closes the connection. The client
+  // therefore repeats only requests that have had no effect, and refreshes its metadata.
+  void Drain();
   // Closes the connection if it has been idle or stalled for too long, or if its SASL session has ended. The owner
   // calls this function at least once per kProgressCheckInterval.
   void CheckProgress(env::MonotonicTime now);
@@ -114,6 +117,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   void FollowAuthentication();
   void CloseAfterReadError(const Status& error);
   void CloseForMemory();
+  // Schedules the end of a draining connection if it has sent all responses.
+  void LingerIfDrained();
   // Frees memory at the request of the budget. See MemoryBudget::Member::reclaim.
   void Reclaim(bool urgent);
   // Makes all long polls respond now. Returns whether there were any.
@@ -156,6 +161,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   std::unique_ptr<env::StopSignal> mute_interrupt_;  // It is created when the connection is first muted.
   bool holds_muted_request_ = false;  // True while a request that has been read waits for the mute to end.
   bool closing_ = false;  // True if a request has asked to close the connection after the earlier responses.
+  bool lingering_ = false;
   bool writing_ = false;
   bool write_deferred_ = false;  // True while a coroutine has yielded and will then call WriteResponses().
   bool has_sent_request_ = false;

@@ -40,6 +40,7 @@ constexpr absl::Duration kTestTimeout = absl::Seconds(20);
 //  - "is X" responds with the state of gate X.
 //  - "records" responds with ranges of a file.
 //  - "quiet" gets no response.
+//  - "drain X" drains the connection, and responds with X.
 //  - "bye" closes the connection.
 // Dots at the end of the body are ignored. They make a request large.
 class Gates {
@@ -133,6 +134,7 @@ env::Task<std::optional<kafka::EncodedMessage>> ServeTest(RequestContext& contex
   const std::string_view verb = body.substr(0, body.find(' '));
   const std::string name(body.substr(std::min(body.size(), verb.size() + 1)));
   if (verb == "quiet") co_return std::nullopt;
+  if (verb == "drain") context.connection.draining = true;
   if (verb == "bye") {
     context.CloseConnection();
     co_return std::nullopt;
@@ -320,6 +322,13 @@ TEST_F(ClientConnectionTest, SkipsRequestsWithoutResponse) {
 TEST_F(ClientConnectionTest, SendsEarlierResponsesBeforeClosing) {
   const std::string expected = Answers({{1, "a"}});
   EXPECT_EQ(Send(Request(1, "echo a") + Request(2, "bye") + Request(3, "echo c"), 1000).get(), expected);
+}
+
+TEST_F(ClientConnectionTest, DrainingAnswersTheStartedRequestsAndDiscardsTheOthers) {
+  auto received = Send(Request(1, "poll a") + Request(2, "drain b") + Request(3, "open x"), 1000);
+  gates_.Open("a");
+  EXPECT_EQ(received.get(), Answers({{1, "a"}, {2, "b"}}));
+  EXPECT_FALSE(gates_.IsOpen("x"));
 }
 
 TEST_F(ClientConnectionTest, DoesNotRunRequestsThatFollowAClosingRequest) {

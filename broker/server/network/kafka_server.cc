@@ -467,6 +467,24 @@ void KafkaServer::CloseExcess(Shard& shard) {
   }
 }
 
+env::Task<void> KafkaServer::RefreshClients(GrownTopic topic, absl::Duration delay) const {
+  for (const auto& shard : shards_) {
+    co_await env::CallOn(*shard->executor, [it = shard.get(), topic, delay] {
+      for (const auto& [number, client] : it->clients) {
+        const ConnectionInfo& info = client.connection->info();
+        if (client.connection->is_node() || !info.usage.ShouldEnd(topic, info.client_software_name)) continue;
+        it->executor->RunAfter(delay, [topic, weak = std::weak_ptr<ClientConnection>(client.connection)] {
+          const auto connection = weak.lock();
+          // The client may meanwhile have begun to send requests that it cannot repeat.
+          if (connection != nullptr &&
+              connection->info().usage.ShouldEnd(topic, connection->info().client_software_name))
+            connection->Drain();
+        });
+      }
+    });
+  }
+}
+
 env::Task<void> KafkaServer::Stop() {
   for (auto& listener : listeners_) listener->Stop();
   for (auto& shard : shards_) {

@@ -100,6 +100,10 @@ class KafkaServer {
   // Stops accepting connections and closes all existing ones. Returns when their sockets have been closed.
   env::Task<void> Stop();
 
+  // Makes the clients of `topic` refresh its metadata. It selects their connections now (see ConnectionUsage), and
+  // drains them after `delay`. It may be awaited on any executor.
+  env::Task<void> RefreshClients(GrownTopic topic, absl::Duration delay) const;
+
   int64_t connection_count() const { return quotas_.all(); }
   // Returns the usage of each memory budget. May be called on any thread.
   std::vector<MemoryPoolSample> MemoryPools() const;

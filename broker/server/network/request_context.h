@@ -17,6 +17,7 @@
 
 #include "broker/server/metrics/close_reason.h"
 #include "broker/server/metrics/request_metrics_table.h"
+#include "broker/server/network/connection_usage.h"
 #include "lib/env/clock.h"
 #include "lib/kafka/principal.h"
 #include "lib/kafka/security_protocol.h"
@@ -67,6 +68,9 @@ struct ConnectionInfo {
   // Owns the share sessions that were opened on this connection (KIP-932). The first ShareFetch request creates
   // it. The connection resets the pointer when it has ended, which closes those sessions.
   std::shared_ptr<ShareConnection> share_connection;
+  ConnectionUsage usage = {};
+  // A handler sets this to get the effect of ClientConnection::Drain().
+  bool draining = false;
 };
 
 class RequestContext {

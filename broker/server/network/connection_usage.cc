@@ -1,0 +1,62 @@
+#include "broker/server/network/connection_usage.h"
+
+#include <algorithm>
+
+#include "lib/kafka/messages/api_keys.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr size_t kMaxUsedTopics = 1'024;
+
+bool IsLibrdkafka(std::string_view software) {
+  return software.starts_with("confluent-kafka") || software.find("rdkafka") != std::string_view::npos;
+}
+
+}  // namespace
+
+void ConnectionUsage::OnRequest(int16_t api_key) {
+  using enum kafka::ApiKey;
+  switch (static_cast<kafka::ApiKey>(api_key)) {
+    case kProduce:
+    case kFetch:
+    case kListOffsets:
+    case kMetadata:
+    case kOffsetForLeaderEpoch:
+    case kFindCoordinator:
+    case kApiVersions:
+    case kSaslHandshake:
+    case kSaslAuthenticate:
+    case kInitProducerId:
+    case kAddPartitionsToTxn:
+    case kAddOffsetsToTxn:
+    case kEndTxn:
+    case kTxnOffsetCommit:
+    case kGetTelemetrySubscriptions:
+    case kPushTelemetry:
+      return;
+    default:
+      repeatable_ = false;
+  }
+}
+
+void ConnectionUsage::Note(const TopicId& topic, bool produces) {
+  const auto at = std::ranges::lower_bound(topics_, topic, {}, &UsedTopic::id);
+  if (at != topics_.end() && at->id == topic) {
+    at->produces = at->produces || produces;
+  } else if (topics_.size() < kMaxUsedTopics) {
+    topics_.insert(at, UsedTopic{topic, produces});
+  }
+}
+
+bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view software) const {
+  const auto at = std::ranges::lower_bound(topics_, topic.id, {}, &UsedTopic::id);
+  if (at == topics_.end() || at->id != topic.id) return false;
+  if (topic.keeps_key_order && at->produces) return true;
+  if (!repeatable_ || sends_without_acks_) return false;
+  // Only these two libraries are known to reconnect and to refresh their metadata without failing a call.
+  if (IsLibrdkafka(software)) return !topic.spares_librdkafka;
+  return topic.keeps_key_order || software == "apache-kafka-java";
+}
+
+}  // namespace dohle::server

@@ -1,0 +1,55 @@
+// Remembers what a client does on one connection, in order to decide whether the broker should end that connection
+// when a topic grows. Clients refresh their metadata after a disconnect, and otherwise only every five minutes.
+//
+// The class is not thread-safe. It belongs to the executor of its connection.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "lib/base/ids.h"
+
+namespace dohle::server {
+
+struct GrownTopic {
+  TopicId id;
+  bool keeps_key_order = false;
+  // When librdkafka has lost all of its brokers, it reports an error that kcat and other programs treat as fatal.
+  // This is therefore true on one broker of each cluster.
+  bool spares_librdkafka = false;
+};
+
+class ConnectionUsage {
+ public:
+  // Must be called for every request, before it is served.
+  void OnRequest(int16_t api_key);
+  // Records that the client has described or read `topic`. Only the first 1,024 topics are remembered.
+  void OnRead(const TopicId& topic) { Note(topic, false); }
+  void OnProduce(const TopicId& topic, bool idempotent) {
+    repeatable_ = repeatable_ && idempotent;
+    Note(topic, true);
+  }
+  void OnProduceWithoutAcks() { sends_without_acks_ = true; }
+
+  // Returns true if the client cannot tell whether a request was served, and therefore never repeats one.
+  bool sends_without_acks() const { return sends_without_acks_; }
+  // Returns whether the connection should end because `topic` has grown. If the topic keeps the order of its keys,
+  // that includes all of its producers, whose records would otherwise be refused. Any other connection ends only if
+  // its client loses nothing. `software` is the name of the client's library (KIP-511).
+  bool ShouldEnd(const GrownTopic& topic, std::string_view software) const;
+
+ private:
+  struct UsedTopic {
+    TopicId id;
+    bool produces = false;
+  };
+
+  void Note(const TopicId& topic, bool produces);
+
+  std::vector<UsedTopic> topics_;  // They are sorted by id.
+  bool repeatable_ = true;  // True if clients repeat all requests so far by themselves, and without harm.
+  bool sends_without_acks_ = false;
+};
+
+}  // namespace dohle::server

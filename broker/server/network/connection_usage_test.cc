@@ -1,0 +1,50 @@
+#include "broker/server/network/connection_usage.h"
+
+#include <gtest/gtest.h>
+
+#include "lib/kafka/messages/api_keys.h"
+
+namespace dohle::server {
+namespace {
+
+constexpr TopicId kGrownTopic{1, 1};
+constexpr TopicId kUnchangedTopic{1, 2};
+
+TEST(ConnectionUsageTest, EndsOnlyTheKnownClientsOfTheTopic) {
+  ConnectionUsage usage;
+  usage.OnProduce(kUnchangedTopic, /*idempotent=*/true);
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "librdkafka"));
+  usage.OnRead(kGrownTopic);
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "apache-kafka-java"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, ""));
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true}, ""));
+}
+
+TEST(ConnectionUsageTest, SparesAConnectionWhoseRequestsMayNotBeRepeated) {
+  ConnectionUsage admin;
+  admin.OnRead(kGrownTopic);
+  admin.OnRequest(static_cast<int16_t>(kafka::ApiKey::kCreatePartitions));
+  EXPECT_FALSE(admin.ShouldEnd({kGrownTopic, true}, "apache-kafka-java"));
+
+  ConnectionUsage producer;
+  producer.OnRead(kGrownTopic);
+  producer.OnProduce(kUnchangedTopic, /*idempotent=*/false);
+  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, true}, "librdkafka"));
+  producer.OnProduce(kGrownTopic, /*idempotent=*/false);
+  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, false}, "librdkafka"));
+  EXPECT_TRUE(producer.ShouldEnd({kGrownTopic, true}, "librdkafka"));
+}
+
+TEST(ConnectionUsageTest, OneBrokerKeepsTheConnectionsOfLibrdkafkaUnlessRecordsWouldBeRefused) {
+  ConnectionUsage usage;
+  usage.OnRead(kGrownTopic);
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false, false}, "librdkafka"));
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false, true}, "apache-kafka-java"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true, true}, "confluent-kafka-go"));
+  usage.OnProduce(kGrownTopic, /*idempotent=*/true);
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false, true}, "librdkafka"));
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true, true}, "librdkafka"));
+}
+
+}  // namespace
+}  // namespace dohle::server
