@@ -148,6 +148,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const std::vector<AssignedPartition> roles =
       own_registration_.begun() ? WithArchiveLeaders(*update.after, options_.node_id, changed, altered)
                                 : changed;
+  co_await SetKeyOrder(*update.after, changed);
   co_await SetLeadership(roles);
   co_await leaderless_.Update(*update.after, changed);
   co_await ApplyBrokerChanges(update);
@@ -345,6 +346,23 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     }
   };
   co_await OnIoThread(env_.blocking_pool, remove);
+}
+
+env::Task<void> ReplicaSet::SetKeyOrder(const metadata::MetadataImage& image,
+                                        const std::vector<AssignedPartition>& changed) {
+  const metadata::TopicImage* topic = nullptr;
+  std::optional<kafka::KeyOrder> order;
+  for (const AssignedPartition& each : changed) {
+    if (each.registration->leader != options_.node_id) continue;
+    if (std::exchange(topic, each.topic) != each.topic)
+      order = kafka::KeyOrder::Of(image.configs.Topic(topic->name), topic->partition_count());
+    if (!order.has_value()) continue;
+    const std::shared_ptr<Partition> partition = partitions_.Find(topic->id, each.partition);
+    if (partition == nullptr || partition->config()->key_order == order) continue;
+    const auto config = std::make_shared<storage::LogConfig>(*partition->config());
+    config->key_order = order;
+    co_await partition->SetConfig(config, /*is_current=*/false);
+  }
 }
 
 env::Task<void> ReplicaSet::SetLeadership(const std::vector<AssignedPartition>& changed) {

@@ -107,6 +107,10 @@ class ReplicaSet : public metadata::MetadataPublisher {
   env::Task<void> RemovePartitions(const MetadataUpdate& update);
   env::Task<void> CreateMissingLogs(const MetadataUpdate& update,
                                     const std::vector<AssignedPartition>& changed);
+  // Passes the barriers of `image` to the partitions that this broker leads. A new leader must know them before its
+  // first append, whereas the other settings follow the leadership.
+  env::Task<void> SetKeyOrder(const metadata::MetadataImage& image,
+                              const std::vector<AssignedPartition>& changed);
   env::Task<void> SetLeadership(const std::vector<AssignedPartition>& changed);
   // Handles brokers that were fenced or unfenced. An unfenced broker may join the ISRs of the partitions that
   // this broker leads, and requests stop waiting for a fenced broker.

@@ -94,6 +94,7 @@ struct WalkedRecord {
   int64_t timestamp_delta = 0;
   int32_t offset_delta = 0;
   bool has_key = false;
+  std::string_view key;
 };
 
 // Calls `visit(index, record)` for each of the `count` records in `payload`. Returns null on success, and
@@ -111,7 +112,7 @@ const char* WalkRecords(std::string_view payload, int32_t count, Visitor visit) 
     walked.offset_delta = record.Varint();
     const int32_t key_size = record.Varint();
     walked.has_key = key_size >= 0;
-    if (key_size > 0) record.Raw(key_size);
+    if (key_size > 0) walked.key = record.Raw(key_size);
     const int32_t value_size = record.Varint();
     if (value_size > 0) record.Raw(value_size);
     const int32_t headers = record.Varint();
@@ -137,6 +138,7 @@ struct RecordChecks {
   ValidationResult& result;
   const TopicPartition& partition;
   size_t max_decompressed_bytes;
+  KeyScan* key_scan = nullptr;  // It is null unless the topic keeps the order of its keys.
   int64_t max_timestamp = -1;
   bool wrong_timestamp = false;
   bool has_keys = false;
@@ -277,8 +279,10 @@ bool CheckHeader(const RecordBatchView& batch, const LogConfig& config, int16_t 
   return result.ok();
 }
 
-// Checks the records of an uncompressed batch without copying them.
-bool WalkPlain(const RecordBatchView& batch, RecordChecks& checks) {
+// Checks the records of an uncompressed batch without copying them. The other topics do not pay for
+// `kScansKeys`.
+template <bool kScansKeys>
+bool WalkPlainRecords(const RecordBatchView& batch, RecordChecks& checks) {
   // The sum is unsigned because a client's delta could overflow it.
   const auto base = static_cast<uint64_t>(batch.base_timestamp());
   const bool append_time = checks.batch_has_append_time;
@@ -290,11 +294,17 @@ bool WalkPlain(const RecordBatchView& batch, RecordChecks& checks) {
         const auto create_time_ms =
             static_cast<int64_t>(base + static_cast<uint64_t>(record.timestamp_delta));
         checks.CheckRecord(i, append_time ? append_time_ms : create_time_ms, record.has_key);
+        if (kScansKeys && record.has_key) checks.key_scan->Add(record.key);
       });
   if (wrong == nullptr) wrong = wrong_offset;
   if (wrong == nullptr) return true;
   FailInLog(checks.result, ErrorCode::kInvalidRecord, fmt::format("Found invalid record: {}", wrong));
   return false;
+}
+
+bool WalkPlain(const RecordBatchView& batch, RecordChecks& checks) {
+  return checks.key_scan == nullptr ? WalkPlainRecords<false>(batch, checks)
+                                    : WalkPlainRecords<true>(batch, checks);
 }
 
 // Checks the records of a compressed batch, and writes their decompressed bytes to `copy` unless it is null.
@@ -306,9 +316,17 @@ bool WalkCompressed(const RecordBatchView& batch, RecordChecks& checks, kafka::C
     return false;
   }
   reader->CopyDecompressedBytesTo(copy);
-  kafka::RecordOutline record;
-  for (int32_t index = 0; reader->Skim(&record); ++index)
-    checks.CheckRecord(index, record.timestamp_ms, record.has_key);
+  if (checks.key_scan == nullptr) {
+    kafka::RecordOutline record;
+    for (int32_t index = 0; reader->Skim(&record); ++index)
+      checks.CheckRecord(index, record.timestamp_ms, record.has_key);
+  } else {
+    kafka::Record record;
+    for (int32_t index = 0; reader->Next(&record); ++index) {
+      checks.CheckRecord(index, record.timestamp_ms, record.key.has_value());
+      if (record.key.has_value()) checks.key_scan->Add(*record.key);
+    }
+  }
   result.decompressed_bytes = reader->decompressed_bytes();
   if (reader->status().ok()) return true;
   if (absl::IsResourceExhausted(reader->status())) {
@@ -394,7 +412,7 @@ kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source) {
 
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
                                   int64_t now_ms, const TopicPartition& partition,
-                                  size_t max_decompressed_bytes) {
+                                  size_t max_decompressed_bytes, int32_t key_samples) {
   ValidationResult result;
   const std::optional<RecordBatchView> batch =
       ParseSingleBatch({records.data(), records.size()}, produce_version, result);
@@ -403,6 +421,9 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
   result.record_count = batch->record_count();
   RecordChecks checks{config, now_ms,    batch->timestamp_type() == kafka::TimestampType::kLogAppendTime,
                       result, partition, max_decompressed_bytes};
+  std::optional<KeyScan> key_scan;
+  if (config.key_order.has_value())
+    checks.key_scan = &key_scan.emplace(*config.key_order, partition.partition, key_samples, result.keys);
   const kafka::Codec source = *batch->codec();
   const kafka::Codec target = TargetCodec(config.compression, source);
   const bool read = target != source                ? Recompress(*batch, target, config, checks)

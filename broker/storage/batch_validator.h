@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/storage/key_scan.h"
 #include "broker/storage/log_config.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/compression.h"
@@ -56,6 +57,7 @@ struct ValidationResult {
   std::string rewritten;
   int32_t record_count = 0;
   bool has_keys = false;  // True if at least one record has a key, which may be empty.
+  ScannedKeys keys;       // It is filled in only if the topic keeps the order of its keys.
   size_t decompressed_bytes = 0;
   // If this is true, the error is kMessageTooLarge, and the records are unchanged.
   bool exceeded_decompression_limit = false;
@@ -66,12 +68,14 @@ struct ValidationResult {
 // Returns the codec in which a topic with `policy` stores a batch that was produced with `source`.
 kafka::Codec TargetCodec(CompressionPolicy policy, kafka::Codec source);
 
-// Validates `records`, and may change their maximum timestamp, timestamp type and CRC in place. `partition`
-// is used only in messages. `now_ms` is the time on the wall clock, which limits the acceptable timestamps.
+// Validates `records`, and may change their maximum timestamp, timestamp type and CRC in place. `now_ms` is the
+// time on the wall clock, which limits the acceptable timestamps.
 // Validation stops when it has decompressed more than `max_decompressed_bytes`. Decompressed records are
-// never held in memory, apart from the codec's window.
+// never held in memory, apart from the codec's window, and from one record if the topic keeps the order of
+// its keys. For such a topic, the first `key_samples` keys are compared with all partitioners.
 ValidationResult ValidateProduced(std::span<char> records, const LogConfig& config, int16_t produce_version,
                                   int64_t now_ms, const TopicPartition& partition,
-                                  size_t max_decompressed_bytes = kMaxProducedBatchBytes);
+                                  size_t max_decompressed_bytes = kMaxProducedBatchBytes,
+                                  int32_t key_samples = 1);
 
 }  // namespace dohle::storage

@@ -137,7 +137,7 @@ std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, Ap
 }
 
 StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, LeaderEpoch leader_epoch,
-                                   int64_t now_ms, std::optional<bool> has_keys) {
+                                   int64_t now_ms, std::optional<bool> has_keys, bool only_duplicates) {
   DOHLE_ASSIGN_OR_RETURN(ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty() || batches.bytes.size() != bytes.size())
     return InvalidArgumentError("the records for {} end with an incomplete batch", ToString(partition()));
@@ -151,6 +151,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
   if (FollowsRestore(leader_epoch)) DOHLE_RETURN_IF_ERROR(ForgetRestoredProducers());
   if (std::optional<AppendResult> done = CheckProducers(batches, origin)) return *std::move(done);
+  if (only_duplicates) return AppendResult{.rejection = kafka::ErrorCode::kInvalidRecord};
 
   std::optional<int64_t> append_time_ms;
   if (config_->timestamp_type == TimestampType::kLogAppendTime && origin != AppendOrigin::kRaftLeader)

@@ -76,9 +76,11 @@ class Log {
   // Appends validated batches on the leader. It modifies `batches` in place to assign the offsets and the
   // leader epoch, and also the timestamp and the CRC if the topic uses LogAppendTime. A client appends
   // exactly one batch, and the other origins may append several. Rejections and duplicates are reported in
-  // the result. `has_keys` states whether any of the records has a key, if the caller knows that.
+  // the result. `has_keys` states whether any of the records has a key, if the caller knows that. With
+  // `only_duplicates`, a new batch is rejected with kInvalidRecord.
   StatusOr<AppendResult> Append(std::span<char> batches, AppendOrigin origin, LeaderEpoch leader_epoch,
-                                int64_t now_ms, std::optional<bool> has_keys = std::nullopt);
+                                int64_t now_ms, std::optional<bool> has_keys = std::nullopt,
+                                bool only_duplicates = false);
   // Appends batches on a follower, exactly as the leader stored them. An incomplete last batch is ignored.
   // Returns kInvalidArgument if a batch overlaps earlier offsets, and kDataLoss if a batch is corrupt. In
   // both cases, nothing is written.

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::storage {
@@ -35,6 +37,9 @@ struct LogConfig : kafka::TopicSettings {
   int32_t tiered_segment_bytes = INT32_MAX;  // dohle.object.storage.segment.bytes
   bool has_object_storage = false;           // True if dohle.object.storage.url is set.
   bool followers_skip_uploaded = false;      // follower.fetch.last.tiered.offset.enable
+
+  // It is set if the topic keeps the order of its keys.
+  std::optional<kafka::KeyOrder> key_order = std::nullopt;
 
   friend bool operator==(const LogConfig&, const LogConfig&) = default;
 };

@@ -28,7 +28,9 @@ Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_wate
       role_(node_id, local_, ContextOrDefault(replication)),
       flusher_(local_, role_, std::move(flush_times)),
       future_replica_(local_, role_, flusher_, listener),
-      follower_(local_, role_, flusher_, future_replica_) {}
+      follower_(local_, role_, flusher_, future_replica_) {
+  ConfigureKeyGate(config());
+}
 
 const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {
   const Attachment* stored = nullptr;
@@ -52,6 +54,7 @@ env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> c
   Notifications notifications;
   env::LaneGuard in_lane = co_await local_.EnterLane();
   const bool restored = local_.usable() && local_.log().config().restoring() && !config->restoring();
+  ConfigureKeyGate(config);
   if (local_.has_log()) local_.log().set_config(std::move(config));
   if (restored) local_.MarkChanged();
   if (restored && role_.leads())
@@ -69,6 +72,25 @@ env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> c
   // A lower min.insync.replicas may allow the high watermark to advance.
   if (LeaderState* leader = role_.leader_state()) leader->UpdateHighWatermark(notifications);
   LeaveAndNotify(in_lane, std::move(notifications));
+}
+
+void Partition::ConfigureKeyGate(const std::shared_ptr<const storage::LogConfig>& config) {
+  if (!config->key_order.has_value()) {
+    key_gate_ = nullptr;
+    has_key_samples_.store(false, std::memory_order_relaxed);
+    return;
+  }
+  if (key_gate_ == nullptr) key_gate_ = std::make_unique<KeyGate>(name().partition, role_.context().rules);
+  key_gate_->Configure(std::shared_ptr<const kafka::KeyOrder>(config, &*config->key_order),
+                       role_.context().NowMs());
+}
+
+env::Task<KeyProgress> Partition::AdvanceKeyGrowth() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  // A log that is being restored or rebuilt is short only for a while.
+  if (key_gate_ == nullptr || !role_.CheckAppend(/*acks_all=*/false).ok()) co_return KeyProgress();
+  co_return key_gate_->Advance(role_.leadership().leader_epoch, local_.log().log_end_offset(),
+                               local_.high_watermark(), role_.context().NowMs());
 }
 
 env::Task<std::unique_ptr<storage::Log>> Partition::GoOffline(DirectoryId directory, Status cause) {
@@ -108,11 +130,13 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
   if (options.expected_offset != kNoOffset && options.expected_offset != local_.log().log_end_offset())
     co_return FailedPreconditionError("{} has records that the writer has not read", ToString(name()));
+  const KeyGate::Verdict verdict = key_gate_ == nullptr ? KeyGate::Verdict() : JudgeKeys(options);
+  if (verdict.retry) co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;
-  auto appended =
-      created.ok() ? AppendToLog(batches, options, marker) : StatusOr<storage::AppendResult>(created);
+  auto appended = created.ok() ? AppendToLog(batches, options, marker, verdict.refuse)
+                               : StatusOr<storage::AppendResult>(created);
   LeaderState::Proposal handover;
   if (!appended.ok()) {
     // CreateFiles() reports its own failure.
@@ -125,9 +149,12 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
     Send(std::move(handover));
     co_return appended.status();
   }
+  if (verdict.late && (appended->bytes > 0 || appended->rejection == kafka::ErrorCode::kInvalidRecord))
+    key_gate_->CountLateRecords(*options.keys);
   if (appended->rejection != kafka::ErrorCode::kNone)
     co_return Refusal(appended->rejection, appended->rejection_reason);
   Appended result{*appended, epoch};
+  result.stale_producer = verdict.refresh;
   Notifications notifications;
   OnAppend(result, options.now_ms, notifications);
   LeaveAndNotify(in_lane, std::move(notifications));
@@ -141,6 +168,14 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   result.committed = role_.leader_state() == nullptr;
   LeaveAndNotify(in_lane_again, std::move(after_flush));
   co_return result;
+}
+
+KeyGate::Verdict Partition::JudgeKeys(const AppendOptions& options) {
+  if (options.keys == nullptr) return {};
+  const KeyGate::Verdict verdict = key_gate_->Judge(*options.keys, role_.leadership().leader_epoch,
+                                                    role_.context().NowMs(), options.throttle_ms);
+  has_key_samples_.store(key_gate_->has_enough_samples(), std::memory_order_relaxed);
+  return verdict;
 }
 
 LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
@@ -159,7 +194,8 @@ LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
 }
 
 StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, const AppendOptions& options,
-                                                       const kafka::TransactionMarker* marker) {
+                                                       const kafka::TransactionMarker* marker,
+                                                       bool only_duplicates) {
   storage::Log& log = local_.log();
   const ReplicationRules& rules = role_.context().rules;
   auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
@@ -170,7 +206,8 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   DOHLE_RETURN_IF_ERROR(local_.ClaimSpace(
       from_client ? storage::SpaceUse::kNewRecords : storage::SpaceUse::kCoordination, batches.size()));
   const auto append = [&] {
-    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms, options.has_keys);
+    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms, options.has_keys,
+                      only_duplicates);
   };
   if (marker != nullptr) {
     // The open transaction is the producer's next one, so the marker is a late duplicate.
@@ -460,6 +497,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.last_stable_offset = local_.LastStableOffset();
   summary.size_bytes = log.size_bytes();
   summary.has_keys = log.HasKeys();
+  if (key_gate_ != nullptr) summary.key_order = key_gate_->Statistics(role_.context().NowMs());
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
   // An archived transaction whose marker has not been restored yet is not hanging.

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "broker/replica/partition/key_gate.h"
 #include "broker/replica/partition/log_reader.h"
 #include "broker/replica/partition/rejected_producers.h"
 #include "broker/replica/partition/replica_follower.h"
@@ -40,12 +41,17 @@ struct AppendOptions {
   // If this is set and is not the log end offset, the append fails with kFailedPrecondition.
   Offset expected_offset = kNoOffset;
   std::optional<bool> has_keys = std::nullopt;  // See storage::Log::Append().
+  // The keys of a producer's batch, for KeyGate. They must outlive the append.
+  const storage::ScannedKeys* keys = nullptr;
+  int64_t throttle_ms = 0;  // The time for which a quota keeps the producer from sending.
 };
 
 struct Appended : storage::AppendedRecords {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The leader epoch of the append.
   // True if the records are already committed. Otherwise, the caller can use Partition::WaitUntilCommitted().
   bool committed = false;
+  // True if the producer should refresh its metadata, because the topic has grown.
+  bool stale_producer = false;
 };
 
 // The offsets that limit the reads of a partition.
@@ -80,6 +86,8 @@ struct PartitionSummary {
   std::optional<int64_t> oldest_transaction_timestamp_ms;
   storage::RetentionHeadroom retention;         // It is set only on the leader.
   std::optional<bool> has_keys = std::nullopt;  // See storage::Log::HasKeys().
+  // It is set if the topic keeps the order of its keys.
+  std::optional<KeyStatistics> key_order = std::nullopt;
 };
 
 // The parts of a replica that verification and repair work with. The references are valid only during
@@ -146,7 +154,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
   // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
   // rejected fails with the same error as that batch (see RejectedProducers). Nothing was appended after
-  // NOT_ENOUGH_REPLICAS, or if IsBatchRejected() is true for the result.
+  // NOT_ENOUGH_REPLICAS, or if IsBatchRejected() is true for the result. INVALID_RECORD means that a key has
+  // moved to another partition (see KeyGate).
   //
   // Any other error does not prove that the batch is absent from the log. The flush can fail after the append, and
   // the leadership can end during the flush. A new leader also returns kFailedPrecondition for a batch of an
@@ -157,6 +166,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Appends the control batch for `marker` with acks=all, and otherwise behaves like Append(). A marker that
   // bumps the epoch is rejected with INVALID_PRODUCER_EPOCH if a transaction of its own epoch is open (KIP-1228).
   env::Task<StatusOr<Appended>> AppendMarker(kafka::TransactionMarker marker, int64_t now_ms);
+
+  // Returns how many keys of each batch the validation should compare with all partitioners.
+  int32_t key_samples() const { return has_key_samples_.load(std::memory_order_relaxed) ? 1 : 32; }
+  // Calls KeyGate::Advance(). The result is empty unless the partition accepts records and keeps their order.
+  env::Task<KeyProgress> AdvanceKeyGrowth();
 
   struct VerificationStart {
     // The guard to pass to Append() after the coordinator has confirmed the partition. It is null if the
@@ -266,7 +280,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
                                               const kafka::TransactionMarker* marker);
   // Applies the rules of transactions, and appends to the log if they allow it. It runs in the lane.
   StatusOr<storage::AppendResult> AppendToLog(std::span<char> batches, const AppendOptions& options,
-                                              const kafka::TransactionMarker* marker);
+                                              const kafka::TransactionMarker* marker, bool only_duplicates);
+  // These methods keep `key_gate_` up to date, and consult it. They run in the lane.
+  void ConfigureKeyGate(const std::shared_ptr<const storage::LogConfig>& config);
+  KeyGate::Verdict JudgeKeys(const AppendOptions& options);
   // Returns an error if the batch comes from an unknown producer whose earlier batch may still arrive. The
   // log itself would accept such a batch. It runs in the lane.
   Status CheckOrder(std::span<const char> batches);
@@ -292,6 +309,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   ReplicaFollower follower_;
   RejectedProducers rejected_producers_;
   VerificationGuards guards_;
+  std::unique_ptr<KeyGate> key_gate_;  // It is null unless the topic keeps the order of its keys.
+  std::atomic<bool> has_key_samples_{false};
   // The state in which HandOverAfter() has last returned a proposal.
   struct Handover {
     LeaderEpoch epoch = kNoLeaderEpoch;

@@ -1,0 +1,96 @@
+#include "broker/replica/partition/key_gate.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "lib/base/check.h"
+
+namespace dohle::replica {
+
+void KeyGate::Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms) {
+  DOHLE_CHECK(order != nullptr);
+  order_ = std::move(order);
+  closed_ = order_->growths.IsClosed(partition_);
+  is_parent_ = false;
+  int32_t switching_to = 0;
+  for (const kafka::KeyGrowth& growth : order_->growths.list) {
+    if (partition_.value() >= std::ssize(growth.barriers)) continue;
+    is_parent_ = true;
+    if (!growth.barriers[static_cast<size_t>(partition_.value())].has_value()) switching_to = growth.to;
+  }
+  DOHLE_CHECK(!closed_ || !is_parent_);
+  if (std::exchange(switching_to_, switching_to) == switching_to) return;
+  epoch_ = kNoLeaderEpoch;
+  deadline_ms_ = now_ms + kMaxSwitchMs;
+  // The server is disconnecting all producers at this time.
+  if (switching_to != 0) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
+}
+
+void KeyGate::EnterEpoch(LeaderEpoch epoch, int64_t now_ms) {
+  DOHLE_CHECK(order_ != nullptr);
+  if (std::exchange(epoch_, epoch) == epoch) return;
+  quiet_at_ms_ = now_ms + kQuietMs;
+  sealed_ = false;
+  barrier_.reset();
+}
+
+void KeyGate::AddEvidence(const storage::ScannedKeys& keys, int64_t now_ms) {
+  samples_ += keys.samples;
+  for (size_t i = 0; i < evidence_.size(); ++i) {
+    evidence_[i].fingerprints |= keys.matches[i].fingerprints;
+    if (keys.matches[i].mismatch) evidence_[i] = {0, now_ms + kMismatchMs};
+  }
+}
+
+KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, LeaderEpoch epoch, int64_t now_ms,
+                                int64_t throttle_ms) {
+  EnterEpoch(epoch, now_ms);
+  if (closed_ && rules_.close_children) return {.retry = true};
+  AddEvidence(keys, now_ms);
+  if (!is_parent_ || !order_->partitioner.has_value()) return {};
+  if (keys.partitioner != order_->partitioner || keys.checked_count == 0 ||
+      keys.checked_count % order_->partitions != 0)
+    return {.retry = true};
+  if (keys.moved_at == 0 || keys.moved_at > order_->partitions) return {};
+  const bool late = keys.moved_at != switching_to_ || sealed_;
+  if (late && !order_->accepts_late_records && rules_.refuse_late_records)
+    return {.late = true, .refuse = true};
+  if (!late) quiet_at_ms_ = std::max(quiet_at_ms_, now_ms + throttle_ms + kQuietMs);
+  const bool refresh = now_ms >= next_refresh_ms_ && rules_.refresh_clients;
+  if (refresh) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
+  return {.late = late, .refresh = refresh};
+}
+
+KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms) {
+  DOHLE_CHECK(high_watermark <= log_end);
+  EnterEpoch(epoch, now_ms);
+  KeyProgress result{epoch, Statistics(now_ms).matching_keys, {}};
+  // After a loss or a restore, the groups could otherwise wait for offsets that are never written.
+  for (const kafka::KeyGrowth& growth : order_->growths.list) {
+    if (partition_.value() >= std::ssize(growth.barriers)) continue;
+    if (growth.barriers[static_cast<size_t>(partition_.value())].value_or(log_end) > log_end)
+      result.barriers.push_back({growth.to, log_end});
+  }
+  if (switching_to_ == 0) return result;
+  sealed_ = sealed_ || now_ms >= std::min(quiet_at_ms_, deadline_ms_);
+  if (!barrier_.has_value() && (sealed_ || !rules_.barrier_covers_moved_keys)) barrier_ = log_end;
+  // A record that is not committed may be lost, and its retry would then be late. That fails a send, but
+  // keeps the order, so it does not justify a longer pause.
+  if (sealed_ && (high_watermark >= *barrier_ || now_ms >= deadline_ms_))
+    result.barriers.push_back({switching_to_, *barrier_});
+  return result;
+}
+
+KeyStatistics KeyGate::Statistics(int64_t now_ms) const {
+  KeyStatistics statistics;
+  for (size_t i = 0; i < evidence_.size(); ++i) {
+    statistics.matching_keys[i] = now_ms < evidence_[i].mismatch_until_ms
+                                      ? kafka::kKeysMismatch
+                                      : std::popcount(evidence_[i].fingerprints);
+  }
+  statistics.late_records = late_records_;
+  return statistics;
+}
+
+}  // namespace dohle::replica

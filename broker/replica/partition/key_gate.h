@@ -1,0 +1,101 @@
+// Decides which records a partition accepts while its topic grows without breaking the order of its keys, and when
+// it hands the moved keys over to its children (see lib/kafka/key_order.h). It also collects the evidence for each
+// partitioner.
+//
+// This class is a pure state machine, and belongs to the lane of its partition. Times are monotonic milliseconds.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/replica/isr/rules.h"
+#include "broker/storage/key_scan.h"
+#include "lib/kafka/key_order.h"
+
+namespace dohle::replica {
+
+struct KeyStatistics {
+  kafka::MatchingKeys matching_keys = {};
+  int64_t late_records = 0;
+};
+
+// What a leader tells the controller during a growth.
+struct KeyProgress {
+  struct Barrier {
+    int32_t count = 0;  // KeyGrowth::to
+    Offset offset;
+  };
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  kafka::MatchingKeys matching_keys = {};
+  std::vector<Barrier> barriers;
+};
+
+class KeyGate {
+ public:
+  // A parent sets its barrier when no moved key has arrived for this long.
+  static constexpr int64_t kQuietMs = 5'000;
+  // It waits no longer than this, because the records that are queued for the children expire eventually.
+  static constexpr int64_t kMaxSwitchMs = 30'000;
+  // A producer that has refreshed its metadata may still send old batches, so accepted records disconnect
+  // their producers no more often than this.
+  static constexpr int64_t kRefreshIntervalMs = 2'000;
+  // A key that contradicts a partitioner counts for this long.
+  static constexpr int64_t kMismatchMs = 600'000;
+
+  struct Verdict {
+    bool retry = false;    // The partition is closed, or the batch was scanned with other settings.
+    bool late = false;     // A key of the batch has been handed over.
+    bool refuse = false;   // The batch must not be stored, but it may be a duplicate of one that is.
+    bool refresh = false;  // The batch may be stored, but its producer seems to have missed the growth.
+  };
+
+  // `rules` must outlive this object. Configure() must precede the other calls.
+  KeyGate(PartitionIndex partition, const ReplicationRules& rules) : partition_(partition), rules_(rules) {}
+
+  // Applies the topic's settings. Followers call it too, so that elections cannot prolong a switch.
+  void Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms);
+  // Judges a batch on the leader. A quota keeps its producer from sending for `throttle_ms`.
+  Verdict Judge(const storage::ScannedKeys& keys, LeaderEpoch epoch, int64_t now_ms, int64_t throttle_ms);
+  // Counts the records of a late batch that has turned out to be no duplicate.
+  void CountLateRecords(const storage::ScannedKeys& keys) { late_records_ += keys.moved_records; }
+  // Returns the barriers that the metadata lacks, or that are beyond the end of the leader's log. It must be called
+  // regularly during a switch.
+  KeyProgress Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms);
+
+  KeyStatistics Statistics(int64_t now_ms) const;
+  // Returns true once one key of each batch is enough to notice a wrong partitioner.
+  bool has_enough_samples() const { return samples_ >= 256; }
+
+ private:
+  struct Evidence {
+    uint64_t fingerprints = 0;  // The keys since the last mismatch.
+    int64_t mismatch_until_ms = INT64_MIN;
+  };
+
+  // A leader starts the wait again in each epoch, because the controller may have refused its barrier.
+  void EnterEpoch(LeaderEpoch epoch, int64_t now_ms);
+  void AddEvidence(const storage::ScannedKeys& keys, int64_t now_ms);
+
+  const PartitionIndex partition_;
+  const ReplicationRules& rules_;
+  std::shared_ptr<const kafka::KeyOrder> order_;
+  bool closed_ = false;
+  bool is_parent_ = false;
+  int32_t switching_to_ = 0;  // KeyGrowth::to of the growth that lacks this partition's barrier, or 0.
+
+  LeaderEpoch epoch_ = kNoLeaderEpoch;
+  int64_t quiet_at_ms_ = 0;
+  int64_t deadline_ms_ = 0;
+  int64_t next_refresh_ms_ = 0;
+  bool sealed_ = false;  // True if the moved keys are late, although the metadata has no barrier yet.
+  std::optional<Offset> barrier_;  // The barrier of this epoch.
+
+  std::array<Evidence, kafka::kPartitioners.size()> evidence_ = {};
+  int64_t samples_ = 0;
+  int64_t late_records_ = 0;
+};
+
+}  // namespace dohle::replica
