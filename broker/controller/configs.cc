@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/controller/key_growth.h"
 #include "broker/controller/losses.h"
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
@@ -202,7 +203,8 @@ void Respond(const Resource& resource, const ApiError& error, Response* response
 bool SurvivesReplacement(const DecisionContext& context, std::string_view name) {
   if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
   return name == kRestartPermit || name == "dohle.object.storage.archive.id" ||
-         kafka::IsRestoreRecord(name) || name == kafka::kRetentionHoldProperty;
+         kafka::IsRestoreRecord(name) || name == kafka::kRetentionHoldProperty ||
+         name == kafka::kGrowthsProperty;
 }
 
 // Bounds the work that one request causes. It also charges resources that turn out to be invalid or
@@ -302,6 +304,7 @@ ApiError AlterResource(const DecisionContext& context, const ConfigResource& res
       changes.push_back(ConfigChange(resource, operation.name, std::move(value)));
     }
   }
+  DOHLE_RETURN_IF_API_ERROR(ReviewKeyOrderChanges(context, resource, &changes));
   DOHLE_RETURN_IF_API_ERROR(Validate(context, resource, changes, newly_created));
   AppendAll(std::move(changes), records);
   return ApiError();
@@ -351,6 +354,7 @@ Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& contex
           if (!wanted.contains(name) && !SurvivesReplacement(context, name))
             changes.push_back(ConfigChange(named, name, std::nullopt));
         }
+        DOHLE_RETURN_IF_API_ERROR(ReviewKeyOrderChanges(context, named, &changes));
         DOHLE_RETURN_IF_API_ERROR(Validate(context, named, changes, /*newly_created=*/false));
         AppendAll(std::move(changes), records);
         return ApiError();

@@ -11,11 +11,13 @@
 #include "broker/controller/elections.h"
 #include "broker/controller/features.h"
 #include "broker/controller/heartbeats.h"
+#include "broker/controller/key_growth.h"
 #include "broker/controller/periodic_tasks.h"
 #include "broker/controller/producer_ids.h"
 #include "broker/controller/registrations.h"
 #include "broker/controller/request_limits.h"
 #include "lib/base/log.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
 #include "lib/kafka/restore_properties.h"
 
@@ -90,7 +92,8 @@ Controller::Controller(ControllerConfig config, metadata::MetadataLog& log, cons
       log_(log),
       runner_(std::make_unique<DecisionRunner>(config_, log, validator, env)),
       sessions_(&runner_->sessions()),
-      periodic_tasks_(std::make_unique<PeriodicTasks>()) {}
+      periodic_tasks_(std::make_unique<PeriodicTasks>()),
+      intents_(std::make_unique<KeyGrowthIntents>()) {}
 
 Controller::~Controller() = default;
 
@@ -130,6 +133,49 @@ env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
     const kafka::AlterPartitionRequest& request, int16_t version) {
   return runner_->Run<kafka::AlterPartitionResponse>([&request, version](const DecisionContext& context) {
     return controller::AlterPartition(context, request, version);
+  });
+}
+
+env::Task<StatusOr<kafka::CreatePartitionsResponse>> Controller::CreatePartitions(
+    const kafka::CreatePartitionsRequest& request, std::string client) {
+  using Response = kafka::CreatePartitionsResponse;
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(10);
+  const std::vector<VoterState> voters = runner_->Voters();
+  std::vector<KeyGrowthIntents::Intent> begun;
+  ResponseDecision<Response> prepare = [&](DecisionContext context) {
+    context.voters = voters;
+    Decision<Response> decision = controller::CreatePartitions(context, request);
+    begun = intents_->Begin(context, decision.records);
+    return decision;
+  };
+  StatusOr<Response> response =
+      co_await runner_->Run<Response>(std::move(prepare), CountElements(request), client);
+  if (!response.ok()) co_return response;
+  for (const KeyGrowthIntents::Intent& intent : begun) {
+    const auto has_name = [&intent](const auto& entry) { return entry.name.view() == intent.name; };
+    const auto wanted = std::ranges::find_if(request.topics, has_name);
+    const auto result = std::ranges::find_if(response->results, has_name);
+    DOHLE_CHECK(wanted != request.topics.end() && result != response->results.end());
+    std::optional<ApiError> outcome;
+    for (;;) {
+      ResponseDecision<Response> finish = [&](const DecisionContext& context) {
+        Decision<Response> decision;
+        outcome = intents_->Finish(context, intent, *wanted, &decision.records);
+        return decision;
+      };
+      const StatusOr<Response> written = co_await runner_->Run<Response>(std::move(finish), 1, client);
+      if (!written.ok()) co_return written.status();
+      if (outcome.has_value()) break;
+      co_await env::Sleep(kPollInterval);
+    }
+    SetError(*outcome, &*result);
+  }
+  co_return response;
+}
+
+env::Task<Status> Controller::ReportKeys(const KeyReport& report) {
+  return runner_->Write([this, &report](const DecisionContext& context) {
+    return Changes{intents_->OnReport(context, report)};
   });
 }
 

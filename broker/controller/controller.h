@@ -35,7 +35,9 @@ namespace dohle::controller {
 
 class BrokerSessions;
 class DecisionRunner;
+class KeyGrowthIntents;
 class PeriodicTasks;
+struct KeyReport;
 struct TokenChange;
 struct TokenChangeResult;
 
@@ -82,6 +84,12 @@ class Controller {
   // KIP-966). `version` is the API version of the request. Version 2 has no broker epochs in the ISR.
   env::Task<StatusOr<kafka::AlterPartitionResponse>> AlterPartition(
       const kafka::AlterPartitionRequest& request, int16_t version);
+
+  // Adds partitions. If a topic keeps the order of its keys, this waits a few seconds at most for the brokers, and
+  // returns while the new partitions are still closed (see key_growth.h). `client` is as in DecisionRunner::Run().
+  env::Task<StatusOr<kafka::CreatePartitionsResponse>> CreatePartitions(
+      const kafka::CreatePartitionsRequest& request, std::string client = {});
+  env::Task<Status> ReportKeys(const KeyReport& report);
 
   // ---- Configurations and features
   //
@@ -150,6 +158,7 @@ class Controller {
   // The following members are used only by decisions, which run in the metadata lane.
   BrokerSessions* const sessions_;  // `runner_` owns them.
   const std::unique_ptr<PeriodicTasks> periodic_tasks_;
+  const std::unique_ptr<KeyGrowthIntents> intents_;
 };
 
 }  // namespace dohle::controller

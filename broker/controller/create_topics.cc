@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/controller/configs.h"
+#include "broker/controller/key_growth.h"
 #include "broker/controller/placement.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
@@ -293,10 +294,10 @@ Replicas TargetReplicas(const PartitionRegistration& partition) {
   return Without(partition.replicas, partition.removing_replicas);
 }
 
-// Appends the records of the new partitions, unless it returns an error.
+// Appends the records of the new partitions or of the intent to add them, unless it returns an error.
 ApiError Grow(const DecisionContext& context,
-              const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, GrowthBudget* budget,
-              RecordList* records) {
+              const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, bool prepared,
+              GrowthBudget* budget, RecordList* records) {
   const MetadataImage& image = context.image;
   const metadata::TopicImage* topic = image.topics.Find(wanted.name.view());
   if (topic == nullptr) return ApiError(ErrorCode::kUnknownTopicOrPartition, std::nullopt);
@@ -348,11 +349,21 @@ ApiError Grow(const DecisionContext& context,
   }
   DOHLE_CHECK(placement.front().size() == replication_factor);
   DOHLE_CHECK(current + std::ssize(placement) == wanted.count);
+  if (auto order = kafka::KeyOrder::Of(image.configs.Topic(topic->name), current);
+      order.has_value() && !prepared)
+    return PrepareKeyGrowth(context, *topic, *std::move(order), wanted.count, records);
   AppendPartitions(context, topic->id, PartitionIndex(current), placement, records);
   return ApiError();
 }
 
 }  // namespace
+
+ApiError AppendPreparedPartitions(const DecisionContext& context,
+                                  const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted,
+                                  RecordList* records) {
+  GrowthBudget budget;
+  return Grow(context, wanted, /*prepared=*/true, &budget, records);
+}
 
 ApiError CheckNewTopicName(const MetadataImage& image, std::string_view name) {
   if (name == kClusterMetadataTopic)
@@ -398,7 +409,7 @@ Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext
   GrowthBudget budget;
   for (const auto& topic : request.topics) {
     if (duplicates.contains(topic.name)) continue;
-    AddResult(topic.name, Grow(context, topic, &budget, &decision.records), &results);
+    AddResult(topic.name, Grow(context, topic, /*prepared=*/false, &budget, &decision.records), &results);
   }
   DOHLE_CHECK(results.size() == request.topics.size() || !duplicates.empty());
   DOHLE_CHECK(decision.records.size() <= kMaxRecordsPerRequest);

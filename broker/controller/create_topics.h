@@ -17,11 +17,18 @@ namespace dohle::controller {
 // fit. As in Apache Kafka, a topic that would gain more than 10,000 partitions at once gets
 // UNKNOWN_SERVER_ERROR from CreatePartitions().
 //
+// For a topic that keeps the order of its keys, CreatePartitions() only prepares the growth (see key_growth.h).
+//
 // The results are not necessarily in the order of the request. The decision borrows from `request`.
 Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& context,
                                                    const kafka::CreateTopicsRequest& request);
 Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,
                                                            const kafka::CreatePartitionsRequest& request);
+
+// Appends the new partitions of a growth that CreatePartitions() has prepared, unless it returns an error.
+ApiError AppendPreparedPartitions(const DecisionContext& context,
+                                  const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted,
+                                  RecordList* records);
 
 // Returns an error if `name` is invalid, or equals or collides with that of an existing topic.
 ApiError CheckNewTopicName(const MetadataImage& image, std::string_view name);

@@ -41,7 +41,7 @@ struct DecisionContext {
   // The time since the Unix epoch. It is used only for restart permits and delegation tokens.
   int64_t wall_ms = 0;
   // The voters of the quorum. They are set only for AlterConfigs and IncrementalAlterConfigs, which check
-  // restart permits.
+  // restart permits, and for CreatePartitions.
   std::span<const VoterState> voters = {};
 
   int16_t metadata_version() const { return image.features.metadata_version(); }

@@ -12,6 +12,7 @@
 #include "broker/metadata/registration_fields.h"
 #include "broker/metadata/replica_sync.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::controller {
 namespace {
@@ -213,6 +214,7 @@ std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const Met
   if (image.features.metadata_version() < kControllerRegistrationVersion) return std::nullopt;
   metadata::SupportedFeatures features = metadata::NodeFeatures(config.max_format_level);
   features[std::string(metadata::kReplicaSyncFeature)] = {0, 1};
+  features[std::string(kafka::kKeyOrderFeature)] = {0, 1};
   const metadata::ControllerRegistration* registered = image.cluster.controllers.Find(config.node_id);
   if (registered != nullptr && registered->incarnation_id == config.incarnation_id &&
       registered->endpoints == config.endpoints && registered->features == features) {

@@ -187,6 +187,10 @@ bool IsTiered(const MetadataImage& image, std::string_view topic) {
   return TieringOf(TopicSettings(), image.configs.Topic(topic)).remote_storage_enable;
 }
 
+bool IsCompacted(const DecisionContext& context, std::string_view topic) {
+  return TieringOf(TieringDefaults(context), context.image.configs.Topic(topic)).cleanup_compact;
+}
+
 int64_t RetentionMsOf(const DecisionContext& context, std::string_view topic) {
   return TieringOf(TieringDefaults(context), context.image.configs.Topic(topic)).retention_ms;
 }

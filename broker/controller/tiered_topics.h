@@ -15,6 +15,9 @@ inline constexpr std::string_view kRemoteStorageProperty = "remote.storage.enabl
 // Returns whether the settings of `topic` contain remote.storage.enable=true.
 bool IsTiered(const MetadataImage& image, std::string_view topic);
 
+// Returns whether `topic` is compacted, or inherits compaction from any broker.
+bool IsCompacted(const DecisionContext& context, std::string_view topic);
+
 // Returns the retention.ms that `topic` has or inherits from the cluster.
 int64_t RetentionMsOf(const DecisionContext& context, std::string_view topic);
 

@@ -12,6 +12,7 @@
 #include "lib/base/check.h"
 #include "lib/kafka/attachments.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::archive {
@@ -224,7 +225,8 @@ backup::Plan DescribePoint(const LoadedPoint& loaded, std::string_view topic) {
                            {}});
     if (topic.empty()) continue;
     for (const auto& [key, value] : loaded.metadata.image.configs.Topic(topic)) {
-      if (!kafka::IsRestoreRecord(key)) plan.topics.back().settings[key] = value;
+      if (!kafka::IsRestoreRecord(key) && key != kafka::kGrowthsProperty)
+        plan.topics.back().settings[key] = value;
     }
   }
   plan.stale = DescribeStale(loaded.stale, names);
