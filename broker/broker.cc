@@ -52,6 +52,7 @@
 #include "broker/startup/data_plane.h"
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/group_plane.h"
+#include "broker/startup/growth_plane.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/loss_plane.h"
 #include "broker/startup/node_authorization.h"
@@ -167,6 +168,7 @@ struct Broker::Parts {
   server::PrivateServices private_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
   std::unique_ptr<LossPlane> loss_plane;
+  std::unique_ptr<GrowthPlane> growth_plane;
   std::unique_ptr<SharePlane> shares;
   std::unique_ptr<GroupPlane> group_plane;
   std::shared_ptr<object_store::ObjectStore> restore_store;
@@ -306,6 +308,10 @@ void Broker::Parts::MakeComponents() {
       LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
                             private_services, has_backup ? &archive_plane->store() : nullptr,
                             rules.replication.report_found_losses});
+  growth_plane = std::make_unique<GrowthPlane>(
+      security.controller_env(),
+      GrowthPlane::Components{config(), *metadata_log, control->controller, data->partitions(),
+                              broker_listeners, private_services, rules.replication.refresh_clients});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =
@@ -385,7 +391,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   shares->AddApis(table);
   server::AddStreamsGroupApis(table, {group_plane->groups, config(), cache, control->streams_topics, quotas});
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
-                                 departed_brokers, suspected_brokers, &progress});
+                                 departed_brokers, suspected_brokers, &progress, rules.replication});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
@@ -431,6 +437,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   if (backup_plane != nullptr) backup_plane->Subscribe();
   restore_plane->Start();
   loss_plane->Start();
+  growth_plane->Start();
   if (admin != nullptr) admin->ServeRestore(&metadata_log->cache());
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
@@ -597,6 +604,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (archive_plane != nullptr) co_await archive_plane->Stop();
   if (backup_plane != nullptr) co_await backup_plane->Stop();
   if (restore_plane != nullptr) co_await restore_plane->Stop();
+  if (growth_plane != nullptr) growth_plane->Stop();
   co_await broker_listeners.Stop();
   if (registration() != nullptr) co_await registration()->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
@@ -614,6 +622,7 @@ env::Task<void> Broker::Parts::Stop() {
   co_await controller_listeners.Stop();
   if (restore_plane != nullptr) co_await restore_plane->Join();
   if (loss_plane != nullptr) co_await loss_plane->Join();
+  if (growth_plane != nullptr) co_await growth_plane->Join();
   if (archive_plane != nullptr) co_await archive_plane->Join();
   if (backup_plane != nullptr) co_await backup_plane->Join();
   if (control != nullptr) co_await control->pings.Stop();

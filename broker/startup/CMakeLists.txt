@@ -1,7 +1,7 @@
 # Creates the components of a node from its configuration.
 dohle_library(broker_startup PROFILE broker_compact
   SRCS component_options.cc control_plane.cc data_plane.cc listeners.cc node_authorization.cc node_security.cc
-       group_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc archive_plane.cc
+       group_plane.cc growth_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc archive_plane.cc
        private_link.cc backup_plane.cc restore_plane.cc share_plane.cc loss_plane.cc node_membership.cc
   DEPS broker_archive_journal broker_archive_reader broker_archive_tiering broker_format broker_server broker_archive_refill
        broker_archive_loss_points

@@ -493,6 +493,11 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
     co_await MergeRepeatedPartitions(requested);
   std::vector<FetchItem> items;
   co_await Resolve(components, std::move(requested), reader.uses_topic_ids, items);
+  if (counted && replica_id < 0 && !use.incremental) {
+    for (const FetchItem& item : items) {
+      if (item.partition != nullptr) context.connection.usage.OnRead(item.partition->topic_id());
+    }
+  }
   co_await ReadOrWait(context, components, request, reader, poll, use.session.get(), items);
   if (context.quota != nullptr && ThrottleFetch(context, EstimateResponseBytes(items)))
     co_return co_await WithholdResponse(components, use, reader);

@@ -18,7 +18,9 @@
 #include "broker/server/handlers/metadata_lookup.h"
 #include "broker/server/node/auto_topic_creation.h"
 #include "lib/base/string_map.h"
+#include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::server {
 namespace {
@@ -40,6 +42,10 @@ constexpr size_t kMaxPartitionsAtOnce = 1000;
 // One request creates at most this many topics. The others are reported as unknown, and they are created when
 // the client retries.
 constexpr size_t kMaxAutoCreatedTopics = 1000;
+
+// A response waits this long for a prepared growth, which exceeds KeyGrowthIntents::kMaxPrepareMs.
+constexpr int64_t kMaxGrowthWaitMs = 4'000;
+constexpr absl::Duration kGrowthPollInterval = absl::Milliseconds(10);
 
 // The topics that a request names, each of them once. They point into the request.
 using DistinctTopics = std::vector<const MetadataRequest::MetadataRequestTopic*>;
@@ -98,21 +104,40 @@ MetadataResponse::MetadataResponsePartition DescribeMetadata(
   return partition;
 }
 
+kafka::KeyGrowths StoredGrowths(const MetadataImage& image, const metadata::TopicImage& topic) {
+  auto order = kafka::KeyOrder::Of(image.configs.Topic(topic.name), topic.partition_count());
+  return order.has_value() ? std::move(order->growths) : kafka::KeyGrowths();
+}
+
 MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& context,
                                                          const MetadataImage& image,
-                                                         const metadata::TopicImage& topic, bool operations) {
+                                                         const metadata::TopicImage& topic, bool operations,
+                                                         const replica::ReplicationRules& rules) {
   MetadataResponse::MetadataResponseTopic described;
   described.name = kafka::Text::Copy(topic.name);
   described.topic_id = topic.id;
   described.is_internal = IsInternalTopic(topic.name);
   if (operations)
     described.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(topic.name));
+  const kafka::KeyGrowths growths = StoredGrowths(image, topic);
+  // Another broker may already have told the client the new number of partitions.
+  if (growths.stage() == kafka::KeyGrowth::Stage::kPreparing && rules.hide_prepared_growths) {
+    described.error_code = Code(ErrorCode::kLeaderNotAvailable);
+    return described;
+  }
+  const bool has_closed_children =
+      growths.stage() == kafka::KeyGrowth::Stage::kSwitching && rules.close_children;
   const int32_t count = topic.partition_count();
   described.partitions.reserve(static_cast<size_t>(count));
   for (PartitionIndex index(0); index < PartitionIndex(count); ++index) {
     const metadata::PartitionRegistration* registration = topic.Partition(index);
     if (registration == nullptr) continue;
     described.partitions.push_back(DescribeMetadata(context, image, index, *registration));
+    if (!has_closed_children || !growths.IsClosed(index)) continue;
+    // Producers queue the records of a partition without a leader, and report no error.
+    MetadataResponse::MetadataResponsePartition& child = described.partitions.back();
+    child.closed_leader_id = std::exchange(child.leader_id, kNoNode.value());
+    child.error_code = Code(ErrorCode::kLeaderNotAvailable);
   }
   return described;
 }
@@ -158,13 +183,16 @@ bool LeadsAny(NodeId broker, const metadata::TopicImage* topic) {
   return false;
 }
 
+const metadata::TopicImage* FindRequested(const MetadataImage& image,
+                                          const MetadataRequest::MetadataRequestTopic& topic) {
+  return IsRequestedById(topic) ? image.topics.Find(topic.topic_id) : image.topics.Find(topic.name->view());
+}
+
 // Returns whether `broker` leads a partition of `topics`. The list is empty if the request is for all topics,
 // because such a client is not waiting for a particular leader.
 bool IsLedBy(NodeId broker, const DistinctTopics& topics, const MetadataImage& image) {
-  return std::any_of(topics.begin(), topics.end(), [&](const auto* topic) {
-    return LeadsAny(broker, IsRequestedById(*topic) ? image.topics.Find(topic->topic_id)
-                                                    : image.topics.Find(topic->name->view()));
-  });
+  return std::any_of(topics.begin(), topics.end(),
+                     [&](const auto* topic) { return LeadsAny(broker, FindRequested(image, *topic)); });
 }
 
 bool CreatesMissingTopics(const RequestContext& context, const BrokerConfig& config,
@@ -255,15 +283,16 @@ MetadataResponse RefuseRequest(const MetadataRequest& request) {
 
 MetadataResponse::MetadataResponseTopic DescribeOneTopic(
     const RequestContext& context, const MetadataImage& image,
-    const MetadataRequest::MetadataRequestTopic& requested, bool operations) {
+    const MetadataRequest::MetadataRequestTopic& requested, bool operations,
+    const replica::ReplicationRules& rules) {
   if (IsRequestedById(requested)) {
     const metadata::TopicImage* topic = image.topics.Find(requested.topic_id);
-    if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations);
+    if (topic != nullptr) return DescribeMetadata(context, image, *topic, operations, rules);
     return FailedTopicId(requested.topic_id, ErrorCode::kUnknownTopicId);
   }
   const std::string_view name = requested.name->view();
   if (const metadata::TopicImage* topic = image.topics.Find(name))
-    return DescribeMetadata(context, image, *topic, operations);
+    return DescribeMetadata(context, image, *topic, operations, rules);
   // An unknown topic is also reported if automatic creation has just failed, because most clients do not retry
   // after other errors.
   auto missing = FailedTopic(name, metadata::TopicNameProblem(name) ? ErrorCode::kInvalidTopicException
@@ -281,6 +310,40 @@ env::Task<void> WaitForSuspectedLeaders(RequestContext& context, SuspectedBroker
     if (!suspected.Suspects(id) || !IsLedBy(id, topics, image)) continue;
     context.AllowNext();
     co_await suspected.WaitWhileSuspected(id);
+  }
+}
+
+// Returns whether the growth of one of `topics`, or of any topic for `all`, is being prepared.
+bool IsPreparingGrowth(const MetadataImage& image, const DistinctTopics& topics, bool all) {
+  const auto is_preparing = [&image](const metadata::TopicImage* topic) {
+    return topic != nullptr && StoredGrowths(image, *topic).stage() == kafka::KeyGrowth::Stage::kPreparing;
+  };
+  for (const auto* topic : topics) {
+    if (is_preparing(FindRequested(image, *topic))) return true;
+  }
+  if (!all) return false;
+  for (const auto& [key, settings] : image.configs.by_resource) {
+    if (settings.contains(kafka::kGrowthsProperty) &&
+        is_preparing(image.topics.Find(metadata::ConfigsImage::Resource(key).name)))
+      return true;
+  }
+  return false;
+}
+
+// Returns the current image, after it has waited for the prepared growths of the requested topics. It does not wait
+// for a controller that has stopped writing, because that would also delay the connection's later responses.
+env::Task<metadata::ImagePtr> WaitForPreparedGrowths(RequestContext& context,
+                                                     const metadata::MetadataCache& metadata,
+                                                     const DistinctTopics& topics, bool all) {
+  const env::Clock& clock = env::Executor::Current()->clock();
+  for (;;) {
+    metadata::ImagePtr image = metadata.Current();
+    if (!IsPreparingGrowth(*image, topics, all) ||
+        clock.Now() - context.received_at > absl::Milliseconds(kMaxGrowthWaitMs) ||
+        clock.WallTimeMs() - image->provenance.last_contained_log_time_ms > kMaxGrowthWaitMs)
+      co_return image;
+    context.AllowNext();
+    co_await env::Sleep(kGrowthPollInterval);
   }
 }
 
@@ -312,7 +375,11 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
     image = metadata.Current();
   }
   co_await WaitForSuspectedLeaders(context, components.suspected_brokers, topics, *image);
+  const bool all =
+      !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   image = metadata.Current();
+  if (components.rules.hide_prepared_growths && IsPreparingGrowth(*image, topics, all))
+    image = co_await WaitForPreparedGrowths(context, metadata, topics, all);
   AddReachableBrokers(context, config.node_id, components.departed_brokers, *image, &response);
   response.cluster_id = kafka::Text::Copy(components.cluster_id);
   response.controller_id = ControllerForClients(*image, context.connection.listener_name,
@@ -321,8 +388,6 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = AuthorizedOperations(context, AclResource::Cluster());
   const bool operations = request.include_topic_authorized_operations;
-  const bool all =
-      !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   auto slice = env::TimeSlice::WithMaxWork(kMaxPartitionsAtOnce);
   ResponseCharge charge(context);
   size_t response_bytes = 0;
@@ -331,7 +396,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
       const bool visible =
           IsAllowed(context, AclOperation::kDescribe, AclResource::Topic(topic.name), Audit::kIfAllowed);
       if (visible) {
-        response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
+        response.topics.push_back(DescribeMetadata(context, *image, topic, operations, components.rules));
         response_bytes += DescriptionBytes(response.topics.back());
       }
       if (!slice.IsOver(1 + (visible ? topic.partitions.size() : 0))) continue;
@@ -341,7 +406,9 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
     co_return response;
   }
   for (const auto* topic : topics) {
-    response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations));
+    response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations, components.rules));
+    if (!response.topics.back().partitions.empty())
+      context.connection.usage.OnRead(response.topics.back().topic_id);
     response_bytes += DescriptionBytes(response.topics.back());
     if (!slice.IsOver(1 + response.topics.back().partitions.size())) continue;
     if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();

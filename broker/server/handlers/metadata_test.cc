@@ -16,6 +16,7 @@
 #include "broker/server/node/suspected_brokers.h"
 #include "lib/env/env.h"
 #include "lib/env/sim/sim_world.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 
@@ -102,6 +103,20 @@ class MetadataHandlerTest : public testing::Test {
     }
     metadata_log_.SetImage(std::move(image));
   }
+  void PublishGrowths(const std::string& growths, int32_t partitions) {
+    auto image = std::make_shared<metadata::MetadataImage>(*metadata_log_.cache().Current());
+    metadata::TopicImage topic = *image->topics.Find(kTopic);
+    const metadata::PartitionRegistration first = *topic.Partition(PartitionIndex(0));
+    for (int32_t index = 1; index < partitions; ++index) topic.partitions.Set(PartitionIndex(index), first);
+    image->topics.by_id.Set(kTopic, topic);
+    metadata::ConfigMap settings;
+    settings[std::string(kafka::kPartitionerProperty)] = "murmur2";
+    settings[std::string(kafka::kGrowthsProperty)] = growths;
+    image->configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kTopic, "t"),
+                                   settings);
+    image->provenance.last_contained_log_time_ms = env_.clock.WallTimeMs();
+    metadata_log_.SetImage(std::move(image));
+  }
   env::Task<void> Serve(std::shared_ptr<Call> call) {
     const MetadataComponents components{
         live_config_.startup_config(), cluster_id_, metadata_log_, channel_, departed_, suspected_};
@@ -121,6 +136,33 @@ class MetadataHandlerTest : public testing::Test {
   const std::string cluster_id_ = "cluster";
   ConnectionInfo connection_;
 };
+
+TEST_F(MetadataHandlerTest, WaitsForAPreparedGrowthAndHidesTheLeadersOfClosedChildren) {
+  PublishGrowths("2>4", 2);
+  const auto call = RequestTopic("t");
+  EXPECT_FALSE(call->response);
+  PublishGrowths("2>4:7,?", 4);
+  world_.RunFor(absl::Milliseconds(20));
+  ASSERT_TRUE(call->response);
+  const auto& partitions = call->response->topics.front().partitions;
+  ASSERT_EQ(partitions.size(), 4U);
+  EXPECT_EQ(partitions[2].leader_id, kDead.value());
+  EXPECT_EQ(partitions[3].leader_id, -1);
+  EXPECT_EQ(partitions[3].closed_leader_id, kDead.value());
+}
+
+TEST_F(MetadataHandlerTest, NeverRevealsTheOldCountOfAPreparedGrowth) {
+  PublishGrowths("2>4", 2);
+  const auto first = RequestTopic("t");
+  world_.RunFor(absl::Seconds(5));
+  const auto second = RequestTopic("t");
+  for (const auto& call : {first, second}) {
+    ASSERT_TRUE(call->response);
+    EXPECT_EQ(call->response->topics.front().error_code,
+              kafka::ToCode(kafka::ErrorCode::kLeaderNotAvailable));
+    EXPECT_TRUE(call->response->topics.front().partitions.empty());
+  }
+}
 
 TEST_F(MetadataHandlerTest, ListsFailedBrokerUntilLingerExpires) {
   Publish(kNext, true);

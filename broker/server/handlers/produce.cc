@@ -75,6 +75,22 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionRe
   Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "", reply);
 }
 
+// Refuses a batch with keys that have moved to another partition, and makes its producer refresh its metadata.
+void RefuseLateRecords(RequestContext& context, const TopicPartition& partition, bool explain,
+                       PartitionResult* reply) {
+  context.connection.draining = true;
+  if (!explain) return Refuse(ErrorCode::kInvalidRecord, "", reply);
+  log::LimitedWarning("server",
+                      "Refused late records for {} from client {} at {}, which has missed a growth.",
+                      ToString(partition), log::Shorten(context.client_id), context.connection.client_host);
+  Refuse(ErrorCode::kInvalidRecord,
+         fmt::format(
+             "The topic has grown, and a key of this batch has moved from {} to a new partition. Storing the "
+             "batch would break the order of that key. Send its records again.",
+             ToString(partition)),
+         reply);
+}
+
 // Returns whether `error` counts as a failed produce request in the metrics. Apache Kafka excludes these
 // routine errors too.
 bool CountsAsFailed(ErrorCode error) {
@@ -132,7 +148,8 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   const std::shared_ptr<const storage::LogConfig> config = partition->config();
-  const ProduceValidator::Batch batch{context.Writable(bytes), *config, partition->name(), options.now_ms};
+  const ProduceValidator::Batch batch{context.Writable(bytes), *config, partition->name(), options.now_ms,
+                                      partition->key_samples()};
   std::optional<storage::ValidationResult> validation = progress.validator.TryValidateInline(batch);
   if (!validation) {
     validation = co_await progress.validator.ValidateOnWorker(batch);
@@ -153,8 +170,17 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   options.has_keys = valid.has_keys;
+  options.keys = &valid.keys;
+  options.throttle_ms = context.throttle_us / 1000;
+  const kafka::RecordBatchView header(std::string_view(valid.batch.data(), valid.batch.size()));
+  context.connection.usage.OnProduce(partition->topic_id(), header.has_producer_id());
   auto appended = co_await partition->Append(valid.batch, options);
   if (!appended.ok()) {
+    if (valid.keys.moved_at != 0 && replica::ErrorCodeOf(appended.status()) == ErrorCode::kInvalidRecord) {
+      RefuseLateRecords(context, partition->name(), progress.MayExplainRejection(), &reply);
+      CountRefusal(components.metrics, topic, reply, bytes);
+      co_return reply;
+    }
     if (replica::IsBatchRejected(appended.status())) {
       if (progress.MayExplainRejection()) {
         log::LimitedInfo("server", "Rejected records from {} for partition {}: {}",
@@ -170,6 +196,7 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   const replica::Appended& result = *appended;
+  if (result.stale_producer) context.connection.draining = true;
   reply.base_offset = result.first_offset.value();
   reply.log_append_time_ms = result.log_append_time_ms;
   reply.log_start_offset = result.log_start_offset.value();
@@ -441,6 +468,7 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
   }
   context.AllowNext();
   if (request.acks == kNoAcks) {
+    context.connection.usage.OnProduceWithoutAcks();
     context.SuppressResponse();
     // Closing the connection is the only way to report a failure to a producer with acks=0.
     if (AnyFailed(response)) context.CloseConnection();

@@ -43,7 +43,7 @@ ValidationPlan PlanValidation(const ProduceValidator::Batch& batch) {
 
 storage::ValidationResult ProduceValidator::Validate(const Batch& batch, size_t max_decompressed_bytes) {
   return storage::ValidateProduced(batch.records, batch.config, context_.api_version, batch.now_ms,
-                                   batch.partition, max_decompressed_bytes);
+                                   batch.partition, max_decompressed_bytes, batch.key_samples);
 }
 
 std::optional<storage::ValidationResult> ProduceValidator::TryValidateInline(const Batch& batch) {

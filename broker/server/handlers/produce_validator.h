@@ -29,6 +29,7 @@ class ProduceValidator {
     const storage::LogConfig& config;
     const TopicPartition& partition;
     int64_t now_ms;
+    int32_t key_samples = 1;  // See storage::ValidateProduced().
   };
 
   // `context` and `workers` must outlive this object.

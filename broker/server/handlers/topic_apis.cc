@@ -152,8 +152,7 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
   if (mutations.limited())
     mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const kafka::CreatePartitionsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.runner().ServeClient(controller::CreatePartitions, served,
-                                                          context.connection.share_name());
+  auto outcome = co_await controller.CreatePartitions(served, context.connection.share_name());
   mutations.Settle(outcome.ok() ? &outcome->results : nullptr);
   if (outcome.ok()) {
     outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());

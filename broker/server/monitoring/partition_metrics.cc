@@ -89,10 +89,28 @@ void WriteAllReplicas(const ReplicaRows& all) {
   all.WriteEach("kafka_log_log_size", [](Row r) { return r.local.size_bytes; });
 }
 
+void WriteKeyOrder(const ReplicaRows& led) {
+  BeginFamily(led.out, kafka::kMatchingKeysMetric);
+  for (Row row : led.rows) {
+    for (size_t i = 0; row.local.key_order.has_value() && i < kafka::kPartitioners.size(); ++i) {
+      led.out.Sample({{"topic", row.topic()},
+                      {"partition", row.index},
+                      {"partitioner", kafka::Name(kafka::kPartitioners[i])}},
+                     int64_t{row.local.key_order->matching_keys[i]});
+    }
+  }
+  BeginFamily(led.out, kafka::kLateRecordsMetric);
+  for (Row row : led.rows) {
+    if (row.local.key_order.has_value())
+      led.out.Sample({{"topic", row.topic()}, {"partition", row.index}}, row.local.key_order->late_records);
+  }
+}
+
 void WriteTraffic(const ReplicaRows& led) {
   led.WriteEach("dohle_partition_bytes_in_total", [](Row r) { return r.local.bytes_in; });
   led.WriteEach("dohle_partition_bytes_out_total", [](Row r) { return r.local.bytes_out; });
   led.WriteEach("dohle_partition_keys", [](Row r) { return r.local.has_keys ? int{*r.local.has_keys} : -1; });
+  WriteKeyOrder(led);
 }
 
 void WriteLeaders(const ReplicaRows& led, int64_t late_before_ms) {

@@ -19,6 +19,7 @@
 #include "lib/base/log.h"
 #include "lib/env/env.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -150,6 +151,8 @@ env::Task<Status> Registration::RegisterOnce() {
       {.name = metadata::kTopicRestoreFeature, .min_supported_version = 0, .max_supported_version = 1});
   request.features.push_back(
       {.name = metadata::kReplicaSyncFeature, .min_supported_version = 0, .max_supported_version = 1});
+  request.features.push_back(
+      {.name = kafka::kKeyOrderFeature, .min_supported_version = 0, .max_supported_version = 1});
   if (options_.restore_source) {
     request.features.push_back(
         {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});

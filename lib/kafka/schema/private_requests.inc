@@ -25,6 +25,10 @@ DOHLE_PRIVATE_REQUEST(kRestoreReport, 2, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
                       "It does not record losses. Run a current version of Dohle on all controllers.")
 
+// Sends a controller::KeyReport (broker/controller/key_growth.h), and returns an arbitrary text once it is applied.
+DOHLE_PRIVATE_REQUEST(kKeyOrder, 4, kFromNode, kClusterAction,
+                      "It cannot keep the order of keys. Run a current version of Dohle on all controllers.")
+
 // Sends a backup::Request, and returns a backup::Response (lib/backup/messages.h). The request is a JSON object,
 // whose opening brace is also the key. The operations that verify or restore additionally need ALTER.
 DOHLE_PRIVATE_REQUEST(kBackup, '{', kFromClient, kDescribe,

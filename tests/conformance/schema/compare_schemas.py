@@ -27,6 +27,7 @@ EXTENSIONS = {
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("DescribeConfigsResponse", "known_view"),
+    ("MetadataResponse", "closed_leader_id"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
     ("ListOffsetsRequest", "history_format"),
