@@ -29,6 +29,7 @@ constexpr const char* kUsage = R"(dohle-load MODE --port N[,N…] [--name value 
 modes
   produce   --topic T  --batch-bytes 65536 --record-bytes 100 --acks 1 [--spread 1]
             [--values FILE --codec none]      takes the values from the lines of FILE, and counts uncompressed bytes
+            [--keys-of N --records 150]       sends keys that belong into the first of N partitions
   single    --topic T  --record-bytes 100 --acks 1          one record a request
   transact  --topic T  --record-bytes 100     each of --connections producers commits one record to each of
                                               its own --partitions partitions
@@ -129,6 +130,9 @@ int Produce(const Flags& flags, const std::string& mode) {
   plan.answered = acks != 0;
   std::string batch =
       mode == "single" ? RecordBatch(1, flags.Integer("record-bytes", 100), WallMs()) : BatchOf(flags);
+  if (const int32_t partitions = flags.Integer("keys-of", 0); partitions > 0)
+    batch =
+        KeyedBatch(flags.Integer("records", 150), flags.Integer("record-bytes", 100), partitions, WallMs());
   size_t uncompressed_bytes = batch.size();
   if (!flags.Text("values").empty()) {
     const std::vector<std::string> values = ValuesOf(flags);

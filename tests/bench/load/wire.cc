@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/crc32c.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::bench {
 namespace {
@@ -40,12 +41,14 @@ Reader Body(std::string_view frame) {
   return r;
 }
 
-std::string Record(std::string_view value, int offset_delta) {
+// An empty `key` stands for none.
+std::string Record(std::string_view value, int offset_delta, std::string_view key = {}) {
   Writer body;
   body.I8(0);
   body.Varint(0);
   body.Varint(offset_delta);
-  body.Varint(-1);
+  body.Varint(key.empty() ? -1 : static_cast<int64_t>(key.size()));
+  body.Bytes(key);
   body.Varint(static_cast<int64_t>(value.size()));
   body.Bytes(value);
   body.Varint(0);
@@ -179,6 +182,19 @@ std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_m
     if (records > 0 && kBatchHeaderBytes + bytes.size() + next.size() > batch_bytes) break;
     bytes += next;
     ++records;
+  }
+  return Batch(records, bytes, now_ms);
+}
+
+std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms) {
+  constexpr int kKeyBytes = 16;
+  const std::string value(static_cast<size_t>(std::max(0, record_bytes - kKeyBytes)), 'v');
+  std::string bytes;
+  int written = 0;
+  for (int64_t customer = 1'000'000; written < records; ++customer) {
+    const std::string key = "customer-" + std::to_string(customer);
+    if (kafka::KeyHash(kafka::Partitioner::kMurmur2, key) % static_cast<uint32_t>(partitions) == 0)
+      bytes += Record(value, written++, key);
   }
   return Batch(records, bytes, now_ms);
 }

@@ -90,6 +90,9 @@ class Reader {
 std::string RecordBatch(int records, int value_bytes, int64_t now_ms);
 // Returns such a batch with as many records as fit into `batch_bytes`, but with at least one.
 std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_ms);
+// Returns a batch whose records have different keys of 16 bytes, which count towards `record_bytes`. The Java client
+// would put all of them into the first of `partitions` partitions.
+std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms);
 // Returns a batch with one record for each of `values`, compressed with `codec`.
 std::string CompressedBatch(std::span<const std::string> values, kafka::Codec codec, int64_t now_ms);
 // Returns whether `batch` has a complete header whose CRC matches its content.
