@@ -58,7 +58,9 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   if (!status.ok()) co_return status;
   DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, takeover_.Plan(loaded.state, period_, *image()));
   const CommitHeader& last = loaded.state.last;
-  if (last.sequence < 0) status = co_await takeover_.CheckPrefixIsEmpty();
+  // A journal that ends at a checkpoint may have lost all of its commits.
+  if (last.sequence < 0 || (loaded.last_commits.empty() && !AnchoredArchiveId(*image()).empty()))
+    status = co_await takeover_.CheckNoNewerObjects(last.sequence);
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
   DOHLE_CO_RETURN_IF_ERROR(term_.CheckNoLostCommits(last));

@@ -104,12 +104,7 @@ env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& p
       const bool was_needed = needed != pass.unlisted.end();
       if (was_needed && object.size_bytes >= needed->second) pass.unlisted.erase(needed);
       if (chunk ? writer_.Needs(*chunk) : was_needed) continue;
-      if (id->sequence > writer_.state().last.sequence) {
-        co_return DataLossError(
-            "The object {} is newer than the journal, which has therefore lost commits. Restore "
-            "the journal, or move that object out of the prefix.",
-            object.key);
-      }
+      if (id->sequence > writer_.state().last.sequence) co_return NewerObjectError(object.key);
       if (id->sequence >= keep_from || !options_.rules.collect_orphans) continue;
       if (!(chunk ? RefersTo(pass.base->catalog, *chunk) : pass.base_packs.contains(*id)))
         NoteGarbage(object.key);

@@ -106,6 +106,13 @@ std::string JournalKey(std::string_view prefix, int64_t sequence, bool copy) {
   return fmt::format("{}{:0{}}{}", directory, sequence, kSequenceDigits, copy ? ".copy" : "");
 }
 
+Status NewerObjectError(std::string_view key) {
+  return DataLossError(
+      "The object {} is newer than the journal, which has therefore lost commits. Restore the journal, or "
+      "move that object out of the prefix.",
+      key);
+}
+
 env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, std::string_view directory,
                                                           int64_t end) {
   DOHLE_CHECK(directory.ends_with('/'));

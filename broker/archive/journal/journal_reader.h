@@ -53,6 +53,9 @@ env::Task<StatusOr<JournalObject>> ReadJournalObject(object_store::ObjectStore& 
 env::Task<StatusOr<JournalObject>> ReadEitherCopy(object_store::ObjectStore& store, std::string_view prefix,
                                                   int64_t sequence);
 
+// Returns the kDataLoss error for a chunk or a pack whose upload began after the last commit of the journal.
+Status NewerObjectError(std::string_view key);
+
 struct LoadedJournal {
   JournalState state;  // Its sequence is -1 if the store has no journal.
   // Some of the commits that have led to `state`, ending with the last one.

@@ -343,6 +343,23 @@ TEST_F(JournalTest, ABrokerRevealsALostLastCommit) {
   EXPECT_EQ(End(), 10);
 }
 
+TEST_F(JournalTest, NoCommitTakesTheKeyOfALostOneAfterARestartOfAllNodes) {
+  options_.delete_delay = absl::Hours(1);
+  FailOver();
+  for (int i = 0; i < 2; ++i) Append();
+  active_->journal->Stop();
+  const auto saved = objects_;
+  std::erase_if(objects_, [](const auto& object) { return object.first.starts_with(kCommitPrefix); });
+  const size_t remaining = objects_.size();
+  RestartBroker();
+  FailOver();
+  EXPECT_EQ(problem(), ArchiveProblem::kDamaged);
+  EXPECT_EQ(objects_.size(), remaining);
+  objects_ = saved;
+  Wait(60);
+  EXPECT_EQ(End(), 20);
+}
+
 TEST_F(JournalTest, ARunningControllerRepairsItsCheckpoint) {
   Append();
   Wait(120);

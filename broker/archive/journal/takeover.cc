@@ -57,15 +57,25 @@ StatusOr<JournalCommit> Takeover::Plan(const JournalState& state, ControllerTerm
   return PlanTakeover(state, options_, term, image);
 }
 
-env::Task<Status> Takeover::CheckPrefixIsEmpty() {
+env::Task<Status> Takeover::CheckNoNewerObjects(int64_t last) {
+  if (last >= 0) {
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, last);
+    if (commit.ok() || absl::IsUnauthenticated(commit.status())) co_return OkStatus();
+    if (!absl::IsDataLoss(commit.status())) co_return commit.status();
+  }
   static constexpr std::string_view kPrefixes[] = {kChunkPrefix, kPackPrefix};
   for (const std::string_view prefix : kPrefixes) {
     object_store::ObjectPage page;
     do {
       DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store_.List(std::string(prefix), page.next_token));
-      if (!page.objects.empty())
+      if (last < 0 && !page.objects.empty())
         co_return DataLossError(
             "The prefix has records, but no journal. Restore the journal, or use an empty prefix.");
+      for (const object_store::ObjectInfo& object : page.objects) {
+        const std::optional<ChunkName> chunk = ParseChunkKey(object.key);
+        if ((chunk ? chunk->sequence : ParsePackKey(object.key).value_or(PackId()).sequence) > last)
+          co_return NewerObjectError(object.key);
+      }
     } while (!page.next_token.empty());
   }
   co_return OkStatus();

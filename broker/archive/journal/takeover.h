@@ -24,8 +24,9 @@ class Takeover {
   // Like PlanTakeover(), for the state that Load() has returned.
   StatusOr<JournalCommit> Plan(const JournalState& state, ControllerTerm term,
                                const metadata::MetadataImage& image) const;
-  // Returns kDataLoss if chunks or packs exist, because a new journal would make garbage of them.
-  env::Task<Status> CheckPrefixIsEmpty();
+  // Returns kDataLoss if the commit `last` is missing and newer chunks or packs exist. Further commits would take the
+  // keys of the lost ones, and make garbage of those objects. `last` is -1 if there is no journal.
+  env::Task<Status> CheckNoNewerObjects(int64_t last);
   // Frees the states that are kept between attempts.
   void Finish() { source_ = known_ = JournalState(); }
 

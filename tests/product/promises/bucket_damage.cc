@@ -67,7 +67,7 @@ void BucketDamage::FollowAdvice(std::string_view advice) {
   const bool named = std::ranges::any_of(originals_, [&](const auto& entry) {
     return advice.find(entry.first.substr(entry.first.rfind('/'))) != std::string_view::npos;
   });
-  if (!named) return;
+  if (!named && advice.find("Restore the journal") == std::string_view::npos) return;
   // Another fault may have taken the copy from which the cluster would have replaced a chunk.
   if (std::ranges::any_of(world_.faults(),
                           [](const FaultRecord& record) { return EndangersVolumes(record.fault.kind); }))

@@ -30,7 +30,7 @@ class BucketDamage {
 
   // Returns whether any object has ever been damaged.
   bool has_occurred() const { return has_occurred_; }
-  // Restores the objects that have an older version, if `advice` names a damaged object.
+  // Restores the objects that have an older version, if `advice` names a damaged object or the journal.
   void FollowAdvice(std::string_view advice);
 
  private:
