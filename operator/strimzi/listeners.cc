@@ -56,8 +56,8 @@ std::string ConvertListenerType(const Field& listener) {
   }
   listener.Report(
       Outcome::kNotConverted,
-      "This listener is left out. Routes and Ingresses find a broker by the host name in TLS, which a "
-      "Cluster does not support yet. Add a listener of type Gateway, LoadBalancer or NodePort.");
+      "This listener is left out. Routes and Ingresses find a broker by the host name in TLS. To do "
+      "the same, add a listener of type Gateway with tlsRoutes.");
   return "";
 }
 
