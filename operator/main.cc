@@ -34,7 +34,6 @@
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
 #include "operator/reconcile/ownership/finalizers.h"
-#include "operator/runtime/reflector_group.h"
 #include "operator/version.h"
 
 namespace dohle {
@@ -148,9 +147,10 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   if (!client.ok()) return Fail(client.status());
   posix.Start();
   Status failure;
-  const runtime::WatchedNamespaces watched(command.watch_namespaces);
+  std::vector<std::string> watched = command.watch_namespaces;
+  if (watched.empty()) watched.emplace_back();  // An empty name stands for all namespaces.
   const auto remove = [&](const k8s::Resource& kind, std::string_view finalizer) {
-    for (const std::string& ns : watched.names()) {
+    for (const std::string& ns : watched) {
       const StatusOr<int64_t> removed =
           env::RunAndWait(*env.executors[0], reconcile::RemoveFinalizers(client->get(), kind, finalizer, ns));
       failure.Update(removed.status());

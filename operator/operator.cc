@@ -73,7 +73,6 @@ struct Operator::Parts {
       : env(environment),
         executor(*environment.executors[0]),
         options(std::move(o)),
-        namespaces(options.namespaces),
         shares(environment.clock, options.memory_limit, std::bind_front(&Parts::NamespaceChanged, this)),
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
@@ -85,7 +84,7 @@ struct Operator::Parts {
                 .executor = executor,
                 .client = gated,
                 .events = events,
-                .namespaces = &namespaces,
+                .namespaces = options.namespaces,
                 .is_leader = [this] { return IsLeader(); },
                 .observer = std::bind_front(&runtime::OperatorMetrics::Reconciled, &metrics),
                 .shares = &shares},
@@ -245,10 +244,6 @@ struct Operator::Parts {
     sink.Gauge("dohle_operator_events_dropped",
                "The number of Events that were dropped instead of being written.");
     sink.Sample({}, static_cast<double>(recorder.counts().dropped));
-    sink.Gauge("dohle_operator_namespace_forbidden",
-               "1 if the operator lacks the permission to watch a namespace of its list, and 0 otherwise.");
-    for (const std::string& ns : options.namespaces)
-      sink.Sample({{"namespace", ns}}, namespaces.IsForbidden(ns) ? 1 : 0);
     for (const ResourceController* controller : controllers) controller->Collect(sink);
     measurements.Collect(sink);
     if (IsLeader()) CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
@@ -257,7 +252,6 @@ struct Operator::Parts {
   env::Env& env;
   env::Executor& executor;
   const Options options;
-  runtime::WatchedNamespaces namespaces;
   runtime::OperatorMetrics metrics;
   std::optional<runtime::LeaderElection> election;
   env::RunningTasks electing;

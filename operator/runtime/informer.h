@@ -36,19 +36,16 @@ class Informer : private ReflectorSink {
   using Index = std::function<std::string(const T&)>;
   using Map = std::map<k8s::ObjectName, Ref>;
 
-  // `namespaces` takes the place of `scope.ns`, unless it is null. It must outlive this object, like `client` and
-  // `random`.
-  Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode,
-           WatchedNamespaces* namespaces = nullptr)
-      : decode_(std::move(decode)), reflector_(client, random, std::move(scope), *this, namespaces) {}
+  // `client` and `random` must outlive this object.
+  Informer(k8s::Client& client, env::Random& random, Reflector::Scope scope, Decode decode)
+      : decode_(std::move(decode)), reflector_(client, random, std::move(scope), *this) {}
 
   // Adds a handler. Call it before Run().
   void AddHandler(Handler handler) { handlers_.push_back(std::move(handler)); }
   // Sets the function for the only index. Call it before Run().
   void SetIndex(Index index) { index_ = std::move(index); }
 
-  // These four methods forward to the reflectors. See reflector_group.h.
-  void ListLast() { reflector_.ListLast(); }
+  // These three methods forward to the reflectors. See reflector_group.h.
   env::Task<void> Run(env::StopSignal& stop) { return reflector_.Run(stop); }
   void Interrupt() { reflector_.Interrupt(); }
   bool synced() const { return reflector_.synced(); }

@@ -55,7 +55,8 @@ env::Task<void> Reflector::Follow(Stream* stream) {
       made_progress = ReflectorTime() - began >= kShortWatch;
     }
     if (stop_->stopped()) break;
-    if (stream->ns == scope_.ns) forbidden_ = absl::IsPermissionDenied(status);
+    if (absl::IsPermissionDenied(status) && scope_.namespaces.size() > 1)
+      Ignore(scope_.ns, fmt::format("the operator may not list and watch its {}", scope_.resource.plural));
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
       if (!std::exchange(kind_missing, true)) {
         log::Warning("operator",
@@ -158,7 +159,6 @@ env::Task<Status> Reflector::FollowWatch(Stream* stream) {
   const size_t streams = streams_.size();
   const k8s::WatchOptions options{stream->ns, SelectorOf(*stream), stream->resource_version};
   DOHLE_CO_ASSIGN_OR_RETURN(stream->watch, co_await client_.StartWatch(scope_.resource, options));
-  if (stream->ns == scope_.ns) forbidden_ = false;
   // Interrupt() may have been called while the watch was being opened.
   if (interrupted_) stream->watch->Close();
   Status ended = OkStatus();

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
@@ -44,6 +45,9 @@ class Reflector {
     k8s::Selector selector;
     bool may_be_missing = false;  // If true, a kind whose CRD is not installed counts as having no objects.
     k8s::NamespaceShares* shares = nullptr;  // If it is null, no namespace is limited or reported as ignored.
+    // The distinct namespaces of a ReflectorGroup. If there are several, one that is forbidden counts as
+    // ignored, because a deleted namespace takes the operator's Role with it and must not stop the others.
+    std::vector<std::string> namespaces = {};
   };
   // `client`, `random`, `scope.shares` and `sink` must outlive the reflector.
   Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink);
@@ -56,8 +60,6 @@ class Reflector {
 
   // Returns true once a complete list has been delivered to the sink, apart from the ignored namespaces.
   bool synced() const { return synced_; }
-  // Returns true if the API server has denied the latest list or watch.
-  bool forbidden() const { return forbidden_; }
 
  private:
   // A list and the watches that follow it.
@@ -96,7 +98,6 @@ class Reflector {
   std::map<k8s::ObjectName, Delivered> delivered_;
   bool interrupted_ = false;
   bool synced_ = false;
-  bool forbidden_ = false;
 };
 
 }  // namespace dohle::runtime

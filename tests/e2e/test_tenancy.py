@@ -164,40 +164,40 @@ def test_an_operator_for_a_list_of_namespaces_needs_only_roles(world):
     before = world.incarnation()
     servers = f"main-bootstrap.{world.namespace}.svc:9092"
 
-    def forbidden():
+    def ignored_kinds():
         (pod,) = home.objects("Pod")
         scraped = home.scrape(pod["status"]["podIP"])
-        return sum_of(scraped, "dohle_operator_namespace_forbidden", namespace="lost")
+        return sum_of(scraped, "dohle_operator_namespace_ignored", namespace="lost")
 
-    with _operator_for(home, [world, team, lost], "bootstrapServersNamespaces={team,lost}"):
+    with _operator_for(home, [world, team, lost], "bootstrapServersNamespaces={team}"):
         kinds = "clusterroles,clusterrolebindings,flowschemas"
         equal("", home.kubectl("get", kinds, "-l", "app.kubernetes.io/instance=listed")[1], f"the {kinds}")
-        (binding,) = lost.parse(lost.kubectl("get", "rolebinding", "listed-dohle-operator", "-o", "json")[1])
-        lost.kubectl("delete", "rolebinding", "listed-dohle-operator")
-        home.kubectl("delete", "pod", "--all")
-        home.kubectl("rollout", "status", "deployment/listed-dohle-operator")
-
-        for one in (team, lost, outside):
-            one.apply(topic(f"of-{one.namespace}", bootstrapServers=servers, deletionGracePeriodSeconds=1))
+        team.apply(topic("of-team", bootstrapServers=servers, deletionGracePeriodSeconds=1))
         team.ready("Topic", "of-team")
-        equal(1, forbidden(), "the metric without the Role")
         # One operator decides between the Topics of all its namespaces.
         world.apply(topic("of-team"))
-        contains(
-            world.not_ready("of-team", "ResourceConflict"), "team/of-team", "the message of the second Topic"
-        )
+        contains(world.not_ready("of-team", "ResourceConflict"), "team/of-team", "the second Topic's message")
         world.remove("Topic", "of-team")
         world.produce("of-team", ["x"])
         team.remove("Topic", "of-team")
         team.event("of-team", "TopicDeleted", deadlines.ROLLED)
+
+        binding = json.loads(lost.kubectl("get", "rolebinding", "listed-dohle-operator", "-o", "json")[1])
+        lost.kubectl("delete", "rolebinding", "listed-dohle-operator")
+        home.kubectl("delete", "pod", "--all")
+        home.kubectl("rollout", "status", "deployment/listed-dohle-operator")
+        for one in (lost, outside):
+            one.apply(topic("waiting"))
+        world.add_topic("served")
         world.kubectl("delete", "service", "main-bootstrap")
         world.until("Service", "main-bootstrap", bool, "it is recreated")
+        check(ignored_kinds(), "the metric does not report the namespace without the Role")
 
         binding["metadata"] = {"name": binding["metadata"]["name"]}
         lost.kubectl("create", "-f", "-", stdin=json.dumps(binding))
-        lost.ready("Topic", "of-lost")
-        eventually(lambda: forbidden() == 0, "the metric is 0 again", deadlines.POD_BACK)
-        equal(0, outside.get("Topic", "of-outside")["status"]["observedGeneration"], "an unwatched Topic")
+        eventually(lambda: not ignored_kinds(), "the namespace is managed again", deadlines.POD_BACK)
+        lost.not_ready("waiting", "ClusterNotFound")
+        equal(0, outside.get("Topic", "waiting")["status"]["observedGeneration"], "an unwatched Topic")
         equal(before, world.incarnation(), "the broker")
 
         upgrade = ["helm", "upgrade", "listed", CHART, "-n", home.namespace, "--reuse-values"]

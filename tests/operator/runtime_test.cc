@@ -102,35 +102,26 @@ TEST_P(RuntimeTest, InformerConvergesDespiteFaults) {
   EXPECT_EQ(stored, expected);
 }
 
-TEST_P(RuntimeTest, AForbiddenNamespaceDelaysNoOtherAndAppearsInOrder) {
-  for (const char* ns : {"a", "b", "unwatched"}) {
+TEST_P(RuntimeTest, AForbiddenNamespaceIsIgnoredAndDelaysNoOther) {
+  for (const char* ns : {"a", "b", "unwatched"})
     Do(Apply(k8s::kConfigMaps, k8s::NewObject(k8s::kConfigMaps, {ns, "x"})));
-    Do(Apply(k8s::kServiceAccounts, k8s::NewObject(k8s::kServiceAccounts, {ns, "x"})));
-  }
-  runtime::WatchedNamespaces namespaces(std::vector<std::string>{"a", "b"});
-  env::Random& random = node_.env().random;
-  runtime::Informer<ConfigMap> first(*faulty_, random, {k8s::kServiceAccounts, "", {}}, &ReadConfigMap,
-                                     &namespaces);
-  runtime::Informer<ConfigMap> last(*faulty_, random, {k8s::kConfigMaps, "", {}}, &ReadConfigMap,
-                                    &namespaces);
-  last.ListLast();
-  last.AddHandler([&](const auto&, const auto& after) {
-    ASSERT_TRUE(after != nullptr) << "The list of one namespace has removed an object of another one.";
-    EXPECT_TRUE(first.Get(after->meta.name) != nullptr);
-  });
-  faulty_->ForbidList(k8s::kServiceAccounts, "b");
-  Do(first.Run(stop_));
-  Do(last.Run(stop_));
+  k8s::NamespaceShares shares(node_.env().clock, SIZE_MAX);
+  runtime::Reflector::Scope scope;
+  scope.resource = k8s::kConfigMaps;
+  scope.shares = &shares;
+  scope.namespaces = {"a", "b", "empty"};
+  runtime::Informer<ConfigMap> informer(*faulty_, node_.env().random, scope, &ReadConfigMap);
+  faulty_->ForbidList(k8s::kConfigMaps, "b");
+  Do(informer.Run(stop_));
   world_.RunFor(absl::Seconds(1));
-  EXPECT_TRUE(first.synced() && last.synced());
-  EXPECT_TRUE(namespaces.IsForbidden("b") && !namespaces.IsForbidden("a"));
-  EXPECT_EQ(last.all().size(), 1U);
+  EXPECT_TRUE(informer.synced());
+  EXPECT_TRUE(shares.Ignores("b", "configmaps") && !shares.Ignores("a", "configmaps"));
+  EXPECT_EQ(informer.all().size(), 1U);
 
-  faulty_->ForbidList(k8s::kServiceAccounts, "");
+  faulty_->ForbidList(k8s::kConfigMaps, "");
   world_.RunFor(absl::Seconds(10));
-  EXPECT_FALSE(namespaces.IsForbidden("b"));
-  EXPECT_EQ(first.all().size(), 2U);
-  EXPECT_EQ(last.all().size(), 2U);
+  EXPECT_EQ(shares.WhyIgnored("b"), "");
+  EXPECT_EQ(informer.all().size(), 2U);
 }
 
 TEST_P(RuntimeTest, ElectsAtMostOneLeaderAndFailsOverQuickly) {

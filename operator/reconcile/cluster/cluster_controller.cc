@@ -38,16 +38,13 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
     : context_(std::move(context)),
       addressing_(dependencies.options.addressing),
       samples_(dependencies.samples),
-      clusters_(context_.client, context_.env.random, context_.ScopeOf(k8s::kClusters), &ReadCluster,
-                context_.namespaces),
+      clusters_(context_.client, context_.env.random, context_.ScopeOf(k8s::kClusters), &ReadCluster),
       reconciler_(context_, dependencies, clusters_, std::bind_front(&ClusterController::LiveOf, this),
                   credentials_),
       controller_(
           "cluster", context_.executor, context_.env.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },
           context_.observer) {
-  // A pass for a Cluster would take the claims, Pods and Users that are not cached yet to be deleted.
-  clusters_.ListLast();
   clusters_.AddHandler([this](const auto& before, const auto& after) {
     // Ignore changes of the status, which the operator writes itself.
     if (before != nullptr && after != nullptr && SameDesiredState(before->meta, after->meta)) return;
@@ -59,9 +56,8 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
 
 // A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
 void ClusterController::WatchNetworkPolicies() {
-  auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
-                                                  context_.ScopeOf(k8s::kNetworkPolicies), &ReadNetworkPolicy,
-                                                  context_.namespaces);
+  auto informer = std::make_unique<OwnedInformer>(
+      context_.client, context_.env.random, context_.ScopeOf(k8s::kNetworkPolicies), &ReadNetworkPolicy);
   informer->SetIndex([](const OwnedObject& policy) { return policy.meta.name.ns; });
   informer->AddHandler([this](const auto& before, const auto& after) {
     const k8s::ObjectName& name = (after != nullptr ? after : before)->meta.name;
@@ -76,9 +72,8 @@ void ClusterController::WatchNetworkPolicies() {
 void ClusterController::AddKind(const k8s::Resource& resource) {
   k8s::Selector owned;
   owned.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
-  auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
-                                                  context_.ScopeOf(resource, std::move(owned)),
-                                                  &ReadOwnedObject, context_.namespaces);
+  auto informer = std::make_unique<OwnedInformer>(
+      context_.client, context_.env.random, context_.ScopeOf(resource, std::move(owned)), &ReadOwnedObject);
   informer->SetIndex(&ClusterOf);
   informer->AddHandler([this, resource](const auto& before, const auto& after) {
     const OwnedObject& object = after != nullptr ? *after : *before;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
@@ -18,7 +19,7 @@
 #include "operator/reconcile/tiering/uploaded_bytes.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/metrics.h"
-#include "operator/runtime/reflector_group.h"
+#include "operator/runtime/reflector.h"
 
 namespace dohle::reconcile {
 
@@ -28,7 +29,7 @@ struct ControllerContext {
   env::Executor& executor;
   k8s::Client& client;
   EventSink& events;
-  runtime::WatchedNamespaces* namespaces = nullptr;  // If it is null, all namespaces are watched.
+  std::vector<std::string> namespaces = {};  // The namespaces to watch. Empty for all namespaces.
   // Returns true if this operator is the elected leader. A controller checks it before each action in Kafka, just
   // as `client` checks it before each write.
   std::function<bool()> is_leader = [] { return true; };
@@ -37,7 +38,8 @@ struct ControllerContext {
 
   // Returns the scope for an informer of `resource`.
   runtime::Reflector::Scope ScopeOf(const k8s::Resource& resource, k8s::Selector selector = {}) const {
-    return {resource, "", std::move(selector), /*may_be_missing=*/resource == k8s::kTopics, shares};
+    return {resource, "",        std::move(selector), /*may_be_missing=*/resource == k8s::kTopics,
+            shares,   namespaces};
   }
   // Returns the value of http::HttpGetOptions::admit for a large page of a Pod of `cluster`, which is then decoded.
   std::function<Status(size_t)> AdmitPageOf(const k8s::ObjectName& cluster) const {

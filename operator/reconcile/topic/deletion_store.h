@@ -25,13 +25,13 @@ class DeletionStore {
   using Records = std::multimap<std::string, PendingDeletionRef>;  // The key is the name of the Kafka topic.
   using Changes = std::map<std::string, PendingDeletionRef>;  // The key is a topic id. Null removes a record.
 
-  // `client` must outlive the store. `own_ns` is the operator's namespace. `watched` is the result of
-  // WatchedNamespaces::names(). `on_change` is called whenever records() may have changed.
+  // `client` must outlive the store. `own_ns` is the operator's namespace. `watched` is empty if the
+  // operator watches all namespaces. `on_change` is called whenever records() may have changed.
   DeletionStore(k8s::Client& client, std::string own_ns, std::vector<std::string> watched,
                 std::function<void()> on_change)
       : client_(client),
         own_ns_(std::move(own_ns)),
-        watched_(std::move(watched)),
+        watched_(watched.empty() ? std::vector<std::string>(1) : std::move(watched)),
         on_change_(std::move(on_change)) {}
 
   // Reads the records from the API server, unless current() is true. Returns the API server's error.
@@ -45,6 +45,7 @@ class DeletionStore {
   // Returns true if records() is known to match the stored records.
   bool current() const { return current_; }
   const Records& records() const { return records_; }
+  // Returns the values for k8s::ListOptions::ns that cover the watched namespaces.
   const std::vector<std::string>& watched() const { return watched_; }
 
   // Returns the pending deletion of the Kafka topic to which `topic` refers, or null. `topic_id` is the id of

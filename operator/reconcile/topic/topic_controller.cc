@@ -68,10 +68,8 @@ std::string KafkaKey(const TopicResource& topic) {
 TopicController::TopicController(ControllerContext context, Dependencies dependencies)
     : context_(std::move(context)),
       dependencies_(std::move(dependencies)),
-      topics_(context_.client, context_.env.random, context_.ScopeOf(k8s::kTopics), &ReadTopicResource,
-              context_.namespaces),
-      deletions_(context_.client, dependencies_.own_ns,
-                 context_.namespaces != nullptr ? context_.namespaces->names() : std::vector<std::string>(1),
+      topics_(context_.client, context_.env.random, context_.ScopeOf(k8s::kTopics), &ReadTopicResource),
+      deletions_(context_.client, dependencies_.own_ns, context_.namespaces,
                  [this] { OnDeletionsChanged(); }) {
   topics_.SetIndex(&KafkaKey);
   owners_.SetIgnoredRivals([this](const TopicResource& topic) {

@@ -40,8 +40,7 @@ UserController::UserController(ControllerContext context, KafkaClients& kafka, C
     : context_(std::move(context)),
       kafka_(kafka),
       locate_(std::move(locate)),
-      users_(context_.client, context_.env.random, context_.ScopeOf(k8s::kUsers), &ReadUserResource,
-             context_.namespaces),
+      users_(context_.client, context_.env.random, context_.ScopeOf(k8s::kUsers), &ReadUserResource),
       controller_("user", context_.executor, context_.env.random,
                   std::bind_front(&UserController::Reconcile, this), context_.observer) {
   users_.SetIndex([](const UserResource& user) { return ToString(ClusterOfUser(user)); });

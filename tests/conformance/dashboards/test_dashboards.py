@@ -181,8 +181,6 @@ WITHOUT_SERIES |= {
 WITHOUT_SERIES |= {"dohle_backup_problem"}
 # This family needs a loss of records. tests/backup/test_lost_records.py checks it.
 WITHOUT_SERIES |= {"dohle_partition_losses"}
-# This family needs a list of namespaces. tests/e2e/test_tenancy.py checks it.
-WITHOUT_SERIES |= {"dohle_operator_namespace_forbidden"}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",
