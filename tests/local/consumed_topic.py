@@ -5,13 +5,12 @@ import itertools
 import json
 import os
 
-from harness import packages
+from harness import java
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
 from harness.world import CLIENTS, topic
+from interop import tools
 from local.world import LONG
-
-JAVA_OPTIONS = ["-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
 class ConsumedTopic:
@@ -40,19 +39,8 @@ class ConsumedTopic:
         )
 
     def start_java(self, group):
-        argv = [
-            "java",
-            *JAVA_OPTIONS,
-            "-cp",
-            f"{packages.kafka_jars()}/*",
-            "org.apache.kafka.tools.consumer.ConsoleConsumer",
-            "--bootstrap-server",
-            self.bootstrap,
-            "--topic",
-            self.name,
-            "--group",
-            group,
-        ]
+        target = ["--bootstrap-server", self.bootstrap, "--topic", self.name, "--group", group]
+        argv = [*java.with_kafka(options=["-Xmx128m"]), tools.CONSOLE_CONSUMER, *target]
         self._members[group].append(Child(argv, self.world.scratch / f"{self.name}.{group}.err"))
 
     def stop(self, group):

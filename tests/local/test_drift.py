@@ -1,19 +1,15 @@
 """Uses Apache Kafka's tools to observe the operator's changes, and to cause drift that it must repair."""
 
 import contextlib
-import json
 import re
+import types
 
 import pytest
 
-from harness import packages
-from harness.process import Child
-from harness.scenario import check, contains, equal, eventually
+from harness.scenario import contains, equal, eventually
 from harness.world import topic
-from local.world import ROOT
+from interop.tools import CONFIG, TOPIC, Tools
 
-TOPIC = "org.apache.kafka.tools.TopicCommand"
-CONFIG = "kafka.admin.ConfigCommand"
 REPAIRED_WITHIN_S = 45  # The operator must compare all topics with their resources every 30 s.
 
 
@@ -22,60 +18,29 @@ def world(module_world):
     return module_world.up()
 
 
-class Tools:
-    """Runs Apache Kafka's tools in one JVM, through tests/interop/java/tools/ToolRunner.java."""
-
-    def __init__(self, bootstrap, log):
-        jars = f"{packages.kafka_jars()}/*"
-        classes = packages.javac("interop-tools", jars, (ROOT / "tests/interop/java/tools").glob("*.java"))
-        self._bootstrap = bootstrap
-        self._child = Child(
-            [
-                "java",
-                "-Xmx200m",
-                "-XX:+UseSerialGC",
-                "-XX:TieredStopAtLevel=1",
-                "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-                "-cp",
-                f"{classes}:{jars}",
-                "ToolRunner",
-            ],
-            log,
-        )
-
-    def ask(self, name, *words):
-        arguments = ["--bootstrap-server", self._bootstrap, *map(str, words)]
-        self._child.send(json.dumps({"class": name, "args": arguments, "stdin": ""}))
-        answer = json.loads(self._child.next_line(60))
-        text = answer["out"] + answer["err"]
-        check(answer["status"] == 0, f"{name} {words} exited with code {answer['status']}\n{text[-3000:]}")
-        return text
-
-    def config(self, name):
-        text = self.ask(CONFIG, "--describe", "--entity-type", "topics", "--entity-name", name)
-        return dict(re.findall(r"^  (\S+?)=(\S*) ", text, re.MULTILINE))
-
-    def close(self):
-        self._child.kill()
+def _config(tools, name):
+    text = tools.ask(CONFIG, "--describe", "--entity-type", "topics", "--entity-name", name)
+    return dict(re.findall(r"^  (\S+?)=(\S*) ", text, re.MULTILINE))
 
 
 @pytest.fixture(scope="module")
 def tools(world):
-    with contextlib.closing(Tools(world.bootstrap, world.scratch / "tools.log")) as started:
+    target = types.SimpleNamespace(directory=world.scratch, bootstrap=world.bootstrap)
+    with contextlib.closing(Tools(target)) as started:
         yield started
 
 
 def test_topic_config_changes_reach_the_broker(world, tools):
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "3600000"}))
     world.ready("Topic", "tuned")
-    equal({"retention.ms": "3600000"}, tools.config("tuned"), "the initial configuration")
+    equal({"retention.ms": "3600000"}, _config(tools, "tuned"), "the initial configuration")
     pid = world.broker_pid()
     both = {"retention.ms": "7200000", "cleanup.policy": "compact,delete"}
     world.write("tuned.yaml", topic("tuned", config=both))
-    eventually(lambda: tools.config("tuned") == both, "the broker reports the new configuration")
+    eventually(lambda: _config(tools, "tuned") == both, "the broker reports the new configuration")
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "7200000"}))
     eventually(
-        lambda: tools.config("tuned") == {"retention.ms": "7200000"},
+        lambda: _config(tools, "tuned") == {"retention.ms": "7200000"},
         "cleanup.policy is removed from the topic",
     )
     equal(pid, world.broker_pid(), "the broker's process id")
@@ -103,7 +68,7 @@ def test_topic_drift_is_found(world, tools):
     tools.ask(TOPIC, "--alter", "--topic", "grown", "--partitions", 5)
     tools.ask(TOPIC, "--delete", "--topic", "removed")
     eventually(
-        lambda: tools.config("altered") == {"retention.ms": "3600000"},
+        lambda: _config(tools, "altered") == {"retention.ms": "3600000"},
         "the configuration is repaired",
         REPAIRED_WITHIN_S,
         interval_s=1,

@@ -7,11 +7,12 @@ import stat
 
 import pytest
 
-from harness import packages, tool
+from harness import java, packages, tool
 from harness.broker import free_port
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.world import secret, topic
+from interop import tools
 from local.world import LONG, MEASURED_WITHIN_S, SOON, executable
 
 ANNOTATION = "dohle.dev/bootstrap-servers"
@@ -93,21 +94,8 @@ def test_printed_configurations_work(secured):
             "the record is read",
             SOON,
         )
-        listed = run(
-            [
-                "java",
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                f"{packages.kafka_jars()}/*",
-                "org.apache.kafka.tools.TopicCommand",
-                "--bootstrap-server",
-                bootstrap,
-                "--command-config",
-                properties,
-                "--list",
-            ],
-            timeout_s=LONG,
-        )[1]
+        target = ["--bootstrap-server", bootstrap, "--command-config", properties]
+        listed = run([*java.with_kafka(), tools.TOPIC, *target, "--list"], timeout_s=LONG)[1]
         contains(listed, "orders", f"the topics that Java lists through {listener}")
     contains(
         _kcat(_printed_command(secured, "encrypted")[0], "-L"),

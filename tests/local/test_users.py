@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness import oauth, packages
+from harness import java, oauth
 from harness.broker import free_port
 from harness.certificates import Authority
 from harness.process import run
@@ -53,21 +53,8 @@ class LocalClients(SecuredClients):
             "ssl.truststore.location": self.world.secret_file("main-ca-bundle", "ca.crt"),
         }
         path.write_text("".join(f"{key}={value}\n" for key, value in {**trust, **properties}.items()))
-        return run(
-            [
-                packages.command("java", "default-jdk-headless"),
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                f"{packages.kafka_jars()}/*",
-                main,
-                "--bootstrap-server",
-                self.world.address(listener),
-                "--command-config",
-                path,
-                *words,
-            ],
-            timeout_s=LONG,
-        )[1]
+        target = ["--bootstrap-server", self.world.address(listener), "--command-config", path]
+        return run([*java.with_kafka(), main, *target, *words], timeout_s=LONG)[1]
 
 
 @pytest.fixture(scope="module")
