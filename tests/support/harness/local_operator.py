@@ -58,11 +58,13 @@ def node_pid(state, pod):
             continue
         try:
             words = (entry / "cmdline").read_bytes().split(b"\0")
+            if not words[0].endswith(b"/dohle-broker"):
+                continue
             ended = b") Z " in (entry / "stat").read_bytes()
         except OSError:
             continue
         mine = any(name in word and f"/{pod}/".encode() in word for word in words)
-        if words[0].endswith(b"/dohle-broker") and mine and not ended:
+        if mine and not ended:
             return int(entry.name)
     return None
 
