@@ -108,12 +108,13 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-# The scenarios mostly wait, so two suites run at a time. The long ones start early, but e2e and interop, which
-# compute the most, should not overlap. The simulations do not depend on the time, and use the processor when it is idle.
+# The scenarios mostly wait, so two suites run at a time, and the long ones start early. Linux shares the processor among
+# sessions and control groups, of which each lab of e2e has a dozen, so any suite beside e2e would starve. The simulations
+# do not depend on the time, and use the processor when it is idle.
 SUITES ?= unit-all chaos-alone e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
 test-all: export COMBINATIONS = 2000
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
-	@tests/run_suites --build test-programs --alone 'unit-all chaos-alone' --lanes 2 --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
+	@tests/run_suites --build test-programs --alone 'unit-all chaos-alone' --lanes 2 --wide e2e --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
 
 # Installs and builds everything that the SUITES need. They then run with PREBUILT=1, and build nothing themselves.
 IF_SUITE = $(if $(filter $(1),$(SUITES)),$(2))

@@ -80,6 +80,14 @@ class RunSuitesTest(unittest.TestCase):
         )
         self.assertRegex(self.output, r"A run of 4 suites took [\d:]+, which is within the budget of 2:00:00")
 
+    def test_wide_suite_shares_the_machine_only_with_the_background(self):
+        options = ["--build=pipes", "--lanes=2", "--wide=copier", "--background=writer"]
+        (self.root / "Makefile").write_text(MAKEFILE.replace("cat build/a > build/b", "cat build/a"))
+        self.assertEqual(
+            self.run_suites(*options, "copier", "good", "writer"), (0, ["pipes", "copier", "writer", "good"])
+        )
+        self.assertLess(self.output.index("copier: passed"), self.output.index("=== make good"))
+
     def test_no_suite_runs_after_a_failed_build(self):
         self.assertEqual(self.run_suites("--build=bad", "good"), (1, ["bad"]))
 
