@@ -59,13 +59,16 @@ def test_install_templates_are_accepted(kubernetes):
         "template", "x", CLUSTER_CHART, "--set", "topics.orders.partitions=3", "--set", "topics.plain=null"
     )
     kubernetes.at(OPERATOR_NAMESPACE).create()
+    accepted = set()  # Most variants have the same CRDs, whose validation is expensive.
     for name, values in VARIANTS.items():
         text = kubernetes.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *values)
         check(
             "monitoring.coreos.com" not in text,
             f"the variant '{name}' renders monitoring objects although their API is not served",
         )
-        kubernetes.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
+        if documents := [document for document in text.split("\n---\n") if document not in accepted]:
+            kubernetes.kubectl("apply", "--dry-run=server", "-f", "-", stdin="\n---\n".join(documents))
+            accepted.update(documents)
 
 
 def test_install_leases_differ_between_namespaces(kubernetes):
@@ -153,10 +156,12 @@ def test_install_manifests_are_accepted(kubernetes):
 
 def test_install_crds_are_the_manifests(kubernetes):
     """The CRDs that Helm renders are identical to those in manifests/crds."""
+    rendered = kubernetes.parse(
+        kubernetes.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
+    )
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
         (ours,) = kubernetes.parse((ROOT / f"manifests/crds/{crd}.yaml").read_text())
-        text_by_helm = kubernetes.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
-        by_helm = next(d for d in kubernetes.parse(text_by_helm) if d["metadata"]["name"] == crd)
+        by_helm = next(d for d in rendered if d["metadata"]["name"] == crd)
         equal(
             None,
             _difference(ours["spec"], by_helm["spec"]),
