@@ -45,6 +45,7 @@ nav:
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md
           - how-to/high-availability.md
+          - how-to/zones.md
           - how-to/fail-over-quickly.md
           - how-to/dedicated-controllers.md
           - how-to/customize-pods.md
@@ -126,6 +127,8 @@ nav:
       - runbooks/DohleStorageRefuses.md
       - runbooks/DohleTopicNotReady.md
       - runbooks/DohleTopicsAtRisk.md
+      - runbooks/DohleZoneLossNotSurvivable.md
+      - runbooks/DohleZoneDown.md
       - runbooks/DohleUnderReplicatedPartitions.md
       - runbooks/DohleUnreadRecordsExpireSoon.md
       - runbooks/DohleObjectStorageFailing.md

@@ -8243,6 +8243,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
+        - name: MEMORY_LIMIT
+          valueFrom:
+            resourceFieldRef:
+              resource: limits.memory
         image: localhost/dohle-operator:0.1.0
         imagePullPolicy: IfNotPresent
         livenessProbe:

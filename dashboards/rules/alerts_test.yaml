@@ -430,6 +430,42 @@ tests:
       - expr: ALERTS{alertname="DohleTopicsAtRisk", alertstate="firing"}
         eval_time: 15m
         exp_samples: [{labels: 'ALERTS{alertname="DohleTopicsAtRisk", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}]
+  - name: DohleZoneLossNotSurvivable
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_zone_loss_survivable{namespace="n", dohle_cluster="c", zone="a"}', values: "1 1 0x40"}
+      - {series: 'dohle_cluster_zone_loss_survivable{namespace="n", dohle_cluster="c", zone="b"}', values: "1x42"}
+      - {series: 'dohle_cluster_zone_loss_survivable{namespace="n", dohle_cluster="c", zone="c"}', values: "-1x42"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="c"}', values: "3x42"}
+      - {series: 'dohle_cluster_zone_loss_survivable{namespace="n", dohle_cluster="outage", zone="a"}', values: "0x42"}
+      - {series: 'dohle_cluster_zone_brokers{namespace="n", dohle_cluster="outage", zone="b"}', values: "1x42"}
+      - {series: 'dohle_cluster_zone_brokers_ready{namespace="n", dohle_cluster="outage", zone="b"}', values: "0x42"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="outage"}', values: "3x42"}
+      - {series: 'dohle_cluster_zone_loss_survivable{namespace="n", dohle_cluster="single", zone="a"}', values: "0x42"}
+      - {series: 'dohle_cluster_brokers{namespace="n", dohle_cluster="single"}', values: "1x42"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleZoneLossNotSurvivable", alertstate="firing"}', eval_time: 29m}
+      - expr: ALERTS{alertname="DohleZoneLossNotSurvivable", alertstate="firing"}
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleZoneLossNotSurvivable", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", zone="a"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleZoneLossNotSurvivable", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", zone="c"}', value: 1}
+  - name: DohleZoneDown
+    interval: 1m
+    input_series:
+      - {series: 'dohle_cluster_zone_brokers{namespace="n", dohle_cluster="c", zone="a"}', values: "2x22"}
+      - {series: 'dohle_cluster_zone_brokers_ready{namespace="n", dohle_cluster="c", zone="a"}', values: "2 2 0x20"}
+      - {series: 'dohle_cluster_zone_brokers{namespace="n", dohle_cluster="c", zone="empty"}', values: "0x22"}
+      - {series: 'dohle_cluster_zone_brokers_ready{namespace="n", dohle_cluster="c", zone="empty"}', values: "0x22"}
+      - {series: 'dohle_cluster_brokers_ready{namespace="n", dohle_cluster="c"}', values: "2x22"}
+      - {series: 'dohle_cluster_zone_brokers{namespace="n", dohle_cluster="asleep", zone="a"}', values: "1x22"}
+      - {series: 'dohle_cluster_zone_brokers_ready{namespace="n", dohle_cluster="asleep", zone="a"}', values: "0x22"}
+      - {series: 'dohle_cluster_brokers_ready{namespace="n", dohle_cluster="asleep"}', values: "0x22"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleZoneDown", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleZoneDown", alertstate="firing"}
+        eval_time: 15m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleZoneDown", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", zone="a"}', value: 1}]
   - name: DohleTopicNotReady
     interval: 1m
     input_series:

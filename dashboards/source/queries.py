@@ -103,5 +103,8 @@ ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercou
 # This has a result unless a controller is active. The metadata of all nodes may be stale then.
 METADATA_STALE = f"absent({ACTIVE_CONTROLLERS} > 0)"
 # This has a result while the operator cannot observe the cluster.
-NOT_OBSERVED = largest("dohle_cluster_condition", f'{CLUSTER}, condition="FaultTolerant"') + " == -1"
+NOT_OBSERVED = (
+    largest("dohle_cluster_condition", f'{CLUSTER}, condition="FaultTolerant"')
+    + f" == -1 unless {largest('dohle_cluster_topics_at_risk')}"
+)
 OPERATOR_SCRAPED = "dohle_operator_leader"

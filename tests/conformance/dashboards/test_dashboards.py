@@ -161,6 +161,12 @@ WITHOUT_SERIES |= {
     "dohle_user_certificate_expiry_timestamp_seconds",
     "dohle_cluster_pending_revocations",
 }
+# These families need spec.rack. tests/local/test_zones.py checks them.
+WITHOUT_SERIES |= {
+    "dohle_cluster_zone_brokers",
+    "dohle_cluster_zone_brokers_ready",
+    "dohle_cluster_zone_loss_survivable",
+}
 # This family needs a deleted Topic. tests/local/test_topic_deletion.py checks it.
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 # This family has series only until a group's first commit.

@@ -330,6 +330,29 @@ groups:
           summary: The failure of one broker would make {{ $value }} topics of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} unavailable.
           description: The Cluster's status.faultTolerance names the topics and the reason. Give them three replicas on three or more brokers.
           runbook: docs/runbooks/DohleTopicsAtRisk.md
+      - alert: DohleZoneLossNotSurvivable
+        # An unknown verdict counts too. The alert DohleZoneDown already covers the risk during an outage.
+        expr: >-
+          min by (namespace, dohle_cluster, zone) (dohle_cluster_zone_loss_survivable) < 1
+          and on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers) > 1
+          unless on (namespace, dohle_cluster) (dohle_cluster_zone_brokers_ready == 0 and dohle_cluster_zone_brokers > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} may not survive the loss of zone {{ $labels.zone }}.
+          description: The Cluster's status.faultTolerance.zones names the partition or the quorum that depends on the zone.
+          runbook: docs/runbooks/DohleZoneLossNotSurvivable.md
+      - alert: DohleZoneDown
+        expr: >-
+          max by (namespace, dohle_cluster, zone) (dohle_cluster_zone_brokers_ready) == 0
+          and max by (namespace, dohle_cluster, zone) (dohle_cluster_zone_brokers) > 0
+          and on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers_ready) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No broker of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is ready in zone {{ $labels.zone }}.
+          description: Check the Nodes of that zone, and stop no other broker until it is back.
+          runbook: docs/runbooks/DohleZoneDown.md
       - alert: DohleTopicNotReady
         expr: >-
           max by (namespace, dohle_cluster, topic) (dohle_topic_condition{condition="Ready"}) < 1
