@@ -115,6 +115,7 @@ nav:
       - runbooks/DohleInvalidSettings.md
       - runbooks/DohleLastStableOffsetStuck.md
       - runbooks/DohleLogDirOffline.md
+      - runbooks/DohleNamespaceIgnored.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md
       - runbooks/DohleGroupWaitsForPartition.md

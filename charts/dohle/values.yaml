@@ -77,7 +77,8 @@ fullnameOverride: ""
 # Additional arguments for the operator, such as --log-format=json.
 extraArgs: []
 
-# The operator needs about 25 MiB, and 3 MiB for every 1,000 partitions in its Clusters.
+# The operator needs about 25 MiB, and 3 MiB for every 1,000 partitions in its Clusters. One namespace may use
+# half of the memory limit.
 resources:
   requests: {cpu: 50m, memory: 32Mi}
   limits: {memory: 512Mi}

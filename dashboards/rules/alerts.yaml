@@ -271,6 +271,14 @@ groups:
           summary: No Dohle operator is the leader.
           description: Operators are running, but none holds the Lease, so none acts. Check their logs and the Kubernetes API server.
           runbook: docs/runbooks/DohleOperatorNotLeading.md
+      - alert: DohleNamespaceIgnored
+        expr: max by (namespace, kind) (dohle_operator_namespace_ignored) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The Dohle operator ignores {{ $labels.kind }} in the namespace {{ $labels.namespace }}.
+          description: They exceed the namespace's share of the operator, so its Clusters are not repaired. The operator's log names the cause.
+          runbook: docs/runbooks/DohleNamespaceIgnored.md
       - alert: DohleReconciliationsFail
         expr: sum by (controller) (rate(dohle_operator_reconciliations_total{result!="ok"}[10m])) > 0.05
         for: 15m

@@ -368,6 +368,16 @@ tests:
       - expr: ALERTS{alertname="DohleOperatorNotLeading", alertstate="firing"}
         eval_time: 5m
         exp_samples: [{labels: 'ALERTS{alertname="DohleOperatorNotLeading", alertstate="firing", severity="critical"}', value: 1}]
+  - name: DohleNamespaceIgnored
+    interval: 1m
+    input_series:
+      - {series: 'dohle_operator_namespace_ignored{pod="a", namespace="n", kind="pods"}', values: "1x5 stale"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleNamespaceIgnored", alertstate="firing"}', eval_time: 1m}
+      - expr: ALERTS{alertname="DohleNamespaceIgnored", alertstate="firing"}
+        eval_time: 4m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleNamespaceIgnored", alertstate="firing", severity="warning", namespace="n", kind="pods"}', value: 1}]
+      - {expr: 'ALERTS{alertname="DohleNamespaceIgnored"}', eval_time: 8m}
   - name: DohleReconciliationsFail
     interval: 1m
     input_series:

@@ -187,6 +187,8 @@ WITHOUT_SERIES |= {
 WITHOUT_SERIES |= {"dohle_backup_problem"}
 # This family needs a loss of records. tests/backup/test_lost_records.py checks it.
 WITHOUT_SERIES |= {"dohle_partition_losses"}
+# This family needs a namespace that exceeds its share. tests/robustness/test_hostile_tenant.py checks it.
+WITHOUT_SERIES |= {"dohle_operator_namespace_ignored"}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",
