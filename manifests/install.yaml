@@ -240,8 +240,8 @@ spec:
               brokers:
                 description: The number of brokers. New brokers receive their share
                   of the replicas. When you lower the number, the operator drains
-                  and removes the brokers with the highest ids, or those that the
-                  annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses
+                  and removes the highest ids of the largest zones, or those that
+                  the annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses
                   to do so while a topic has more replicas than the remaining brokers.
                   If omitted, the cluster keeps its brokers, and the operator writes
                   their number into this field for the scale subresource. A new cluster
@@ -3016,7 +3016,6 @@ spec:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             sasl:
-                              default: false
                               description: If true, clients log in with SASL.
                               type: boolean
                             secretNames:
@@ -3063,7 +3062,6 @@ spec:
                                   http://
                                 rule: self.matches('^https?://[!-~]+$')
                             userNameClaim:
-                              default: sub
                               description: The claim that holds the name of the user.
                                 Users must not be able to edit it.
                               maxLength: 253
@@ -3158,8 +3156,8 @@ spec:
                       properties:
                         host:
                           description: The DNS name or IP address at which clients
-                            reach the Gateway. Brokers advertise it, so a change restarts
-                            them.
+                            reach the Gateway. With `tcpRoutes`, brokers advertise
+                            it, so a change restarts them.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -3196,11 +3194,33 @@ spec:
                           - bootstrapPort
                           - firstBrokerPort
                           type: object
+                        tlsRoutes:
+                          description: Creates TLSRoutes instead, which differ by
+                            their host names. The Gateway needs one TLS listener in
+                            the mode `Passthrough`, and this listener needs `tls`.
+                          properties:
+                            brokerHost:
+                              description: The DNS name of each broker, such as `broker-{id}.kafka.example.com`.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            port:
+                              description: The port of the Gateway that all brokers
+                                share.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - brokerHost
+                          type: object
                       required:
                       - name
                       - host
-                      - tcpRoutes
                       type: object
+                      x-kubernetes-validations:
+                      - message: Set either tcpRoutes or tlsRoutes, but not both.
+                        rule: has(self.tcpRoutes) != has(self.tlsRoutes)
                     loadBalancerSourceRanges:
                       description: The networks, such as `192.0.2.0/24`, that may
                         connect to a listener of type `LoadBalancer`. If omitted,
@@ -3304,7 +3324,6 @@ spec:
                       minimum: 1
                       type: integer
                     port:
-                      default: 9092
                       description: The port on each broker and on the bootstrap Service.
                         Internal TLS reserves port 9091. A change causes a rolling
                         restart.
@@ -3343,7 +3362,6 @@ spec:
                             rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
                       type: object
                     type:
-                      default: Internal
                       description: Selects which clients can connect. `Internal`,
                         which may also be spelled `internal`, serves clients in the
                         Kubernetes cluster. `NodePort` also serves clients that can
@@ -3363,7 +3381,8 @@ spec:
                   x-kubernetes-validations:
                   - message: nodePort applies only to listeners of type NodePort.
                       Remove it, or set type to NodePort.
-                    rule: '!has(self.nodePort) || self.type == ''NodePort'''
+                    rule: '!has(self.nodePort) || (has(self.type) && self.type ==
+                      ''NodePort'')'
                   - message: 'Authentication of type TLS needs an encrypted listener.
                       Add `tls: {}` to the listener.'
                     rule: has(self.tls) || !has(self.authentication) || self.authentication.type
@@ -3377,10 +3396,11 @@ spec:
                 x-kubernetes-validations:
                 - message: Two listeners have the same port. Give each listener a
                     unique port.
-                  rule: self.all(l, self.exists_one(m, m.port == l.port))
+                  rule: 'self.all(l, self.exists_one(m, (has(m.port) ? m.port : 9092)
+                    == (has(l.port) ? l.port : 9092)))'
                 - message: Add a listener of type Internal, because every Cluster
                     needs one.
-                  rule: self.exists(l, l.type in ['Internal', 'internal'])
+                  rule: self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])
               maintenance:
                 description: Limits rolling restarts, upgrades and rebalancing to
                   maintenance windows. Repairs and scaling never wait. If omitted,
@@ -3399,7 +3419,6 @@ spec:
                     items:
                       properties:
                         appliesTo:
-                          default: All
                           description: The work that the window is meant for. Work
                             to which no window applies may run at any time.
                           enum:
@@ -3408,7 +3427,6 @@ spec:
                           - Rebalancing
                           type: string
                         days:
-                          default: Mon-Sun
                           description: The days on which the window opens, such as
                             `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.
                           maxLength: 64
@@ -5978,7 +5996,21 @@ spec:
                     maxLength: 317
                     minLength: 1
                     type: string
+                  zones:
+                    description: The values of that label over which the operator
+                      spreads the brokers and the dedicated controllers evenly. It
+                      replaces nodes that run elsewhere. If omitted, the previous
+                      list stays in effect. If there is none, or if it is empty, the
+                      scheduler chooses the zones.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
                 type: object
+                x-kubernetes-validations:
+                - message: zones lists values of a node label. Set topologyKey to
+                    that label, such as topology.kubernetes.io/zone.
+                  rule: '!has(self.zones) || has(self.topologyKey)'
               resources:
                 default:
                   requests:
@@ -6271,7 +6303,6 @@ spec:
                               - message: must be a size such as 10Gi or 500M
                                 rule: type(self) in [type(0)] || isQuantity(self)
                             stepPercent:
-                              default: 25
                               description: The smallest step by which a volume grows,
                                 in percent of its size.
                               format: int32
@@ -6279,7 +6310,6 @@ spec:
                               minimum: 1
                               type: integer
                             whenUsedPercent:
-                              default: 80
                               description: A volume grows when more than this percentage
                                 of it is used.
                               format: int32
@@ -6457,6 +6487,10 @@ spec:
                     pod:
                       description: The name of the broker's Pod.
                       type: string
+                    rack:
+                      description: The broker's zone (`broker.rack`). It is absent
+                        while it is unknown.
+                      type: string
                     ready:
                       description: True if the broker serves clients.
                       type: boolean
@@ -6558,6 +6592,10 @@ spec:
                     pod:
                       description: The name of the controller's Pod.
                       type: string
+                    rack:
+                      description: The controller's zone. It is absent while it is
+                        unknown.
+                      type: string
                     ready:
                       description: True if the controller is ready.
                       type: boolean
@@ -6581,7 +6619,7 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               faultTolerance:
-                description: Reports which topics depend on a single broker.
+                description: Reports which topics depend on a single broker or zone.
                 properties:
                   topics:
                     description: The first 50 of those topics, sorted by name.
@@ -6602,6 +6640,59 @@ spec:
                       `acks=all`. It is absent while it is unknown.
                     format: int64
                     type: integer
+                  zones:
+                    description: States whether the cluster survives the loss of each
+                      zone.
+                    items:
+                      properties:
+                        brokers:
+                          description: The number of brokers in the zone.
+                          format: int32
+                          type: integer
+                        message:
+                          description: Explains why `survivesLoss` is not true.
+                          type: string
+                        name:
+                          description: The value of the label `spec.rack.topologyKey`.
+                          type: string
+                        nodes:
+                          description: The brokers and dedicated controllers in the
+                            zone.
+                          items:
+                            properties:
+                              id:
+                                description: The id of the broker or dedicated controller.
+                                format: int32
+                                type: integer
+                            required:
+                            - id
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        partitionsSurvive:
+                          description: True if all partitions would accept writes
+                            with `acks=all` without the zone. It is absent while it
+                            is unknown.
+                          type: boolean
+                        quorumSurvives:
+                          description: True if the metadata quorum would keep its
+                            majority without the zone. It is absent while it is unknown.
+                          type: boolean
+                        readyBrokers:
+                          description: The number of those that serve clients.
+                          format: int32
+                          type: integer
+                        survivesLoss:
+                          description: True if both the partitions and the quorum
+                            would survive. It is absent while it is unknown.
+                          type: boolean
+                      required:
+                      - name
+                      type: object
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                 type: object
               internalTls:
                 description: 'The lowest stage of internal TLS that a node is in:
@@ -7061,7 +7152,7 @@ spec:
                       status shows how many the load would need. With `Relaxed`, new
                       records of a key may go to another partition than its older
                       records. A compacted topic never grows automatically. If omitted,
-                      it is `Strict`.
+                      it is `Strict`. It has no effect with `spec.preserveKeyOrder`.
                     enum:
                     - Strict
                     - Relaxed
@@ -7162,6 +7253,33 @@ spec:
                 - message: partitions cannot be decreased, because Kafka cannot remove
                     partitions. Restore the previous number, or create a new topic.
                   rule: self >= oldSelf
+              preserveKeyOrder:
+                description: Makes consumer groups read the records of each key in
+                  order although the topic grows. The topic can then grow only to
+                  a multiple of its partitions. If omitted, a key that moves to a
+                  new partition may be read out of order.
+                properties:
+                  lateRecords:
+                    default: Refuse
+                    description: Selects what happens if a producer has missed a growth
+                      and sends a key to its former partition. `Refuse` fails the
+                      send, and `Accept` stores the record, which may then be read
+                      out of order. If omitted, it is `Refuse`.
+                    enum:
+                    - Refuse
+                    - Accept
+                    type: string
+                  partitioner:
+                    description: The producers' hash function. `Murmur2` is the default
+                      of the Java client, `CRC32` that of librdkafka, and `FNV1a`
+                      that of Sarama. If omitted, the operator adopts the one that
+                      matches the keys.
+                    enum:
+                    - Murmur2
+                    - CRC32
+                    - FNV1a
+                    type: string
+                type: object
               replicas:
                 description: 'The number of brokers that hold each partition. If omitted,
                   the topic gets the cluster''s default: `default.replication.factor`
@@ -7263,6 +7381,9 @@ spec:
                 Add tls: {}.'
               rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type
                 in ['TLS', 'Plain'])
+            - message: preserveKeyOrder needs the brokers of a Cluster. Remove it,
+                or use cluster instead of bootstrapServers.
+              rule: has(self.cluster) || !has(self.preserveKeyOrder)
             - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
               rule: '!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions
                 >= self.partitions'
@@ -7354,6 +7475,53 @@ spec:
                   type: string
                 description: Properties that `spec.config` omits and that the topic
                   keeps, because the brokers' defaults would delete records sooner.
+                type: object
+              keyOrder:
+                description: The state of `spec.preserveKeyOrder`.
+                properties:
+                  groupsWithoutOffsets:
+                    description: Up to 20 groups for which the order is not guaranteed,
+                      because they commit no offset.
+                    items:
+                      type: string
+                    type: array
+                  lateRecords:
+                    description: The number of late records that were refused or accepted.
+                      It falls when a partition changes its leader.
+                    format: int64
+                    type: integer
+                  partitioner:
+                    description: The partitioner in effect. It is absent while none
+                      is known.
+                    type: string
+                  phase:
+                    description: '`Verifying` until the brokers have seen enough keys,
+                      and then `Ready`, or `Mismatch` if a recent key contradicts
+                      the partitioner. A growth is `Preparing` until the partitions
+                      exist, `Switching` while the keys that move are paused, and
+                      `Draining` until no group waits.'
+                    type: string
+                  waiting:
+                    description: Up to 20 partitions that are withheld from running
+                      or stopped groups.
+                    items:
+                      properties:
+                        group:
+                          description: The name of the group.
+                          type: string
+                        partition:
+                          description: The new partition that the group does not get
+                            yet.
+                          format: int32
+                          type: integer
+                        waitsFor:
+                          description: The partition whose older records the group
+                            must commit first.
+                          format: int32
+                          type: integer
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
                 type: object
               largestLag:
                 description: The group that is furthest behind.
@@ -7608,7 +7776,6 @@ spec:
                     items:
                       properties:
                         host:
-                          default: '*'
                           description: The client's IP address, or `*` for all addresses.
                           maxLength: 64
                           minLength: 1
@@ -7638,7 +7805,6 @@ spec:
                               minLength: 1
                               type: string
                             patternType:
-                              default: Literal
                               description: Whether `name` is a whole name or a prefix.
                               enum:
                               - Literal
@@ -7660,7 +7826,6 @@ spec:
                               is Cluster, which must not have one.
                             rule: has(self.name) != (self.type in ['Cluster'])
                         type:
-                          default: Allow
                           description: Whether the ACL allows or denies the operations.
                             A denial always wins.
                           enum:

@@ -110,7 +110,7 @@ spec:
                   properties:
                     keyOrder:
                       default: Strict
-                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions unless the brokers confirm that no record of the topic has a key, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. A compacted topic never grows automatically. If omitted, it is `Strict`.
+                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions unless the brokers confirm that no record of the topic has a key, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. A compacted topic never grows automatically. If omitted, it is `Strict`. It has no effect with `spec.preserveKeyOrder`.
                       enum:
                         - Strict
                         - Relaxed
@@ -183,6 +183,24 @@ spec:
                   x-kubernetes-validations:
                     - message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
                       rule: self >= oldSelf
+                preserveKeyOrder:
+                  description: Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. If omitted, a key that moves to a new partition may be read out of order.
+                  properties:
+                    lateRecords:
+                      default: Refuse
+                      description: Selects what happens if a producer has missed a growth and sends a key to its former partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read out of order. If omitted, it is `Refuse`.
+                      enum:
+                        - Refuse
+                        - Accept
+                      type: string
+                    partitioner:
+                      description: The producers' hash function. `Murmur2` is the default of the Java client, `CRC32` that of librdkafka, and `FNV1a` that of Sarama. If omitted, the operator adopts the one that matches the keys.
+                      enum:
+                        - Murmur2
+                        - CRC32
+                        - FNV1a
+                      type: string
+                  type: object
                 replicas:
                   description: "The number of brokers that hold each partition. If omitted, the topic gets the cluster's default: `default.replication.factor` in the Cluster's `config`, or otherwise 3, but no more than there are brokers. With `bootstrapServers`, the default is the brokers' `default.replication.factor`. The topic gains replicas when that default rises, and keeps them when the default falls or this field is removed. Only an explicit lower number removes replicas."
                   format: int32
@@ -248,6 +266,8 @@ spec:
                   rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
                 - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
                   rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
+                - message: preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of bootstrapServers.
+                  rule: has(self.cluster) || !has(self.preserveKeyOrder)
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
@@ -329,6 +349,43 @@ spec:
                   additionalProperties:
                     type: string
                   description: Properties that `spec.config` omits and that the topic keeps, because the brokers' defaults would delete records sooner.
+                  type: object
+                keyOrder:
+                  description: The state of `spec.preserveKeyOrder`.
+                  properties:
+                    groupsWithoutOffsets:
+                      description: Up to 20 groups for which the order is not guaranteed, because they commit no offset.
+                      items:
+                        type: string
+                      type: array
+                    lateRecords:
+                      description: The number of late records that were refused or accepted. It falls when a partition changes its leader.
+                      format: int64
+                      type: integer
+                    partitioner:
+                      description: The partitioner in effect. It is absent while none is known.
+                      type: string
+                    phase:
+                      description: "`Verifying` until the brokers have seen enough keys, and then `Ready`, or `Mismatch` if a recent key contradicts the partitioner. A growth is `Preparing` until the partitions exist, `Switching` while the keys that move are paused, and `Draining` until no group waits."
+                      type: string
+                    waiting:
+                      description: Up to 20 partitions that are withheld from running or stopped groups.
+                      items:
+                        properties:
+                          group:
+                            description: The name of the group.
+                            type: string
+                          partition:
+                            description: The new partition that the group does not get yet.
+                            format: int32
+                            type: integer
+                          waitsFor:
+                            description: The partition whose older records the group must commit first.
+                            format: int32
+                            type: integer
+                        type: object
+                      type: array
+                      x-kubernetes-list-type: atomic
                   type: object
                 largestLag:
                   description: The group that is furthest behind.

@@ -186,7 +186,7 @@ spec:
                       type: integer
                   type: object
                 brokers:
-                  description: The number of brokers. New brokers receive their share of the replicas. When you lower the number, the operator drains and removes the brokers with the highest ids, or those that the annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses to do so while a topic has more replicas than the remaining brokers. If omitted, the cluster keeps its brokers, and the operator writes their number into this field for the scale subresource. A new cluster with autoscaling starts with `autoscaling.minBrokers`.
+                  description: The number of brokers. New brokers receive their share of the replicas. When you lower the number, the operator drains and removes the highest ids of the largest zones, or those that the annotation `dohle.dev/remove-brokers` lists (`1,4`). It refuses to do so while a topic has more replicas than the remaining brokers. If omitted, the cluster keeps its brokers, and the operator writes their number into this field for the scale subresource. A new cluster with autoscaling starts with `autoscaling.minBrokers`.
                   format: int32
                   maximum: 100
                   minimum: 1
@@ -2828,7 +2828,6 @@ spec:
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
                               sasl:
-                                default: false
                                 description: If true, clients log in with SASL.
                                 type: boolean
                               secretNames:
@@ -2866,7 +2865,6 @@ spec:
                                   - message: must be a URL that begins with https:// or http://
                                     rule: self.matches('^https?://[!-~]+$')
                               userNameClaim:
-                                default: sub
                                 description: The claim that holds the name of the user. Users must not be able to edit it.
                                 maxLength: 253
                                 minLength: 1
@@ -2944,7 +2942,7 @@ spec:
                         description: The Gateway (Gateway API) through which clients reach the brokers. A listener of type `Gateway` requires it.
                         properties:
                           host:
-                            description: The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, so a change restarts them.
+                            description: The DNS name or IP address at which clients reach the Gateway. With `tcpRoutes`, brokers advertise it, so a change restarts them.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -2976,11 +2974,30 @@ spec:
                               - bootstrapPort
                               - firstBrokerPort
                             type: object
+                          tlsRoutes:
+                            description: Creates TLSRoutes instead, which differ by their host names. The Gateway needs one TLS listener in the mode `Passthrough`, and this listener needs `tls`.
+                            properties:
+                              brokerHost:
+                                description: The DNS name of each broker, such as `broker-{id}.kafka.example.com`.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              port:
+                                description: The port of the Gateway that all brokers share.
+                                format: int32
+                                maximum: 65535
+                                minimum: 1
+                                type: integer
+                            required:
+                              - brokerHost
+                            type: object
                         required:
                           - name
                           - host
-                          - tcpRoutes
                         type: object
+                        x-kubernetes-validations:
+                          - message: Set either tcpRoutes or tlsRoutes, but not both.
+                            rule: has(self.tcpRoutes) != has(self.tlsRoutes)
                       loadBalancerSourceRanges:
                         description: The networks, such as `192.0.2.0/24`, that may connect to a listener of type `LoadBalancer`. If omitted, all networks may connect.
                         items:
@@ -3077,7 +3094,6 @@ spec:
                         minimum: 1
                         type: integer
                       port:
-                        default: 9092
                         description: The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091. A change causes a rolling restart.
                         format: int32
                         maximum: 65535
@@ -3104,7 +3120,6 @@ spec:
                                 rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
                         type: object
                       type:
-                        default: Internal
                         description: Selects which clients can connect. `Internal`, which may also be spelled `internal`, serves clients in the Kubernetes cluster. `NodePort` also serves clients that can reach its nodes. `LoadBalancer` serves clients through load balancers, and `Gateway` through a Gateway. A change causes a rolling restart.
                         enum:
                           - Internal
@@ -3118,7 +3133,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                       - message: nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort.
-                        rule: "!has(self.nodePort) || self.type == 'NodePort'"
+                        rule: "!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')"
                       - message: "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."
                         rule: has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'
                   maxItems: 8
@@ -3129,9 +3144,9 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-validations:
                     - message: Two listeners have the same port. Give each listener a unique port.
-                      rule: self.all(l, self.exists_one(m, m.port == l.port))
+                      rule: "self.all(l, self.exists_one(m, (has(m.port) ? m.port : 9092) == (has(l.port) ? l.port : 9092)))"
                     - message: Add a listener of type Internal, because every Cluster needs one.
-                      rule: self.exists(l, l.type in ['Internal', 'internal'])
+                      rule: self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])
                 maintenance:
                   description: Limits rolling restarts, upgrades and rebalancing to maintenance windows. Repairs and scaling never wait. If omitted, all work starts immediately.
                   properties:
@@ -3146,7 +3161,6 @@ spec:
                       items:
                         properties:
                           appliesTo:
-                            default: All
                             description: The work that the window is meant for. Work to which no window applies may run at any time.
                             enum:
                               - All
@@ -3154,7 +3168,6 @@ spec:
                               - Rebalancing
                             type: string
                           days:
-                            default: Mon-Sun
                             description: The days on which the window opens, such as `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.
                             maxLength: 64
                             type: string
@@ -5646,7 +5659,16 @@ spec:
                       maxLength: 317
                       minLength: 1
                       type: string
+                    zones:
+                      description: The values of that label over which the operator spreads the brokers and the dedicated controllers evenly. It replaces nodes that run elsewhere. If omitted, the previous list stays in effect. If there is none, or if it is empty, the scheduler chooses the zones.
+                      items:
+                        type: string
+                      maxItems: 16
+                      type: array
                   type: object
+                  x-kubernetes-validations:
+                    - message: zones lists values of a node label. Set topologyKey to that label, such as topology.kubernetes.io/zone.
+                      rule: "!has(self.zones) || has(self.topologyKey)"
                 resources:
                   default:
                     requests:
@@ -5866,14 +5888,12 @@ spec:
                                   - message: must be a size such as 10Gi or 500M
                                     rule: type(self) in [type(0)] || isQuantity(self)
                               stepPercent:
-                                default: 25
                                 description: The smallest step by which a volume grows, in percent of its size.
                                 format: int32
                                 maximum: 1000
                                 minimum: 1
                                 type: integer
                               whenUsedPercent:
-                                default: 80
                                 description: A volume grows when more than this percentage of it is used.
                                 format: int32
                                 maximum: 99
@@ -6018,6 +6038,9 @@ spec:
                       pod:
                         description: The name of the broker's Pod.
                         type: string
+                      rack:
+                        description: The broker's zone (`broker.rack`). It is absent while it is unknown.
+                        type: string
                       ready:
                         description: True if the broker serves clients.
                         type: boolean
@@ -6115,6 +6138,9 @@ spec:
                       pod:
                         description: The name of the controller's Pod.
                         type: string
+                      rack:
+                        description: The controller's zone. It is absent while it is unknown.
+                        type: string
                       ready:
                         description: True if the controller is ready.
                         type: boolean
@@ -6136,7 +6162,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 faultTolerance:
-                  description: Reports which topics depend on a single broker.
+                  description: Reports which topics depend on a single broker or zone.
                   properties:
                     topics:
                       description: The first 50 of those topics, sorted by name.
@@ -6155,6 +6181,53 @@ spec:
                       description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`. It is absent while it is unknown.
                       format: int64
                       type: integer
+                    zones:
+                      description: States whether the cluster survives the loss of each zone.
+                      items:
+                        properties:
+                          brokers:
+                            description: The number of brokers in the zone.
+                            format: int32
+                            type: integer
+                          message:
+                            description: Explains why `survivesLoss` is not true.
+                            type: string
+                          name:
+                            description: The value of the label `spec.rack.topologyKey`.
+                            type: string
+                          nodes:
+                            description: The brokers and dedicated controllers in the zone.
+                            items:
+                              properties:
+                                id:
+                                  description: The id of the broker or dedicated controller.
+                                  format: int32
+                                  type: integer
+                              required:
+                                - id
+                              type: object
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          partitionsSurvive:
+                            description: True if all partitions would accept writes with `acks=all` without the zone. It is absent while it is unknown.
+                            type: boolean
+                          quorumSurvives:
+                            description: True if the metadata quorum would keep its majority without the zone. It is absent while it is unknown.
+                            type: boolean
+                          readyBrokers:
+                            description: The number of those that serve clients.
+                            format: int32
+                            type: integer
+                          survivesLoss:
+                            description: True if both the partitions and the quorum would survive. It is absent while it is unknown.
+                            type: boolean
+                        required:
+                          - name
+                        type: object
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - name
+                      x-kubernetes-list-type: map
                   type: object
                 internalTls:
                   description: "The lowest stage of internal TLS that a node is in: `Disabled`, `Allowed`, `Preferred` or `Required`. Only with `Required` do all nodes refuse plaintext."

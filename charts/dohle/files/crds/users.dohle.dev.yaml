@@ -107,7 +107,6 @@ spec:
                       items:
                         properties:
                           host:
-                            default: "*"
                             description: The client's IP address, or `*` for all addresses.
                             maxLength: 64
                             minLength: 1
@@ -130,7 +129,6 @@ spec:
                                 minLength: 1
                                 type: string
                               patternType:
-                                default: Literal
                                 description: Whether `name` is a whole name or a prefix.
                                 enum:
                                   - Literal
@@ -151,7 +149,6 @@ spec:
                               - message: An ACL's resource needs a name, unless its type is Cluster, which must not have one.
                                 rule: has(self.name) != (self.type in ['Cluster'])
                           type:
-                            default: Allow
                             description: Whether the ACL allows or denies the operations. A denial always wins.
                             enum:
                               - Allow
