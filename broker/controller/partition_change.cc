@@ -11,6 +11,7 @@
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/replica_sync.h"
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::controller {
 namespace {
@@ -201,9 +202,10 @@ class Builder {
   void SetRecoveryState() {
     LeaderRecoveryState recovery = change_.leader_recovery_state.value_or(partition_.leader_recovery_state);
     // The last member stays in the ISR although it may have lost records. See NeedsUncleanRecovery().
-    // Even a single replica may then have fewer records than the bucket.
+    // Even a single replica may then have fewer records than the bucket, or than its producers remember.
     if (!elr_enabled_ && change_.broker.unclean_shutdown && isr_.empty() &&
-        (replicas_.size() > 1 || metadata::HasObjectStorage(context_.image, change_.broker.removed)))
+        (replicas_.size() > 1 || metadata::HasObjectStorage(context_.image, change_.broker.removed) ||
+         view_.topic.name == kafka::kTransactionStateTopic))
       recovery = LeaderRecoveryState::kRecovering;
     if (recovery != partition_.leader_recovery_state)
       record_.leader_recovery_state = static_cast<int8_t>(recovery);
