@@ -95,6 +95,22 @@ TEST_F(KeyOrderPlanTest, ReportsEachStepOfAGrowthOnlyWhenItIsObserved) {
   EXPECT_TRUE(configs_.contains("dohle.key.order.growths"));
 }
 
+TEST_F(KeyOrderPlanTest, OnlyRemovingTheFieldForgetsTheBarriers) {
+  const kafka::client::TopicConfigs restored = {{"dohle.key.order.partitioner", "crc32"},
+                                                {"dohle.key.order.growths", "3>6:1,2,3"}};
+  configs_ = restored;
+  resource_.status = {};
+  resource_.spec.preserve_key_order.reset();
+  Pass();
+  EXPECT_EQ(configs_, restored);
+  resource_.spec.preserve_key_order.emplace();
+  Pass();
+  EXPECT_EQ(configs_["dohle.key.order.partitioner"], "crc32");
+  resource_.spec.preserve_key_order.reset();
+  Pass();
+  EXPECT_FALSE(configs_.contains("dohle.key.order.partitioner"));
+}
+
 TEST_F(KeyOrderPlanTest, ARefusedGrowthIsReportedOnceWithItsRemedy) {
   measured_ = KeyOrderMeasurement{6, {40, -1, -1}};
   Pass();

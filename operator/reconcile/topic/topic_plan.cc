@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/key_order.h"
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/topic/growth_review.h"
@@ -217,6 +218,14 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   // The controller sets this property when it tiers a topic by default, which deserves no warning.
   if (observed.cluster.tiering.enabled)
     std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
+  // Removing the partitioner forgets the barriers for good, so a restored or adopted topic keeps it. The user gives up
+  // the order by removing spec.preserveKeyOrder.
+  if (!input.resource->spec.preserve_key_order && !input.status->key_order &&
+      input.configs->contains(kafka::kGrowthsProperty)) {
+    std::erase_if(plan.changes, [](const auto& change) {
+      return change.first == kafka::kPartitionerProperty || change.first == kafka::kLateRecordsProperty;
+    });
+  }
   const api::StringPairs& known = input.status->kept_config;
   if (!std::includes(known.begin(), known.end(), plan.kept.begin(), plan.kept.end()))
     decision.Warn(reason::kRetentionKept, "{}", DescribeKeptConfig(name, plan.kept));
