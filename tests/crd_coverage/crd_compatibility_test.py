@@ -2,13 +2,35 @@
 """Checks that the CRDs accept, with the same defaults, every resource that the CRDs in released/ accepted."""
 
 import copy
+import json
+import re
 import unittest
 
 from crd_schemas import CURRENT, HERE, nodes, read_schemas
 
 # The test cannot judge a new CEL rule or pattern. List it here once you have made sure that it refuses
 # nothing that was valid, for example because it only concerns a new field.
-REVIEWED = set()
+REVIEWED = {
+    "has(self.cluster) || !has(self.preserveKeyOrder)",
+    "!has(self.zones) || has(self.topologyKey)",
+    "has(self.tcpRoutes) != has(self.tlsRoutes)",  # tcpRoutes was required.
+    # These are earlier rules that now spell out the defaults of a listener.
+    "self.all(l, self.exists_one(m, (has(m.port) ? m.port : 9092) == (has(l.port) ? l.port : 9092)))",
+    "self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])",
+    "!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')",
+}
+
+
+def _add_defaults_in_lists(schema):
+    """Adds the defaults that only the decoder supplies, as the generated reference states them."""
+    reference = (HERE.parents[1] / "docs/crd-reference.md").read_text()
+    stated = dict(re.findall(r"(?m)^\| `(\S+)` \|[^|]*\| `(.*?)` \|", reference))
+    for path, field in nodes(schema):
+        # The reference lists the fields of this shape only once.
+        text = stated.get(path.replace("volumes[].autoGrow", "autoGrow"))
+        if "[]" in path and text is not None:
+            field["default"] = text if field.get("type") == "string" else json.loads(text)
+    return schema
 
 
 def _rules(validations):
@@ -54,7 +76,7 @@ class CrdCompatibilityTest(unittest.TestCase):
     maxDiff = None
 
     def test_released_resources_stay_valid(self):
-        current = read_schemas(CURRENT)
+        current = {kind: _add_defaults_in_lists(schema) for kind, schema in read_schemas(CURRENT).items()}
         released = [
             (version.name, *entry)
             for version in (HERE / "released").iterdir()

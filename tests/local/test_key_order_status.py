@@ -1,0 +1,86 @@
+"""Tests what the status, the events and the metrics report while a topic grows in the order of its keys."""
+
+import contextlib
+
+import pytest
+
+from harness.process import Child, run
+from harness.scenario import equal, eventually
+from harness.world import topic
+from local.world import LONG
+
+pytestmark = pytest.mark.slow
+
+# The coordinator waits 90 seconds for the first commit of a group.
+WITHOUT_OFFSETS_S = 150
+
+
+def test_key_order_status_follows_a_growth(world):
+    """One group is stopped before the growth, and another one never commits."""
+    world.up(brokers=1)
+
+    def apply(partitions):
+        spec = {"partitions": partitions, "preserveKeyOrder": {"lateRecords": "Accept"}}
+        world.write("orders.yaml", topic("orders", **spec))
+
+    def await_status(timeout_s=LONG, **expected):
+        def matches(resource):
+            return resource.get("status", {}).get("keyOrder", {}).items() >= expected.items()
+
+        world.until("Topic", "orders", matches, f"status.keyOrder has {expected}", timeout_s)
+
+    def produce(*flags):
+        lines = "\n".join(f"key-{i}:value" for i in range(200))
+        run(["kcat", "-b", world.bootstrap, "-P", "-t", "orders", "-K:", *flags], stdin=lines)
+
+    def consumer(group, *flags):
+        return [
+            "kcat",
+            "-b",
+            world.bootstrap,
+            "-X",
+            "auto.offset.reset=earliest",
+            *flags,
+            "-G",
+            group,
+            "orders",
+        ]
+
+    apply(2)
+    await_status(phase="Verifying")
+    produce()
+    await_status(phase="Ready", partitioner="CRC32")
+    run(consumer("stopped", "-e"))
+    produce()
+
+    apply(4)
+    waiting = [{"group": "stopped", "partition": parent + 2, "waitsFor": parent} for parent in (0, 1)]
+    await_status(phase="Draining", waiting=waiting)
+    world.await_broker_total(
+        "dohle_consumergroup_withheld_partition", 1, consumergroup="stopped", partition="3"
+    )
+    eventually(
+        lambda: world.metric("dohle_topic_key_order_phase", topic="orders") == 5, "the metric has the phase"
+    )
+
+    with contextlib.ExitStack() as stack:
+        cache = Child(consumer("cache", "-X", "enable.auto.offset.store=false"), world.scratch / "cache.err")
+        stack.callback(cache.kill)
+        run(consumer("stopped", "-e"))
+        await_status(WITHOUT_OFFSETS_S, phase="Ready", groupsWithoutOffsets=["cache"])
+        world.await_broker_total("dohle_consumergroup_released_without_offset", 2, consumergroup="cache")
+
+    # The offsets of the groups stay below the barriers, but deleted records count as read.
+    produce()
+    apply(8)
+    await_status(phase="Draining")
+    world.command("topic", "trim", "orders", "--offset", "end")
+    await_status(phase="Ready")
+
+    produce("-p", "0")
+    world.until("Topic", "orders", lambda t: t["status"]["keyOrder"]["lateRecords"] > 0, "late records", LONG)
+    steps = {"PartitionerAdopted", "KeysSwitched", "KeyOrderNotGuaranteed", "GroupsCaughtUp", "LateRecords"}
+    eventually(
+        lambda: steps <= {event["reason"] for event in world.objects("Event")}, "each step has an event"
+    )
+    equal(8, world.get("Topic", "orders")["status"]["partitions"], "the number of partitions")
