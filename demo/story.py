@@ -30,6 +30,7 @@ def resources(port, bucket):
         "demo",
         {
             "listeners": [{"name": "internal", "port": port, "type": "Internal"}],
+            "rack": {"topologyKey": "topology.kubernetes.io/zone", "zones": ["zone-a", "zone-b", "zone-c"]},
             "config": {"log.retention.check.interval.ms": "10000"},
             "objectStorage": {"url": f"file://{bucket}"},
             # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the
