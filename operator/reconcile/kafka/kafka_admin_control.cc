@@ -190,22 +190,22 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(description, topics, reassignments, *quorum, dirs);
+  const std::shared_ptr<Cache> cache = CacheOf(bootstrap, topology.cluster_id);
   if (WantsTopicConfigs(topology)) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await AddTopicConfigs(kafka->cluster_admin, &topology));
+    DOHLE_CO_RETURN_IF_ERROR(co_await AddTopicConfigs(kafka->cluster_admin, cache.get(), &topology));
   }
   auto defaults = co_await kafka->cluster_admin.DescribeBrokerDefaults();
   if (defaults.ok()) topology.broker_defaults = *std::move(defaults);
   co_await AddBrokerThrottles(kafka->client, &topology);
   const bool has_rate = HasThrottle(topology) || !topology.broker_throttles.empty();
-  const auto due = lists_due_until_.find(topology.cluster_id);
-  if (has_rate || due == lists_due_until_.end() || clock_.Now() < due->second) {
+  if (has_rate || !cache->lists_due_until || clock_.Now() < *cache->lists_due_until) {
     co_await AddThrottledTopics(kafka->cluster_admin, &topology);
     const auto is_own = [](const auto& topic) { return IsOperatorList(topic.second); };
     const auto& lists = topology.throttled_topics;
-    lists_due_until_.try_emplace(topology.cluster_id, clock_.Now());
+    if (!cache->lists_due_until) cache->lists_due_until = clock_.Now();
     // A broker can report a list late, so one observation without lists is not enough after a rate.
     if (has_rate || !lists || std::ranges::any_of(*lists, is_own))
-      lists_due_until_[topology.cluster_id] = clock_.Now() + kTopicConfigCacheTtl;
+      cache->lists_due_until = clock_.Now() + kTopicConfigCacheTtl;
   }
   co_return topology;
 }
@@ -260,25 +260,36 @@ Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
   return result;
 }
 
-env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Topology* topology) {
-  TopicConfigs& known = configs_[topology->cluster_id];
+std::shared_ptr<KafkaAdminControl::Cache> KafkaAdminControl::CacheOf(const KafkaAddress& address,
+                                                                     const std::string& cluster_id) {
   const env::MonotonicTime now = clock_.Now();
-  const bool fresh = now - known.fetched_at < kTopicConfigCacheTtl;
+  std::shared_ptr<Cache>& stored = caches_[address.owner];
+  if (stored == nullptr || stored->cluster_id != cluster_id)
+    stored = std::make_shared<Cache>(Cache{cluster_id});
+  const std::shared_ptr<Cache> cache = stored;
+  cache->used_at = now;
+  std::erase_if(caches_,
+                [&](const auto& entry) { return now - entry.second->used_at > 4 * kTopicConfigCacheTtl; });
+  return cache;
+}
+
+env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin, Cache* cache,
+                                                     Topology* topology) {
+  const env::MonotonicTime now = clock_.Now();
+  const bool fresh = now - cache->fetched_at < kTopicConfigCacheTtl;
   std::vector<std::string> unknown;
   for (const TopicInfo& topic : topology->topics) {
     // The operator changes the value of the transaction log itself, and would repeat that step while the old
     // value is cached.
     const bool cacheable = topic.name != "__transaction_state";
-    if (!fresh || !cacheable || !known.min_in_sync_replicas.contains(topic.name))
+    if (!fresh || !cacheable || !cache->min_in_sync_replicas.contains(topic.name))
       unknown.push_back(topic.name);
   }
   const auto values = co_await admin.DescribeTopicConfig(unknown, kMinInSyncReplicas);
-  // Look up the cache entry again, because other tasks may have run during the request.
-  TopicConfigs& cached = configs_[topology->cluster_id];
-  StringMap<int32_t>& min_isr_by_topic = cached.min_in_sync_replicas;
+  StringMap<int32_t>& min_isr_by_topic = cache->min_in_sync_replicas;
   DOHLE_CO_RETURN_IF_ERROR(CacheMinInSyncReplicas(unknown, values, &min_isr_by_topic));
   // After a failed refresh the cache stays expired, so that the next observation retries the request.
-  if (!fresh && std::none_of(values.begin(), values.end(), IsFailedFetch)) cached.fetched_at = now;
+  if (!fresh && std::none_of(values.begin(), values.end(), IsFailedFetch)) cache->fetched_at = now;
   StringMap<int32_t> current;
   for (TopicInfo& topic : topology->topics) {
     const auto it = min_isr_by_topic.find(std::string_view(topic.name));

@@ -40,19 +40,23 @@ class KafkaAdminControl : public KafkaControl {
   env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:
-  struct TopicConfigs {
-    env::MonotonicTime fetched_at;
+  struct Cache {
+    std::string cluster_id;
+    env::MonotonicTime used_at, fetched_at;
     StringMap<int32_t> min_in_sync_replicas;
+    // The time until which the lists of throttled replicas are fetched even without a rate.
+    std::optional<env::MonotonicTime> lists_due_until;
   };
+  // Returns the cache for the cluster at `address`. It is empty if the cluster has reported another id before.
+  std::shared_ptr<Cache> CacheOf(const KafkaAddress& address, const std::string& cluster_id);
   // Sets min_in_sync_replicas for each topic in `topology`. Only values that are missing from the cache or
   // too old are fetched.
-  env::Task<Status> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Topology* topology);
+  env::Task<Status> AddTopicConfigs(kafka::client::ClusterAdmin& admin, Cache* cache, Topology* topology);
 
   KafkaClients& clusters_;
   const env::Clock& clock_;
-  std::map<std::string, TopicConfigs> configs_;  // The cache, keyed by cluster ID.
-  // The time until which the lists of throttled replicas are fetched even without a rate, keyed by cluster ID.
-  std::map<std::string, env::MonotonicTime> lists_due_until_;
+  // The key is KafkaAddress::owner, because a forged broker can report any cluster id.
+  std::map<std::string, std::shared_ptr<Cache>> caches_;
 };
 
 // Combines the responses of a cluster into one Topology. Entries of `reassignments` and `dirs` whose
