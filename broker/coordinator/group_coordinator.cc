@@ -175,9 +175,9 @@ env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
   }
 }
 
-env::Task<void> StartChildrenAtZero(std::shared_ptr<GroupDriver> shard, std::vector<std::string> topics) {
+env::Task<void> NotifyOfGrowingTopics(std::shared_ptr<GroupDriver> shard, std::vector<std::string> topics) {
   GroupDriver::Operation operation = [&topics](GroupShard& groups, RequestId, Instant now) {
-    return groups.OnOrderedGrowth(topics, now);
+    return groups.OnTopicsGrowing(topics, now);
   };
   co_await shard->ExecuteWithoutResponse(std::move(operation));
 }
@@ -231,10 +231,10 @@ void GroupCoordinator::OnTopicsDeleted(std::vector<DeletedTopic> topics) {
     env::Spawn(shard->executor(), DeleteTopics(shard->shared_from_this(), shared));
 }
 
-void GroupCoordinator::OnOrderedGrowth(const std::vector<std::string>& topics) {
+void GroupCoordinator::OnTopicsGrowing(const std::vector<std::string>& topics) {
   const auto all = shards_->All();
   for (GroupDriver* shard : *all)
-    env::Spawn(shard->executor(), StartChildrenAtZero(shard->shared_from_this(), topics));
+    env::Spawn(shard->executor(), NotifyOfGrowingTopics(shard->shared_from_this(), topics));
 }
 
 env::Task<ErrorCode> GroupCoordinator::WriteMarker(PartitionIndex partition,

@@ -92,9 +92,9 @@ class GroupCoordinator {
   void OnDeleted(PartitionIndex partition);
   // Deletes the committed offsets of topics that were deleted. The work runs in the background.
   void OnTopicsDeleted(std::vector<DeletedTopic> topics);
-  // Makes the existing groups start at the beginning of the partitions that are being added to these topics, which keep
-  // the order of their keys. The work runs in the background.
-  void OnOrderedGrowth(const std::vector<std::string>& topics);
+  // Reports that partitions are being added to these topics. Classic groups rebalance, and the groups of a topic that
+  // keeps the order of its keys get start offsets. The work runs in the background.
+  void OnTopicsGrowing(const std::vector<std::string>& topics);
   // Appends `marker` to this partition of __consumer_offsets, and commits or discards the producer's pending
   // offsets. Returns kNone when the marker is replicated and has taken effect, and otherwise one of the errors of
   // WriteTxnMarkers. `marker` must outlive the task.

@@ -110,8 +110,7 @@ Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& r
   auto* classic = GroupAs<ClassicGroup>(any);
   const auto assigned = [&] { return PartitionsAssignedIn(*classic, *consumers_.Topics()); };
   if (classic != nullptr && classic->Is(GroupState::kStable) && children_.HasReleased(*classic, assigned))
-    membership_.Rebalance(*classic,
-                          "it may now read partitions that were withheld to keep the order of keys");
+    membership_.Rebalance(*classic, "it can now read new partitions");
   membership_.Heartbeat(call, request);
   return core_.TakeEffects();
 }
@@ -246,9 +245,14 @@ Effects GroupShard::OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Ins
   return core_.TakeEffects();
 }
 
-Effects GroupShard::OnOrderedGrowth(const std::vector<std::string>& topics, Instant now) {
+Effects GroupShard::OnTopicsGrowing(const std::vector<std::string>& topics, Instant now) {
   core_.now = now;
-  growth_.OnOrderedGrowth(topics);
+  growth_.OnTopicsGrowing(topics);
+  for (const std::string& id : core_.GroupIds()) {
+    Group* group = core_.FindGroup(id);
+    if (group == nullptr) continue;
+    for (const std::string& topic : topics) children_.OnGrowth(*group, topic);
+  }
   return core_.TakeEffects();
 }
 

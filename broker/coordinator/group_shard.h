@@ -112,8 +112,8 @@ class GroupShard final : public ReplayTarget {
   Effects DeleteGroups(const Call& call, const std::vector<std::string_view>& group_ids, Instant now);
   // Removes a limited number of offsets. If `finished` is set to false, the caller must call it again.
   Effects OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished = nullptr);
-  // Adds start offsets, because these topics, which keep the order of their keys, have begun to grow.
-  Effects OnOrderedGrowth(const std::vector<std::string>& topics, Instant now);
+  // Adds start offsets and schedules rebalances, because partitions are being added to these topics.
+  Effects OnTopicsGrowing(const std::vector<std::string>& topics, Instant now);
   // Deletes expired offsets and groups. One call stops after about kMaxBytesPerTurn of records. Advance()
   // also does this every offsets.retention.check.interval.ms, and continues until nothing is left to delete.
   Effects Expire(Instant now);

@@ -1,6 +1,7 @@
 // Tests how groups get the partitions that a growth has added to a topic that keeps the order of its keys.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -83,17 +84,18 @@ class OrderedTopicLookup : public TopicLookup {
 
   std::optional<Topic> Find(std::string_view name) const override {
     std::optional<Topic> topic = metadata.Find(name);
-    if (topic) topic->keeps_key_order = true;
+    if (topic) topic->keeps_key_order = ordered;
     return topic;
   }
   std::optional<std::string> NameOf(const Uuid& id) const override { return metadata.NameOf(id); }
   std::optional<OrderedTopic> FindOrdered(std::string_view name) const override {
     const std::optional<Topic> topic = Find(name);
-    if (!topic) return std::nullopt;
+    if (!topic || !ordered) return std::nullopt;
     return OrderedTopic{*topic, kafka::KeyGrowths::Parse(growths, topic->partition_count)};
   }
 
   FakeConsumerMetadata metadata;
+  bool ordered = true;
   std::string growths;
 };
 
@@ -184,14 +186,14 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
 
   void PollClassic() {
     const int32_t count = topics_.Find("orders")->partition_count;
-    if (known_count_ < count) return JoinClassic(count);
+    if (known_count_ < count && leader_notices_growth_) return JoinClassic(count);
     kafka::HeartbeatRequest request;
     request.group_id = "g";
     request.member_id = member_id_;
     request.generation_id = epoch_;
     Apply(shard_->Heartbeat({++last_request_, 3, {}, {}}, request, now_));
     if (std::get<kafka::HeartbeatResponse>(replies_.back().response).error_code != 0)
-      JoinClassic(known_count_);
+      JoinClassic(std::max(known_count_, count));
   }
 
   void PollConsumer() {
@@ -249,6 +251,7 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
   std::string member_id_;
   int32_t epoch_ = 0;
   int32_t known_count_ = 0;
+  bool leader_notices_growth_ = true;
   PartitionList owned_;
 };
 
@@ -287,7 +290,7 @@ TEST_P(WithheldChildrenTest, AStoppedGroupSkipsNothingAfterGrowthsThatNobodyAnno
 TEST_P(WithheldChildrenTest, AGroupWithoutOffsetsGetsStartOffsetsWhenTheGrowthBegins) {
   Consume();
   Grow(2, kafka::KeyGrowths{{{2, 4, {}}}}.Encode());
-  Apply(shard_->OnOrderedGrowth({"orders"}, now_));
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
   EXPECT_EQ(StoredOffsets(), (PositionsByPartition{{2, 0}, {3, 0}}));
 }
 
@@ -308,6 +311,29 @@ TEST_P(WithheldChildrenTest, ARestoreTakesTheChildrenFromARunningGroup) {
   Grow(4, "2>4:10,0");
   CommitOffset(0, 3, /*from_restore=*/true);
   EXPECT_EQ(Consume(), (PartitionList{0, 1, 3}));
+}
+
+TEST_P(WithheldChildrenTest, AGroupGetsTheChildrenAlthoughItsLeaderMissesTheGrowth) {
+  Consume();
+  leader_notices_growth_ = false;
+  CommitOffset(0, 3);
+  Grow(4, "2>4:10,0");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  EXPECT_EQ(Consume(), (PartitionList{0, 1, 3}));
+  if (!GetParam()) JoinClassic(2);
+  CommitOffset(0, 10);
+  EXPECT_EQ(Consume().size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, TheGrowthOfAnyOtherTopicCausesOneRebalance) {
+  topics_.ordered = false;
+  Consume();
+  leader_notices_growth_ = false;
+  const int32_t epoch = epoch_;
+  Grow(3, "");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  EXPECT_EQ(Consume(20).size(), 3u);
+  EXPECT_EQ(epoch_, epoch + 1);
 }
 
 TEST_P(WithheldChildrenTest, ALeaderCannotAssignPartitionsThatTheCoordinatorDoesNotKnow) {

@@ -12,6 +12,8 @@ namespace {
 constexpr absl::Duration kChildCheckInterval = absl::Milliseconds(250);
 // The members commit at different times, so a free child waits this long for the others.
 constexpr absl::Duration kChildBatchDelay = absl::Seconds(3);
+// In this time, all brokers learn of a growth, and a leader that notices it starts the rebalance itself.
+constexpr absl::Duration kGrowthNoticeDelay = absl::Seconds(3);
 
 bool MustWait(const std::vector<ChildAdmission>& decisions, int32_t partition) {
   if (decisions.empty() || partition < 0) return false;
@@ -36,8 +38,13 @@ ChildGate::Filter::Filter(const ChildGate& gate, Group& group) : gate_(gate), gr
 bool ChildGate::Filter::Withholds(std::string_view topic, int32_t partition) {
   if (!gate_.Covers(group_)) return false;
   auto decided = decisions_.find(topic);
-  if (decided == decisions_.end())
+  if (decided == decisions_.end()) {
     decided = decisions_.emplace(topic, gate_.DecideAndTrack(group_, topic)).first;
+    // The group must get these children later even if its leader does not know them yet.
+    for (int32_t child = 0; child < std::ssize(decided->second); ++child) {
+      if (MustWait(decided->second, child)) group_.withheld.topics[decided->first].partitions.insert(child);
+    }
+  }
   if (!MustWait(decided->second, partition)) return false;
   // A leader can assign any number, but a higher partition will never exist.
   if (partition < kafka::kMaxOrderedPartitions)
@@ -124,6 +131,18 @@ bool ChildGate::HasReleased(Group& group, absl::FunctionRef<AssignedPartitions()
   if (any_waits && now - *withheld.free_since < kChildBatchDelay) return false;
   for (auto& [name, topic] : withheld.topics) topic.partitions.clear();
   return true;
+}
+
+void ChildGate::OnGrowth(Group& group, const std::string& topic) const {
+  if (group.type() != GroupType::kClassic || group.member_count() == 0 || !Covers(group) ||
+      !group.IsSubscribedTo(topic))
+    return;
+  if (const std::optional<TopicLookup::OrderedTopic> ordered = topics_->FindOrdered(topic)) {
+    if (ordered->growths.stage() != kafka::KeyGrowth::Stage::kPreparing) group.withheld.known = false;
+  } else if (const std::optional<TopicLookup::Topic> plain = topics_->Find(topic)) {
+    TrackedTopic(group, topic, plain->id).partitions.insert(plain->partition_count - 1);
+    group.withheld.next_check = core_.now.monotonic + kGrowthNoticeDelay;
+  }
 }
 
 std::vector<WaitingChild> ChildGate::WaitsOf(const Group& group) const {

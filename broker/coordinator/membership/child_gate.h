@@ -54,6 +54,11 @@ class ChildGate {
   // `assigned` returns all partitions of the group's assignment, and is only called after a load or a failed write.
   bool HasReleased(Group& group, absl::FunctionRef<AssignedPartitions()> assigned) const;
 
+  // Makes HasReleased() start a new assignment when `group` may read the partitions that were just added to `topic`,
+  // whether or not the topic keeps the order of its keys. The leaders of some classic clients would otherwise notice
+  // those partitions only minutes later.
+  void OnGrowth(Group& group, const std::string& topic) const;
+
   // Returns the children of the subscribed topics for which the group waits, or which it reads without an offset in
   // the parent. For a group without members, it returns those for which a new member would wait.
   std::vector<WaitingChild> WaitsOf(const Group& group) const;

@@ -137,7 +137,7 @@ void GrowthAnnouncements::OnAssignment(const Call& call, const Group& group) {
   for (const std::string& topic : topics) AddStartOffsets(call, group.id(), topic);
 }
 
-void GrowthAnnouncements::OnOrderedGrowth(const std::vector<std::string>& topics) {
+void GrowthAnnouncements::OnTopicsGrowing(const std::vector<std::string>& topics) {
   // A group that a limit leaves out gets its offsets with its next assignment or commit.
   AddStartOffsetsToAllGroups(Call(), TopicNames(topics.begin(), topics.end()));
 }

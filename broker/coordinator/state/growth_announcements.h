@@ -55,8 +55,8 @@ class GrowthAnnouncements {
   // Does the same for an assignment that has passed the ChildGate. Call it before a response with the assignment is
   // held until the shard's writes are committed.
   void OnAssignment(const Call& call, const Group& group);
-  // Adds the offsets for all groups, because these topics, which keep the order of their keys, have begun to grow.
-  void OnOrderedGrowth(const std::vector<std::string>& topics);
+  // Adds the offsets for all groups, because partitions are being added to these topics.
+  void OnTopicsGrowing(const std::vector<std::string>& topics);
 
   // Deletes the announcements of topics that have reached the announced number of partitions or no longer
   // exist.

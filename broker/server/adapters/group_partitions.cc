@@ -44,16 +44,20 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
   const metadata::ImagePtr image_;
 };
 
-// Returns the topics that keep the order of their keys, and whose growth `update` announces or begins.
-std::vector<std::string> OrderedGrowthsIn(const metadata::MetadataUpdate& update) {
-  const PinnedTopicLookup before(update.before), after(update.after);
+// Returns the topics to which `update` adds partitions, and those for which it prepares a growth in the order of keys.
+std::vector<std::string> GrowingTopicsIn(const metadata::MetadataUpdate& update) {
   std::vector<std::string> names;
+  for (const auto& changed : update.changes.partitions) {
+    const metadata::TopicImage* earlier = update.before->topics.Find(changed.first);
+    const metadata::TopicImage* now = update.after->topics.Find(changed.first);
+    if (earlier != nullptr && now != nullptr && earlier->partition_count() < now->partition_count())
+      names.push_back(now->name);
+  }
+  const PinnedTopicLookup after(update.after);
   for (const metadata::ConfigResource& changed : update.changes.configs) {
     if (changed.type != metadata::ConfigResourceType::kTopic) continue;
     const auto now = after.FindOrdered(changed.name);
-    if (!now || now->growths.stage() == kafka::KeyGrowth::Stage::kDone) continue;
-    const auto earlier = before.FindOrdered(changed.name);
-    if (!earlier || earlier->growths.stage() != now->growths.stage()) names.push_back(changed.name);
+    if (now && now->growths.stage() == kafka::KeyGrowth::Stage::kPreparing) names.push_back(changed.name);
   }
   return names;
 }
@@ -82,8 +86,8 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
   std::vector<coordinator::DeletedTopic> deleted;
   for (const auto& [id, name] : DeletedTopicsOf(update)) deleted.push_back({id, name});
   if (!deleted.empty()) groups_.OnTopicsDeleted(std::move(deleted));
-  const std::vector<std::string> growing = OrderedGrowthsIn(update);
-  if (!growing.empty()) groups_.OnOrderedGrowth(growing);
+  const std::vector<std::string> growing = GrowingTopicsIn(update);
+  if (!growing.empty()) groups_.OnTopicsGrowing(growing);
   co_return;
 }
 
