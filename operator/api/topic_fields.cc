@@ -41,6 +41,10 @@ constexpr CelRule kSpecRules[] = {
      "credentials for a Cluster."},
     {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
      "The authentication types TLS and Plain require encryption. Add tls: {}."},
+    {"!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || "
+     "has(self.preserveKeyOrder)",
+     "partitions cannot be decreased, because Kafka cannot remove partitions. "
+     "Restore the previous number, or create a new topic."},
     {"has(self.cluster) || !has(self.preserveKeyOrder)",
      "preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of "
      "bootstrapServers."},
@@ -56,11 +60,6 @@ std::span<const CelRule> TopicNameRules() {
       {kNotReserved, "This name is reserved for one of Kafka's internal topics. Choose another topicName."}};
   return kRules;
 }
-
-constexpr CelRule kPartitionsRules[] = {
-    {"self >= oldSelf",
-     "partitions cannot be decreased, because Kafka cannot remove partitions. "
-     "Restore the previous number, or create a new topic."}};
 
 constexpr CelRule kAutoscalingRules[] = {
     {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
@@ -172,11 +171,11 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
 void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   DescribeAddress(v, s);
   v.Scalar({.name = "partitions",
-            .doc = "The number of partitions. It can be raised but not lowered. If omitted, a new "
-                   "topic gets one partition, and an existing topic keeps its partitions.",
+            .doc = "The number of partitions. It can be raised but not lowered, except to withdraw a "
+                   "growth that `preserveKeyOrder` has refused. A topic never loses partitions. "
+                   "If omitted, a new topic gets one partition, and an existing topic keeps its partitions.",
             .minimum = 1,
-            .maximum = 10000,
-            .rules = kPartitionsRules},
+            .maximum = 10000},
            s.partitions);
   v.Scalar(
       {.name = "replicas",

@@ -94,7 +94,7 @@ TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   ASSERT_EQ(Refusal(topics_, topic), "");
   const Json before = topic;
   const std::pair<const char*, const char*> changes[] = {
-      {R"({"spec": {"partitions": 2}})", "spec.partitions: Invalid value: 2: partitions cannot be decreased"},
+      {R"({"spec": {"partitions": 2}})", "partitions cannot be decreased"},
       {R"({"spec": {"cluster": "other"}})", "cluster cannot be changed"},
       {R"({"spec": {"topicName": "x"}})", "topicName cannot be changed"},
       {R"({"spec": {"cluster": null}})", "Set either cluster"},
@@ -109,6 +109,9 @@ TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   Json grown = before;
   grown["spec"]["partitions"] = 6;
   EXPECT_EQ(Refusal(topics_, grown, &before), "");
+  Json withdrawn = before;
+  withdrawn["spec"]["preserveKeyOrder"] = Json::object();
+  EXPECT_EQ(Refusal(topics_, withdrawn, &grown), "") << "the brokers may have refused the growth";
 }
 
 TEST_F(CrdAdmissionTest, AutoscalingIsAbsentUnlessConfigured) {

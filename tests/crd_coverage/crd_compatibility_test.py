@@ -12,6 +12,9 @@ from crd_schemas import CURRENT, HERE, nodes, read_schemas
 # nothing that was valid, for example because it only concerns a new field.
 REVIEWED = {
     "has(self.cluster) || !has(self.preserveKeyOrder)",
+    # This is a weaker form of an earlier rule of spec.partitions.
+    "!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || "
+    "has(self.preserveKeyOrder)",
     "!has(self.zones) || has(self.topologyKey)",
     "has(self.tcpRoutes) != has(self.tlsRoutes)",  # tcpRoutes was required.
     # These are earlier rules that now spell out the defaults of a listener.

@@ -175,14 +175,11 @@ spec:
                     - Retain
                   type: string
                 partitions:
-                  description: The number of partitions. It can be raised but not lowered. If omitted, a new topic gets one partition, and an existing topic keeps its partitions.
+                  description: The number of partitions. It can be raised but not lowered, except to withdraw a growth that `preserveKeyOrder` has refused. A topic never loses partitions. If omitted, a new topic gets one partition, and an existing topic keeps its partitions.
                   format: int32
                   maximum: 10000
                   minimum: 1
                   type: integer
-                  x-kubernetes-validations:
-                    - message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
-                      rule: self >= oldSelf
                 preserveKeyOrder:
                   description: Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. If omitted, a key that moves to a new partition may be read out of order.
                   properties:
@@ -266,6 +263,8 @@ spec:
                   rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
                 - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
                   rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
+                - message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
+                  rule: "!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || has(self.preserveKeyOrder)"
                 - message: preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of bootstrapServers.
                   rule: has(self.cluster) || !has(self.preserveKeyOrder)
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
@@ -359,7 +358,7 @@ spec:
                         type: string
                       type: array
                     lateRecords:
-                      description: The number of late records that were refused or accepted. It falls when a partition changes its leader.
+                      description: The number of late records that were refused or accepted. It falls when a broker restarts.
                       format: int64
                       type: integer
                     partitioner:
