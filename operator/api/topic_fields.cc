@@ -279,9 +279,7 @@ void DescribeKeyOrderStatus(FieldVisitor& v, KeyOrderStatus& order) {
       kKeyOrderPhases, order.phase);
   v.Scalar(
       {.name = "lateRecords",
-       .doc =
-           "The number of late records that were refused or accepted. It falls when a partition changes its "
-           "leader."},
+       .doc = "The number of late records that were refused or accepted. It falls when a broker restarts."},
       order.late_records);
   v.ListOf(
       {.name = "waiting", .doc = "Up to 20 partitions that are withheld from running or stopped groups."},

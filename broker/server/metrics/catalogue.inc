@@ -60,7 +60,7 @@
 {"dohle_partition_bytes_in_total", kCounter, "topic,partition", "Bytes that producers wrote to the partition on this broker. Only the leader reports it."},
 {"dohle_partition_bytes_out_total", kCounter, "topic,partition", "Bytes that consumers read from the partition on this broker. Only the leader reports it."},
 {"dohle_partition_keys", kGauge, "topic,partition", "1 if a record of the partition has a key, 0 if none has, and -1 while the leader has not checked all records."},
-{"dohle_partition_late_records_total", kCounter, "topic,partition", "Records that arrived after their key had moved to a new partition. Only the leader reports it."},
+{"dohle_partition_late_records_total", kCounter, "topic,partition", "Records that arrived after their key had moved to a new partition, while this broker was the leader."},
 {"dohle_partition_losses", kGauge, "topic,partition,cause", "Unacknowledged losses of records in a partition. Only controllers report it."},
 {"dohle_partition_matching_keys", kGauge, "topic,partition,partitioner", "At least this many different keys match the partitioner, or -1 if a recent key does not. It needs dohle.key.order.partitioner."},
 {"dohle_partition_remote_missing_records", kGauge, "topic,partition", "The offsets that neither the archive nor the local log has. Only the leader of an affected partition reports it."},

@@ -99,10 +99,16 @@ void WriteKeyOrder(const ReplicaRows& led) {
                      int64_t{row.local.key_order->matching_keys[i]});
     }
   }
-  BeginFamily(led.out, kafka::kLateRecordsMetric);
-  for (Row row : led.rows) {
-    if (row.local.key_order.has_value())
-      led.out.Sample({{"topic", row.topic()}, {"partition", row.index}}, row.local.key_order->late_records);
+}
+
+// A former leader reports its count too, so that the sum over the brokers does not change with an election.
+void WriteLateRecords(std::span<const PartitionSample> samples, Exposition& out) {
+  BeginFamily(out, kafka::kLateRecordsMetric);
+  for (const PartitionSample& sample : samples) {
+    if (!sample.key_order.has_value()) continue;
+    out.Sample({{"topic", sample.partition.topic},
+                {"partition", std::to_string(sample.partition.partition.value())}},
+               sample.key_order->late_records);
   }
 }
 
@@ -171,6 +177,7 @@ void WritePartitionTraffic(std::span<const PartitionSample> samples, Exposition&
     if (sample.leader) led.push_back({sample, std::to_string(sample.partition.partition.value())});
   }
   WriteTraffic({out, led});
+  WriteLateRecords(samples, out);
 }
 
 void WritePartitionMetrics(std::span<const PartitionSample> samples, const metadata::MetadataImage& image,
@@ -185,6 +192,7 @@ void WritePartitionMetrics(std::span<const PartitionSample> samples, const metad
   WriteAllReplicas({out, all});
   WriteLeaders({out, led}, now_ms - max_transaction_ms - kLateTransactionMarginMs);
   WriteRetention({out, led}, now_ms);
+  WriteLateRecords(samples, out);
 }
 
 }  // namespace dohle::server
