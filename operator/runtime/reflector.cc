@@ -20,6 +20,7 @@ constexpr absl::Duration kShortWatch = absl::Seconds(1);
 constexpr absl::Duration kMissingKindPoll = absl::Seconds(2);
 // An ignored namespace is listed again soon after a change. Objects of another kind may also have freed its share.
 constexpr absl::Duration kRelistAfterChange = absl::Seconds(5), kRelistInterval = absl::Seconds(30);
+constexpr absl::Duration kMaxRelistPause = absl::Minutes(2);
 
 env::MonotonicTime ReflectorTime() { return env::Executor::Current()->clock().Now(); }
 
@@ -40,17 +41,21 @@ env::Task<void> Reflector::Follow(Stream* stream) {
   constexpr Backoff kWatchBackoff{absl::Milliseconds(100), absl::Seconds(30)};
   int failures = 0;
   bool kind_missing = false;
+  // A list of huge objects also costs the API server much time, so it is followed by a longer pause.
+  env::MonotonicTime rested_at;
   // A further stream is spawned in the middle of a delivery, which must finish first.
   if (stream->ns != scope_.ns) co_await stop_->SleepFor(absl::Milliseconds(1));
   while (!stop_->stopped()) {
     Status status = OkStatus();
     bool made_progress = false;
-    if (stream->relist_at && ReflectorTime() >= *stream->relist_at) stream->resource_version.clear();
+    const env::MonotonicTime began = ReflectorTime();
+    if (stream->relist_at) stream->relist_at = std::max(*stream->relist_at, rested_at);
+    if (stream->relist_at && began >= *stream->relist_at) stream->resource_version.clear();
     if (stream->resource_version.empty()) {
       status = co_await List(stream);
       made_progress = status.ok();
+      rested_at = ReflectorTime() + std::min(4 * (ReflectorTime() - began), kMaxRelistPause);
     } else {
-      const env::MonotonicTime began = ReflectorTime();
       status = co_await FollowWatch(stream);
       made_progress = ReflectorTime() - began >= kShortWatch;
     }
@@ -131,8 +136,14 @@ env::Task<Status> Reflector::List(Stream* stream) {
   std::string version;
   do {
     options.selector = SelectorOf(*stream);
-    DOHLE_CO_ASSIGN_OR_RETURN(k8s::ListPage page,
-                              co_await k8s::ListNext(&client_, scope_.resource, &options));
+    int limit = options.limit;
+    StatusOr<k8s::ListPage> listed = co_await k8s::ListNext(&client_, scope_.resource, &options);
+    // The API server can need longer than the timeout to encode a page of large objects, and would do so every time.
+    while (absl::IsDeadlineExceeded(listed.status()) && limit > 1 && !stop_->stopped()) {
+      options.limit = limit = std::max(limit / 8, 1);
+      listed = co_await k8s::ListNext(&client_, scope_.resource, &options);
+    }
+    DOHLE_CO_ASSIGN_OR_RETURN(k8s::ListPage page, std::move(listed));
     absl::Duration pause;
     for (const k8s::Json& object : page.items) {
       const k8s::ObjectName name = k8s::NameOf(object);

@@ -39,6 +39,17 @@ class ExpiredWatchClient : public FaultyClient {
   }
 };
 
+// Times out for pages of more than ten objects, as an API server with huge objects does.
+class SlowListClient : public FaultyClient {
+ public:
+  using FaultyClient::FaultyClient;
+  env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions options) override {
+    if (options.limit <= 10) co_return co_await FaultyClient::List(resource, options);
+    co_await env::Sleep(absl::Seconds(30));
+    co_return absl::DeadlineExceededError("The API server did not respond.");
+  }
+};
+
 class RuntimeTest : public ApiFixture, public testing::TestWithParam<uint64_t> {
  protected:
   RuntimeTest() : ApiFixture(GetParam()) {}
@@ -100,6 +111,15 @@ TEST_P(RuntimeTest, InformerConvergesDespiteFaults) {
   std::map<std::string, std::string> stored;
   for (const auto& [name, map] : informer.all()) stored[name.name] = map->text;
   EXPECT_EQ(stored, expected);
+}
+
+TEST_P(RuntimeTest, AListThatTimesOutIsRepeatedWithSmallerPages) {
+  SlowListClient client(*store_, node_.env().random);
+  runtime::Informer<ConfigMap> informer(client, node_.env().random, {.resource = k8s::kConfigMaps},
+                                        &ReadConfigMap);
+  Do(informer.Run(stop_));
+  world_.RunFor(absl::Seconds(61));
+  EXPECT_TRUE(informer.synced());
 }
 
 TEST_P(RuntimeTest, AForbiddenNamespaceIsIgnoredAndDelaysNoOther) {
