@@ -204,7 +204,8 @@ bool SurvivesReplacement(const DecisionContext& context, std::string_view name) 
   if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
   return name == kRestartPermit || name == "dohle.object.storage.archive.id" ||
          kafka::IsRestoreRecord(name) || name == kafka::kRetentionHoldProperty ||
-         name == kafka::kGrowthsProperty;
+         name == kafka::kGrowthsProperty || name == kafka::kPartitionerProperty ||
+         name == kafka::kLateRecordsProperty;
 }
 
 // Bounds the work that one request causes. It also charges resources that turn out to be invalid or

@@ -42,8 +42,7 @@ std::optional<std::string> UnreadyForKeyGrowth(const DecisionContext& context, c
     if (!broker.fenced) continue;
     return fmt::format(
         "Broker {} is fenced, and could still tell producers the old number of partitions. Try again when it "
-        "is back, "
-        "or unregister it.",
+        "is back, or unregister it.",
         id.value());
   }
   for (const VoterState& voter : context.voters) {
@@ -97,8 +96,7 @@ std::optional<std::string> UnverifiedPartitioner(const kafka::KeyOrder& order,
   }
   return fmt::format(
       "Its partitioner is not verified, because the current leaders have seen only {} of the {} different "
-      "keys that "
-      "they need. Try again when the producers have sent more.",
+      "keys that they need. Try again when the producers have sent more.",
       matching, required);
 }
 
@@ -160,22 +158,25 @@ std::optional<KeyReport> KeyReport::Decode(std::string_view body) {
 ApiError ReviewKeyOrderChanges(const DecisionContext& context, const metadata::ConfigResource& resource,
                                RecordList* changes) {
   if (resource.type != metadata::ConfigResourceType::kTopic) return ApiError();
+  const metadata::ConfigMap& stored = context.image.configs.Topic(resource.name);
   bool forgets = false;
   for (const VersionedRecord& change : *changes) {
     const auto& record = std::get<kafka::ConfigRecord>(change.record);
     if (record.name.view() == kafka::kGrowthsProperty)
       return MakeApiError(ErrorCode::kInvalidConfig, "Only the controller can change {}.",
                           kafka::kGrowthsProperty);
-    if (record.name.view() != kafka::kPartitionerProperty) continue;
-    forgets = !record.value.has_value() || !kafka::KeyOrder::IsEnabledBy(record.value->view());
-    const std::optional<kafka::KeyOrder> order =
-        KeyOrderIn(context.image, context.image.topics.Find(resource.name));
-    if (forgets || !order.has_value() || order->growths.stage() == GrowthStage::kDone) continue;
+    if (record.name.view() != kafka::kPartitionerProperty || !stored.contains(kafka::kGrowthsProperty))
+      continue;
+    // Another partitioner would take correct records for late ones, and tools delete unknown settings.
+    forgets = record.value.has_value() && record.value->view() == kafka::kNoPartitioner;
+    if (forgets) continue;
     return MakeApiError(ErrorCode::kInvalidConfig,
-                        "The topic {} is growing. Change its partitioner afterwards.", resource.name);
+                        "The topic {} has grown with its partitioner, which therefore cannot change. When no "
+                        "group waits for a partition any more, give up the order of its keys first: remove "
+                        "spec.preserveKeyOrder, or set {}={}.",
+                        resource.name, kafka::kPartitionerProperty, kafka::kNoPartitioner);
   }
-  if (forgets && context.image.configs.Topic(resource.name).contains(kafka::kGrowthsProperty))
-    changes->push_back(GrowthsRecord(resource.name, {}));
+  if (forgets) changes->push_back(GrowthsRecord(resource.name, {}));
   return ApiError();
 }
 

@@ -154,10 +154,23 @@ TEST_F(KeyGrowthTest, RefusesWhatTheMetadataRulesOut) {
   EXPECT_EQ(Stored(), "2");
 }
 
-TEST_F(KeyGrowthTest, AClientCanOnlyGiveUpTheOrderDuringAGrowth) {
+TEST_F(KeyGrowthTest, AfterAGrowthAClientCanOnlyGiveUpTheOrderExplicitly) {
   Switch();
   EXPECT_FALSE(Alter(kafka::kGrowthsProperty, "2>4:0,0").ok());
   EXPECT_FALSE(Alter(kafka::kPartitionerProperty, "crc32").ok());
+  RecordList records;
+  const ConfigOperation deletion{std::string(kafka::kPartitionerProperty), ConfigOperation::Type::kDelete,
+                                 ""};
+  EXPECT_FALSE(AlterResource(cluster_.Context(), {metadata::ConfigResourceType::kTopic, "t"}, {deletion},
+                             false, &records)
+                   .ok());
+  kafka::AlterConfigsRequest replacement;
+  replacement.resources.resize(1);
+  replacement.resources[0].resource_type = static_cast<int8_t>(metadata::ConfigResourceType::kTopic);
+  replacement.resources[0].resource_name = std::string("t");
+  const auto replaced = AlterConfigs(cluster_.Context(), replacement);
+  EXPECT_EQ(replaced.response.responses[0].error_code, 0);
+  EXPECT_TRUE(replaced.records.empty());
   EXPECT_TRUE(Alter(kafka::kPartitionerProperty, "none").ok());
   EXPECT_EQ(Stored(), "4");
   EXPECT_EQ(Prepare(5), "");

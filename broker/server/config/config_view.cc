@@ -174,6 +174,8 @@ std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides) c
     if (key.Has(ConfigKey::kStoredOnly)) continue;
     if (key.Has(ConfigKey::kInternal) && !overrides.contains(key.name)) continue;
     ConfigEntry entry = Described(&key, key.name);
+    // MirrorMaker copies all other settings, and its target would refuse these or take its backlog as late.
+    if (key.name.starts_with("dohle.key.order.")) entry.read_only = true;
     if (const auto found = topic_defaults_.find(key.name); found != topic_defaults_.end())
       entry.value = found->second;
     if (!key.synonyms.empty()) entry.synonyms = Synonyms(key.Synonyms().front(), false);

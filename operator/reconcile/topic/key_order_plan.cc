@@ -55,8 +55,11 @@ void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
   // The setting outlives a status that was lost.
   const auto stored = kafka::ParsePartitioner(ObservedSetting(input, kafka::kPartitionerProperty));
   if (!chosen && stored) chosen = static_cast<api::KeyPartitioner>(*stored);
-  // The keys of earlier growths have moved according to the partitioner in effect.
-  if (chosen && input.configs->contains(kafka::kGrowthsProperty)) return;
+  // The brokers refuse another partitioner after a growth.
+  if (stored && !ObservedSetting(input, kafka::kGrowthsProperty).empty()) {
+    chosen = static_cast<api::KeyPartitioner>(*stored);
+    return;
+  }
   if (measured == nullptr || (chosen && VerdictOn(chosen, *measured) != KeyOrderPhase::kMismatch)) return;
   const std::optional<api::KeyPartitioner> verified = VerifiedPartitioner(*measured);
   if (!verified) return;

@@ -108,7 +108,7 @@ TEST_F(KeyOrderPlanTest, OnlyRemovingTheFieldForgetsTheBarriers) {
   EXPECT_EQ(configs_["dohle.key.order.partitioner"], "crc32");
   resource_.spec.preserve_key_order.reset();
   Pass();
-  EXPECT_FALSE(configs_.contains("dohle.key.order.partitioner"));
+  EXPECT_EQ(configs_["dohle.key.order.partitioner"], "none");
 }
 
 TEST_F(KeyOrderPlanTest, ARefusedGrowthIsReportedOnceWithItsRemedy) {

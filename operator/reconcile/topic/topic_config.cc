@@ -146,6 +146,9 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
       continue;
     if (RemovalMayDeleteRecords(key, value, inherited)) {
       plan.kept.emplace_back(key, value);
+    } else if (key == kafka::kPartitionerProperty && overrides.contains(kafka::kGrowthsProperty)) {
+      // The brokers forget the growths only for this value. The next pass removes it.
+      plan.changes.emplace_back(key, std::string(kafka::kNoPartitioner));
     } else {
       plan.changes.emplace_back(key, std::nullopt);
     }
