@@ -16,6 +16,7 @@ namespace {
 constexpr size_t kBytesPerObject = 2 << 10, kBytesPerCluster = 512 << 10;
 // A namespace below this size may use the last part of the memory, so that large ones cannot lock it out.
 constexpr size_t kSmallNamespaceBytes = size_t{4} << 20;
+constexpr size_t kLargeResponseBytes = size_t{1} << 20;
 constexpr double kParsedBytesPerSecond = 32 << 20;
 constexpr absl::Duration kParsingBurst = absl::Seconds(2);
 constexpr absl::Duration kResponseWindow = absl::Minutes(1);
@@ -28,7 +29,8 @@ NamespaceShares::NamespaceShares(const env::Clock& clock, size_t memory_limit, H
     : clock_(clock),
       memory_limit_(memory_limit),
       on_change_(std::move(on_change)),
-      budget_(memory_limit, share()) {}
+      // The charges overestimate the memory. With this total, a full namespace leaves the others a share's worth.
+      budget_(memory_limit == SIZE_MAX ? SIZE_MAX : memory_limit + memory_limit / 4, share()) {}
 
 Status NamespaceShares::ShareError(const std::string& ns) const {
   if (budget_.used_by(ns) < share() / 2 && budget_.used() > memory_limit_ / 2)
@@ -45,10 +47,9 @@ Status NamespaceShares::ChargeObject(const Resource& kind, const Json& object, C
   if (const Json* dropped = Find(object, "metadata.managedFields"))
     kept -= std::min(kept, ParsedBytes(*dropped));
   const size_t bytes = 2 * kept + (kind == kClusters ? kBytesPerCluster : kBytesPerObject);
-  // A flood of one kind leaves room for what the revocation of a User needs: the address of a broker, and its responses.
-  size_t eighths = kind == kClusters || kind == kPods ? 7 : 6;
-  if (charge.amount() > 0) eighths = 7;
-  if (budget_.used_by(ns) + bytes < kSmallNamespaceBytes) eighths = 8;
+  // A flood of one kind leaves room for Clusters, Pods and responses, which the revocation of a User needs.
+  size_t eighths = kind == kClusters || kind == kPods ? 8 : 7;
+  if (charge.amount() > 0 || budget_.used_by(ns) + bytes < kSmallNamespaceBytes) eighths = 8;
   return charge.TrySet(budget_, ns, bytes, eighths) ? OkStatus() : ShareError(ns);
 }
 
@@ -66,7 +67,9 @@ Status NamespaceShares::ChargeResponse(const std::string& owner, const std::stri
   DOHLE_CHECK(before <= known.sum && known.sum <= known.charge.amount());
   const size_t sum = known.sum - before + bytes;
   const std::string ns = NamespaceOfOwner(owner);
-  if (sum > known.charge.amount() && !known.charge.TrySet(budget_, ns, sum)) {
+  // Any Kafka client can cause a large response. Its lasting charge must leave room for new objects.
+  const size_t eighths = bytes > kLargeResponseBytes ? 6 : 8;
+  if (sum > known.charge.amount() && !known.charge.TrySet(budget_, ns, sum, eighths)) {
     known.refused_until = now + kResponseWindow;
     const Status cause = ShareError(ns);
     log::LimitedWarning("operator", "Ignoring a response of the cluster {}, because {}.", owner,

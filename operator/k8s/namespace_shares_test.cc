@@ -31,10 +31,10 @@ class NamespaceSharesTest : public ::testing::Test {
 
 TEST_F(NamespaceSharesTest, AFloodLeavesRoomForRevocationsAndForOtherNamespaces) {
   const int flood = Fill(kConfigMaps, "a");
-  EXPECT_GT(Fill(kPods, "a"), 10);
   EXPECT_TRUE(shares_.ChargeResponse("a/main", "broker", kMiB).ok());
+  EXPECT_GT(Fill(kPods, "a"), 10);
   EXPECT_LE(shares_.used_by("a"), shares_.share());
-  EXPECT_GT(Fill(kConfigMaps, "b"), flood / 2);
+  EXPECT_EQ(Fill(kConfigMaps, "b"), flood);
   EXPECT_GT(Fill(kConfigMaps, "c"), 10);
 }
 
@@ -47,6 +47,11 @@ TEST_F(NamespaceSharesTest, TheLargestResponseOfEachSourceStaysChargedUntilItsOw
   EXPECT_TRUE(shares_.ChargeResponse("a/one", "moved", 20 * kMiB).ok());
   shares_.RetainOwners([](const std::string& owner) { return owner == "a/two"; });
   EXPECT_TRUE(shares_.ChargeResponse("a/two", "broker", 20 * kMiB).ok());
+}
+
+TEST_F(NamespaceSharesTest, LargeResponsesLeaveRoomForNewObjects) {
+  for (size_t bytes = 2 * kMiB; shares_.ChargeResponse("a/main", "broker", bytes).ok();) bytes += kMiB;
+  EXPECT_GT(Fill(kTopics, "a"), 10);
 }
 
 TEST_F(NamespaceSharesTest, OnlyTheBusyStreamPauses) {

@@ -168,8 +168,9 @@ api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster,
   const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
   if (is_first || ready == nullptr || ready->reason != kReasonNamespaceIgnored)
     events_.Warning(k8s::kClusters, cluster.meta, kReasonNamespaceIgnored, "Observe", why);
-  for (const char* type : {kReadyCondition, kDegradedCondition, kFaultTolerantCondition, kBalancedCondition,
-                           kCertificatesReadyCondition, kObjectStorageCondition, kRoutesReadyCondition}) {
+  for (const char* type :
+       {kReadyCondition, kProgressingCondition, kDegradedCondition, kFaultTolerantCondition,
+        kBalancedCondition, kCertificatesReadyCondition, kObjectStorageCondition, kRoutesReadyCondition}) {
     if (std::string_view(type) != kReadyCondition && api::FindCondition(status.conditions, type) == nullptr)
       continue;
     api::SetCondition(status.conditions,
@@ -178,7 +179,12 @@ api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster,
   }
   status.phase = api::ClusterPhase::kDegraded;
   status.offline_partitions = status.under_replicated_partitions = api::Observed<int64_t>();
-  status.fault_tolerance = {};
+  // The planner recalls the zones of the nodes from the status.
+  status.fault_tolerance = {.zones = std::move(status.fault_tolerance.zones)};
+  for (api::ZoneStatus& zone : status.fault_tolerance.zones) {
+    zone.partitions_survive = zone.quorum_survives = zone.survives_loss = api::Observed<bool>();
+    zone.message = "The operator does not manage this namespace.";
+  }
   status.plan.clear();
   return status;
 }
