@@ -81,6 +81,13 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
     replacement.in_progress =
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
                               : membership.wanted_controllers > 1 && topology != nullptr && !node.votes;
+    // A controller in a zone that the user has given up may never catch up. Its vote is only removed if the other
+    // voters keep a majority.
+    if (!node.next_zone.empty() && topology != nullptr &&
+        std::ranges::count(cluster.spec.zones, node.zone) == 0) {
+      const QuorumVoter* voter = FindVoter(*topology, node.id);
+      if (voter != nullptr && !CaughtUp(*voter)) replacement.in_progress = true;
+    }
     const bool down = topology != nullptr && !node.serving && !node.pod.ready;
     for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, membership.nodes, nullptr, 0)) {
       replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
