@@ -94,7 +94,9 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
     if (HasOtherDestination(topology, partition, id)) {
       moving += partition.bytes;
     } else if (const auto obstacle = judge({&partition, 1})) {
-      return obstacle->text + "; add a broker, or revert the storage change";
+      const char* advice =
+          topology.keeps_racks ? " without taking it out of a zone; raise spec.brokers" : "; add a broker";
+      return obstacle->text + advice + ", or revert the storage change";
     }
   }
   if (replacement.new_bytes >= 0 &&

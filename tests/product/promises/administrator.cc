@@ -133,6 +133,15 @@ void Administrator::RunQuotedCommands(std::string_view message) {
     const std::string name = k8s::FindString(*node, "metadata.name");
     if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
   }
+  if (Mentions(message, "out of a zone; raise spec.brokers")) {
+    const Object cluster = world_.Get("Cluster", "main");
+    const int64_t brokers = k8s::FindInt(*cluster, "spec.brokers", 1) + 1;
+    const std::string limits =
+        k8s::Find(*cluster, "spec.autoscaling") == nullptr
+            ? ""
+            : fmt::format(", autoscaling: {{minBrokers: {0}, maxBrokers: {0}}}", brokers);
+    Try(fmt::format("patch Cluster/main {{spec: {{brokers: {}{}}}}}", brokers, limits));
+  }
   if (Mentions(message, "to spec.rack.zones again"))
     Try("patch Cluster/main {spec: {rack: {zones: [zone-a, zone-b, zone-c]}}}");
   if (Mentions(message, "`kubectl delete configmap main-healing`")) Try("delete ConfigMap/main-healing");
