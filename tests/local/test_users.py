@@ -316,7 +316,7 @@ def test_user_undeclared_principals_and_restart(clients, world):
     eventually(lambda: world.metric("dohle_cluster_pending_revocations") == 0, "no revocation is pending")
 
 
-class TestWithoutAuthorization:
+class TestWithTheirOwnCluster:
     @pytest.fixture
     def world(self, tmp_path):
         with contextlib.closing(LocalWorld(tmp_path)) as created:
@@ -361,3 +361,29 @@ class TestWithoutAuthorization:
             clients.client(clients.login("tls", "frank"), "produce", "public"),
             "the login of another User",
         )
+
+    def test_users_are_revoked_only_if_deleted_while_the_cache_is_full(self, world, monkeypatch):
+        """Other Users fill the namespace's share, so that the operator ignores the real ones."""
+        monkeypatch.setenv("MEMORY_LIMIT", str(32 << 20))
+        world.apply(*[user(name, "scram") for name in ("admin", "leaver", "stayer")])
+        world.up(
+            topic("public"), **secured_spec([free_port(), free_port()], "Internal", None) | {"brokers": 1}
+        )
+        own = SecuredClients(world)
+        own.open_topic_to_everyone()
+        leaver, stayer = own.login("scram", "leaver"), own.login("scram", "stayer")
+        own.await_result("ok", leaver, "produce", "public")
+        rules = [acl(f"topic-{i}", "Read") for i in range(400)]
+        large = [user(f"a-{i}", "tls", *rules, cluster="none") for i in range(25)]
+        world.write("flood.yaml", *large, *[user(f"aa-{i}", "tls", cluster="none") for i in range(150)])
+        world.not_ready("main", "NamespaceIgnored", kind="Cluster")
+        world.stop()
+        world.start_again()
+        own.await_result("ok", leaver, "produce", "public")
+        world.remove("User", "leaver")
+        own.await_result("refused", leaver, "produce", "public")
+        equal("ok", own.client(stayer, "produce", "public"), "the result of an ignored User")
+        world.delete("flood.yaml")
+        world.ready("Cluster", "main", LONG)
+        own.ready("stayer")
+        equal("ok", own.client(stayer, "produce", "public"), "the result of a User that was ignored")
