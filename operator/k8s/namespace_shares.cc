@@ -107,10 +107,19 @@ absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t
 }
 
 void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, std::string reason) {
+  forbidden_.erase({ns, std::string(plural)});
   const auto [entry, added] = ignored_[ns].emplace(plural, std::move(reason));
   if (!added) return;
   log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, entry->second);
   if (on_change_) on_change_(ns);
+}
+
+std::vector<std::string> NamespaceShares::Exceeding(std::string_view plural) const {
+  std::vector<std::string> namespaces;
+  for (const auto& [ns, reasons] : ignored_) {
+    if (reasons.contains(plural) && !forbidden_.contains({ns, std::string(plural)})) namespaces.push_back(ns);
+  }
+  return namespaces;
 }
 
 void NamespaceShares::Observe(const std::string& ns, std::string_view plural) {

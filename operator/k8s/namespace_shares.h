@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,6 +56,10 @@ class NamespaceShares {
   // Records that the cache of the kind `plural` lacks an object or a change in `ns`. `reason` is a clause that names
   // the object. If the kind is already ignored there, the first reason is kept.
   void Ignore(const std::string& ns, std::string_view plural, std::string reason);
+  // Records that the latest call of Ignore() was due to a missing permission.
+  void MarkForbidden(const std::string& ns, std::string_view plural) { forbidden_.emplace(ns, plural); }
+  // Returns the namespaces in which `plural` is ignored for another reason than a missing permission.
+  std::vector<std::string> Exceeding(std::string_view plural) const;
   // Records that the cache is complete again.
   void Observe(const std::string& ns, std::string_view plural);
   bool Ignores(const std::string& ns, std::string_view plural) const;
@@ -86,6 +91,7 @@ class NamespaceShares {
   std::map<std::string, Owner> owners_;
   std::map<std::pair<std::string, bool>, env::MonotonicTime> busy_until_;
   std::map<std::string, Reasons> ignored_;
+  std::set<std::pair<std::string, std::string>> forbidden_;
 };
 
 }  // namespace dohle::k8s

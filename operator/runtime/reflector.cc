@@ -60,8 +60,10 @@ env::Task<void> Reflector::Follow(Stream* stream) {
       made_progress = ReflectorTime() - began >= kShortWatch;
     }
     if (stop_->stopped()) break;
-    if (absl::IsPermissionDenied(status) && scope_.namespaces.size() > 1)
+    if (absl::IsPermissionDenied(status) && scope_.namespaces.size() > 1) {
       Ignore(scope_.ns, fmt::format("the operator may not list and watch its {}", scope_.resource.plural));
+      if (scope_.shares != nullptr) scope_.shares->MarkForbidden(scope_.ns, scope_.resource.plural);
+    }
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
       if (!std::exchange(kind_missing, true)) {
         log::Warning("operator",

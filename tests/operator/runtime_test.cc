@@ -136,6 +136,7 @@ TEST_P(RuntimeTest, AForbiddenNamespaceIsIgnoredAndDelaysNoOther) {
   world_.RunFor(absl::Seconds(1));
   EXPECT_TRUE(informer.synced());
   EXPECT_TRUE(shares.Ignores("b", "configmaps") && !shares.Ignores("a", "configmaps"));
+  EXPECT_TRUE(shares.Exceeding("configmaps").empty());
   EXPECT_EQ(informer.all().size(), 1U);
 
   faulty_->ForbidList(k8s::kConfigMaps, "");
@@ -253,6 +254,7 @@ TEST_P(RuntimeTest, ANamespaceOverItsShareIsIgnoredUntilItsObjectsFit) {
   put({"other", "a"}, 100'000);
   world_.RunFor(absl::Seconds(1));
   EXPECT_NE(informer.Get({"other", "a"}), nullptr);
+  EXPECT_EQ(shares.Exceeding("configmaps"), std::vector<std::string>{"ns"});
   EXPECT_EQ(shares.WhyIgnored("other"), "");
   for (int i = 0; i < 100; ++i) {
     ASSERT_NE(shares.WhyIgnored("ns").find("the ConfigMap c is ignored"), std::string::npos);

@@ -247,12 +247,9 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
 }
 
 std::vector<std::string> TopicController::NamespacesWithIgnoredTopics() const {
-  std::vector<std::string> namespaces;
-  if (context_.shares == nullptr) return namespaces;
-  for (const auto& [ns, reasons] : context_.shares->ignored()) {
-    if (reasons.contains(k8s::kTopics.plural)) namespaces.push_back(ns);
-  }
-  return namespaces;
+  // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.
+  if (context_.shares == nullptr) return {};
+  return context_.shares->Exceeding(k8s::kTopics.plural);
 }
 
 bool TopicController::MayShareCluster(bool names_cluster, const std::string& other_ns) const {
