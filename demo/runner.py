@@ -63,7 +63,9 @@ class Demo:
             if steps and time.monotonic() - self._started >= steps[0][0]:
                 _, description, action = steps.pop(0)
                 self._say(description)
-                action()
+                if outcome := action():
+                    self._say(outcome)
+            self._story.check_order()
             for process in [*self._servers, *(client.process for client in self._story.clients.values())]:
                 process.check()
             self._observe()

@@ -1,9 +1,10 @@
 """Defines the resources of the demo, and the changes of the load that make the operator act."""
 
-from .clients import Client, partitions_led_by
+from .clients import Client, OrderCheck, partitions_led_by
+from .processes import DemoError
 
-# These rates are in records of 1 KiB per second. Producers and consumers together cause about 530 KiB/s at
-# first, and 1,010 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth
+# These rates are in records of 1 KiB per second. Producers and consumers together cause about 590 KiB/s at
+# first, and over 1,000 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth
 # broker.
 QUIET_ORDERS, BUSY_ORDERS, CLICKS, AUDIT = 60, 300, 200, 10
 BROKER_TARGET, PARTITION_TARGET = "270Ki", "64Ki"
@@ -41,14 +42,13 @@ def resources(port, bucket):
         },
     )
     growth = {
-        "maxPartitions": 8,
+        "maxPartitions": 6,
         "targetBytesPerSecondPerPartition": PARTITION_TARGET,
         "targetLagSeconds": 60,
-        "keyOrder": "Relaxed",
     }
     return [
         cluster,
-        _topic("orders", 3, 5, autoscaling=growth),
+        _topic("orders", 3, 5, autoscaling=growth, preserveKeyOrder={}),
         _topic("clicks", 6, 5),
         _topic("audit", 3, 10, tiered=True),
     ]
@@ -57,18 +57,25 @@ def resources(port, bucket):
 class Story:
     """Controls the clients.
 
-    `steps` lists (seconds since the start, description, action) in chronological order.
+    `steps` lists (seconds since the start, description, action) in chronological order. An action may return
+    a further sentence.
     """
 
     def __init__(self, cluster, port, bucket, logs):
         self._cluster, self._port, self._bucket, self._logs = cluster, port, bucket, logs
         self._bootstrap = f"localhost:{port}"
         self.clients = {}
+        self._checks = {"billing": OrderCheck(), "shipping": OrderCheck()}
         self.steps = [
             (
                 0,
                 "The load starts. One broker receives all clicks, so the operator will move leaders.",
                 self._start,
+            ),
+            (
+                25,
+                "The group shipping, which reads the keyed topic orders, stops.",
+                lambda: self._stop("shipping"),
             ),
             (
                 30,
@@ -82,31 +89,54 @@ class Story:
                 "records.",
                 lambda: self._stop("archiver"),
             ),
+            (
+                90,
+                "The group shipping returns. It gets a new partition only after its keys' older records.",
+                lambda: self._start_checked("shipping"),
+            ),
+            (140, "The demo checks the order of each customer's orders.", self._report_order),
             (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
             (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
             (250, "The group auditor reads old records from the object store.", self._start_auditor),
             (300, "A rolling restart begins. The clients keep working.", self._restart),
         ]
 
+    def check_order(self):
+        """Raises DemoError if a group has received a key out of order."""
+        for group, check in self._checks.items():
+            if check.violation:
+                raise DemoError(f"The group {group} has received {check.violation}. Please report this bug.")
+
     def stop(self):
         for name in list(self.clients):
             self._stop(name)
 
     def _start(self):
-        self.clients["orders"] = Client.producer(self._bootstrap, "orders", QUIET_ORDERS, self._logs)
+        self.clients["orders"] = Client.producer(
+            self._bootstrap, "orders", QUIET_ORDERS, self._logs, keyed=True
+        )
         self.clients["audit"] = Client.producer(self._bootstrap, "audit", AUDIT, self._logs)
         hot = partitions_led_by(self._bootstrap, "clicks", 0) or [0]
         for partition in hot:
             self.clients[f"clicks-{partition}"] = Client.producer(
                 self._bootstrap, "clicks", CLICKS / len(hot), self._logs, partition
             )
-        self.clients["billing"] = Client.consumer(
-            self._bootstrap, "billing", "orders", 3 * BUSY_ORDERS, self._logs
-        )
+        for group in self._checks:
+            self._start_checked(group)
         self.clients["archiver"] = Client.consumer(
             self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs
         )
         self._start_analytics()
+
+    def _start_checked(self, group):
+        self.clients[group] = Client.consumer(
+            self._bootstrap, group, "orders", 3 * BUSY_ORDERS, self._logs, self._checks[group].add
+        )
+
+    def _report_order(self):
+        self.check_order()
+        counts = " and ".join(f"{check.records:,} by {group}" for group, check in self._checks.items())
+        return f"Every key was in order, in the records that were read so far: {counts}."
 
     def _start_analytics(self):
         self.clients["analytics"] = Client.consumer(

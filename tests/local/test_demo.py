@@ -205,6 +205,16 @@ def test_the_operator_grows_partitions_and_rebalances(demo):
 
 
 @live
+def test_the_keyed_topic_grows_in_order(demo):
+    demo.wait_for(
+        lambda lines: any("Every key was in order" in line for line in lines), "the check", 2 * LONG
+    )
+    before = "\n".join(demo.lines).partition("Every key was in order")[0]
+    for reason in ("KeysSwitched", "GroupsCaughtUp"):
+        contains(before, f"Topic orders, {reason}", "the events before the check")
+
+
+@live
 def test_groups_fall_behind_and_brokers_restart(demo):
     await_history(
         demo,
@@ -216,9 +226,12 @@ def test_groups_fall_behind_and_brokers_restart(demo):
     equal(
         [], query(demo, "max_over_time(dohle_cluster_plan_stalled_seconds[30m]) > 120"), "the stalled plans"
     )
+    alerts = [one["metric"] for one in query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])')]
+    # Every group waits briefly for the new partitions of a keyed topic.
+    brief_wait = ("DohleGroupWaitsForPartition", "pending")
     equal(
         [],
-        query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])'),
+        [alert for alert in alerts if (alert["alertname"], alert["alertstate"]) != brief_wait],
         "the alerts of the healthy group",
     )
 
