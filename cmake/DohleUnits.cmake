@@ -27,7 +27,11 @@ dohle_unit(json json "operator/k8s/(json|object|object_filter)")
 
 # These sources run rarely, so they are not optimised. They precede the units of their neighbours.
 dohle_unit(administration broker_unoptimised
-  "broker_(admin_handlers|archive_refill|archive_restore_control|authentication|client_metrics|dynamic_config)"
+  "broker_(admin_handlers|authentication|client_metrics|dynamic_config)"
+  "broker_archive_(history|loss_points|refill|restore|restore_control)"
+  "broker/archive/journal/(garbage_collector|journal_reader|object_checker|takeover|window|window_keeper)"
+  "broker/controller/(acls|client_quotas|create_topics|delegation_tokens|delete_topics|features|key_growth)"
+  "broker/controller/(restart_permits|scram_credentials|user_registry_rules)"
   broker "broker_(client_security|command_line|commands|config|container|format|migrate|process|startup)"
   "broker_(share_coordinator|share_persister|share_state_client|tls)" "broker/coordinator/streams/.*")
 

@@ -27,7 +27,7 @@ namespace {
 using kafka::ErrorCode;
 using metadata::MetadataImage;
 
-constexpr NodeId kSelf{1}, kOther{2};
+constexpr NodeId kSelf{1}, kNextLeader{2};
 constexpr TopicId kOffsets{0, 7};
 constexpr Uuid kBefore{0, 1}, kOurs{0, 2};
 
@@ -132,7 +132,7 @@ TEST_F(GroupPublisherTest, CoordinatesNothingBeforeTheRegistration) {
   EXPECT_FALSE(Coordinates());
   Publish(kSelf, 3, kOurs, false);
   EXPECT_TRUE(Coordinates());
-  Publish(kOther, 4, kOurs, false);
+  Publish(kNextLeader, 4, kOurs, false);
   EXPECT_FALSE(Coordinates());
   Publish(kSelf, 5, kOurs, false);
   EXPECT_TRUE(Coordinates());
@@ -143,7 +143,7 @@ TEST_F(GroupPublisherTest, ResignsWhenSnapshotNamesAnotherLeader) {
   EXPECT_TRUE(Coordinates());
   Publish(kSelf, 3, kOurs, true);
   EXPECT_TRUE(Coordinates());
-  Publish(kOther, 4, kOurs, true);
+  Publish(kNextLeader, 4, kOurs, true);
   EXPECT_FALSE(Coordinates());
 }
 
