@@ -23,6 +23,19 @@ constexpr absl::Duration kResponseWindow = absl::Minutes(1);
 
 std::string NamespaceOfOwner(const std::string& owner) { return owner.substr(0, owner.find('/')); }
 
+// Returns an upper bound for the memory that a cache keeps of `object`. No cache keeps the managed fields.
+size_t CachedBytes(const Resource& kind, const Json& object) {
+  const Json* dropped = Find(object, "metadata.managedFields");
+  size_t parsed = ParsedBytes(object);
+  if (dropped != nullptr) parsed -= std::min(parsed, ParsedBytes(*dropped));
+  // The other kinds may be kept both as JSON and in decoded form.
+  if (kind != kTopics) return 2 * parsed;
+  // A namespace can have thousands of Topics. Each is kept only in decoded form and as the text of its manifest.
+  size_t text = WriteJson(object).size();
+  if (dropped != nullptr) text -= std::min(text, WriteJson(*dropped).size());
+  return parsed / 2 + 2 * text;
+}
+
 }  // namespace
 
 NamespaceShares::NamespaceShares(const env::Clock& clock, size_t memory_limit, Handler on_change)
@@ -42,11 +55,7 @@ Status NamespaceShares::ShareError(const std::string& ns) const {
 
 Status NamespaceShares::ChargeObject(const Resource& kind, const Json& object, ClientCharge& charge) {
   const std::string ns = NameOf(object).ns;
-  // The caches drop the managed fields, and may keep another part both as JSON and in decoded form.
-  size_t kept = ParsedBytes(object);
-  if (const Json* dropped = Find(object, "metadata.managedFields"))
-    kept -= std::min(kept, ParsedBytes(*dropped));
-  const size_t bytes = 2 * kept + (kind == kClusters ? kBytesPerCluster : kBytesPerObject);
+  const size_t bytes = CachedBytes(kind, object) + (kind == kClusters ? kBytesPerCluster : kBytesPerObject);
   // A flood of one kind leaves room for Clusters, Pods and responses, which the revocation of a User needs.
   size_t eighths = kind == kClusters || kind == kPods ? 8 : 7;
   if (charge.amount() > 0 || budget_.used_by(ns) + bytes < kSmallNamespaceBytes) eighths = 8;
