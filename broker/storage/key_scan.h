@@ -11,7 +11,7 @@
 
 namespace dohle::storage {
 
-// What one partitioner says about some keys.
+// Describes how some keys match one partitioner.
 struct KeyMatches {
   // Each key that belongs into this partition sets one bit, so repeated keys count only once.
   uint64_t fingerprints = 0;

@@ -29,7 +29,7 @@ inline constexpr std::string_view kNoPartitioner = "none";
 // The brokers count the matches of all partitioners, and refuse to grow the topic.
 inline constexpr std::string_view kUnknownPartitioner = "unknown";
 
-// The value says what a parent does with a record of a key that has moved to an open child.
+// The value selects how a parent treats a record of a key that has moved to an open child.
 inline constexpr std::string_view kLateRecordsProperty = "dohle.key.order.late.records";
 inline constexpr std::string_view kRefuseLateRecords = "refuse";  // This is the default.
 inline constexpr std::string_view kAcceptLateRecords = "accept";
@@ -109,7 +109,7 @@ struct KeyParent {
 };
 
 // All growths of a topic since it has a partitioner. They are never dropped, because a barrier below the start of
-// its log holds nobody back.
+// its log delays no group.
 struct KeyGrowths {
   // The oldest is first. Each starts with the count of its predecessor, and all but the last are done.
   std::vector<KeyGrowth> list;

@@ -304,7 +304,7 @@ struct TopicAtRisk {
 };
 inline constexpr size_t kMaxListedTopicsAtRisk = 50;
 
-// Describes one zone, and what its loss would mean.
+// Describes one zone, and the effects of its loss.
 struct ZoneStatus {
   std::string name;
   // The ids of its brokers and controllers. They keep a broker in its zone while it has no claim.

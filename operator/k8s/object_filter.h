@@ -39,7 +39,7 @@ class ObjectFilter {
 
   // Returns the estimated memory of all objects that were appended so far, once they are parsed.
   size_t passed_bytes() const { return passed_bytes_; }
-  // Returns the number of objects that have begun.
+  // Returns the number of objects so far, including an incomplete one.
   size_t objects() const { return objects_; }
 
  private:

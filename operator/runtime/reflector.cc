@@ -230,7 +230,7 @@ void Reflector::Upsert(const k8s::ObjectName& name, const k8s::Json& object) {
     known.uid_hash = uid_hash;
     return;
   }
-  // The namespace must count as ignored before the sink learns that a predecessor of the object is gone.
+  // The namespace must count as ignored before the sink learns that a predecessor of the object was deleted.
   Ignore(name.ns, fmt::format("the {} {} is ignored: {}", scope_.resource.kind, name.name, Message(status)));
   if (is_new || known.uid_hash != uid_hash) {
     delivered_.erase(entry);

@@ -270,7 +270,7 @@ def test_zones_scale_in_keeps_a_broker_in_each_zone(world, load):
 
 
 def test_zones_nothing_lost_and_the_tenant_recovers(world, load, burst, hostile):
-    """Every record is stored once, and the hostile namespace is managed again once its objects are gone."""
+    """Every record is stored once, and the hostile namespace is managed again after its attack."""
     _await_ignored(world)
     other = hostile.world
     for kind in ("serviceaccounts", "configmaps"):

@@ -73,7 +73,7 @@ class Driver:
 
 
 class Producer:
-    """Sends the keys in turn. `keeps_order` says whether the library keeps the order of its own records."""
+    """Sends the keys in turn. `keeps_order` is true if the library keeps the order of its own records."""
 
     def __init__(self, driver, name, topic, kind, keeps_order):
         self.driver, self.name, self.kind, self.keeps_order = driver, name, kind, keeps_order

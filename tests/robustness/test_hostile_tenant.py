@@ -100,7 +100,7 @@ class Operator:
             return seen and self.api.get("services", VICTIM, "main-brokers")
 
         eventually(reconciled, "the operator reconciles another namespace", timeout_s=180, interval_s=0.05)
-        # On a busy machine, both processes wait for a core. That says nothing about the operator.
+        # On a busy machine, both processes wait for a core. The operator does not cause that delay.
         starved = max(wait - waits.get(thread, 0) for thread, wait in self._waits_for_a_core().items())
         return time.monotonic() - began - starved
 

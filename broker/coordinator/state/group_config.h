@@ -33,7 +33,7 @@ struct ConsumerGroupRules {
   bool notice_topic_changes = true;  // A changed metadata hash raises the group epoch.
   // These two rules apply to topics that keep the order of their keys, and also to classic groups.
   bool withhold_children = true;       // A group gets a child only after it has finished the parent.
-  bool start_children_at_zero = true;  // A growth that nobody has announced adds start offsets too.
+  bool start_children_at_zero = true;  // An unannounced growth adds start offsets too.
 };
 
 // The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.

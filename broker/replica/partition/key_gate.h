@@ -22,7 +22,7 @@ struct KeyStatistics {
   int64_t late_records = 0;
 };
 
-// What a leader tells the controller during a growth.
+// Holds a leader's report to the controller during a growth.
 struct KeyProgress {
   struct Barrier {
     int32_t count = 0;  // KeyGrowth::to

@@ -32,7 +32,7 @@ class ConnectionUsage {
   }
   void OnProduceWithoutAcks() { sends_without_acks_ = true; }
 
-  // Returns true if the client cannot tell whether a request was served, and therefore never repeats one.
+  // Returns true if the client cannot know whether a request was served, and therefore never repeats one.
   bool sends_without_acks() const { return sends_without_acks_; }
   // Returns whether the connection should end because `topic` has grown. If the topic keeps the order of its keys,
   // that includes all of its producers, whose records would otherwise be refused. Any other connection ends only if
@@ -48,7 +48,7 @@ class ConnectionUsage {
   void Note(const TopicId& topic, bool produces);
 
   std::vector<UsedTopic> topics_;  // They are sorted by id.
-  bool repeatable_ = true;  // True if clients repeat all requests so far by themselves, and without harm.
+  bool repeatable_ = true;  // True if clients repeat all requests so far automatically and without harm.
   bool sends_without_acks_ = false;
 };
 

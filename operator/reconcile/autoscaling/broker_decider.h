@@ -13,7 +13,7 @@
 // scale-in must leave the load 10% below the target. A broker without a reading counts as idle for scaling
 // out, and as exactly on target for scaling in.
 //
-// If the observation has zones, each zone is evaluated by itself, because its replicas cannot move to another one. All
+// If the observation has zones, each zone is evaluated separately, because its replicas cannot move to another one. All
 // zones then get as many brokers as the busiest one requires.
 #pragma once
 

@@ -56,7 +56,7 @@ struct Membership {
   std::vector<int32_t> unschedulable;
   // The zones in which no broker that stays is serving, although at least one is registered.
   std::vector<std::string> down_zones;
-  // Explains why no broker may be drained yet, or is "". `leaving` then omits the brokers whose drain has not begun.
+  // Explains why no broker may be drained yet, or is "". `leaving` then omits the brokers whose drain has not started.
   std::string drain_blocker;
   std::vector<int32_t> fenced;  // The members that the fence annotation stops.
   resources::Quorum quorum;

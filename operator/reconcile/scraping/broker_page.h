@@ -26,7 +26,7 @@ struct TieredSizes {
   std::optional<int64_t> backlog;  // The closed segments that are not uploaded.
 };
 
-// What one broker, or all of them, report about a topic that keeps the order of its keys (lib/kafka/key_order.h).
+// Holds the reports of one or all brokers about a topic that keeps the order of its keys (lib/kafka/key_order.h).
 struct KeyOrderMeasurement {
   int32_t partitions = 0;  // The number of partitions that have reported their keys.
   std::array<int32_t, kafka::kPartitioners.size()> matching_keys = {};  // The index is the partitioner.

@@ -218,7 +218,7 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   // The controller sets this property when it tiers a topic by default, which deserves no warning.
   if (observed.cluster.tiering.enabled)
     std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
-  // Removing the partitioner forgets the barriers for good, so a restored or adopted topic keeps it. The user gives up
+  // Removing the partitioner forgets the barriers forever, so a restored or adopted topic keeps it. The user gives up
   // the order by removing spec.preserveKeyOrder.
   if (!input.resource->spec.preserve_key_order && !input.status->key_order &&
       input.configs->contains(kafka::kGrowthsProperty)) {

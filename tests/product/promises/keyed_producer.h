@@ -15,7 +15,7 @@ namespace dohle::product::promises {
 
 class KeyedProducer {
  public:
-  // `context`, `history` and `journal` must outlive this object. It stops when `context.control` says so.
+  // `context`, `history` and `journal` must outlive this object. It stops when `context.control.stopping` is set.
   KeyedProducer(const sim::ClientContext& context, History& history, Journal& journal, std::string topic,
                 std::string name, ProducerKind kind);
 
