@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/xoshiro.h"
 #include "tests/product/promises/history.h"
 #include "tests/product/promises/keyed_producer.h"
 #include "tests/product/promises/writer.h"

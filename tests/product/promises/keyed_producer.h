@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/xoshiro.h"
 #include "tests/product/promises/writer.h"
 
 namespace dohle::product::promises {
