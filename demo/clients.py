@@ -37,30 +37,20 @@ def numbered_records():
 
 
 class OrderCheck:
-    """Checks that a group receives each key's records of numbered_records() in order.
-
-    When kcat is stopped, it can commit one record without printing it. A single gap is therefore allowed,
-    but its record must not arrive later.
-    """
+    """Checks that a group receives each key's records of numbered_records() in order, and without a gap."""
 
     def __init__(self):
         self.records = 0
         self.violation = None  # Describes the first record that came too early.
         self._next = [0] * KEYS
-        self._gap = None  # The key and the count of the record that kcat has dropped.
 
     def add(self, data):
         """Takes whole values. A value that comes again, as after a rebalance, is ignored."""
         for line in data.split(b"\n")[:-1]:
             key, count = map(int, line.split()[:2])
-            if count == self._next[key] + 1 and not self._gap:
-                self._gap = (key, self._next[key])
-                self._next[key] = count
             if count == self._next[key]:
                 self._next[key] += 1
                 self.records += 1
-            elif (key, count) == self._gap and not self.violation:
-                self.violation = f"record {count + 1} of customer-{key} before record {count}"
             elif count > self._next[key] and not self.violation:
                 self.violation = f"record {count} of customer-{key} before record {self._next[key]}"
 
@@ -113,10 +103,10 @@ class Client:
         )
 
     @classmethod
-    def consumer(cls, bootstrap, group, topic, rate, logs, receive=lambda _: None):
+    def consumer(cls, bootstrap, group, topic, rate, logs, receive=lambda _: None, limit=None):
         """Starts a member of `group`, which passes its values to `receive`.
 
-        A full pipe blocks kcat, which makes it a slow consumer.
+        A full pipe blocks kcat, which makes it a slow consumer. It ends after `limit` records.
         """
         process = Process(
             f"consumer-{group}",
@@ -134,17 +124,21 @@ class Client:
                 "queued.max.messages.kbytes=1024",
                 "-X",
                 "auto.commit.interval.ms=2000",
+                *(["-c", limit] if limit else []),
                 topic,
             ],
             logs,
             stdout=subprocess.PIPE,
+            may_finish=bool(limit),
         )
         return cls(process, lambda count: receive(process.popen.stdout.read(len(RECORD) * count)), rate)
 
     def stop(self):
         """Ends kcat.
 
-        A consumer commits its position and leaves its group. It is safe to call more than once.
+        A consumer commits its position and leaves its group. It may commit one further record without
+        printing it, so a consumer that must miss nothing needs a limit instead. It is safe to call this
+        function more than once.
         """
         self.process.stop(timeout_s=5)
         self._stopped.set()

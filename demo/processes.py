@@ -62,8 +62,9 @@ class Process:
     kernel ends the program if the thread that has started it dies.
     """
 
-    def __init__(self, name, argv, logs, **options):
+    def __init__(self, name, argv, logs, may_finish=False, **options):
         self.name = name
+        self._healthy_codes = (None, 0) if may_finish else (None,)
         self._log = logs / f"{name}.log"
         with open(self._log, "ab") as log:
             self.popen = subprocess.Popen(
@@ -76,8 +77,8 @@ class Process:
         return self._log.read_text(errors="replace")
 
     def check(self):
-        """Raises DemoError if the program has ended."""
-        if self.popen.poll() is not None:
+        """Raises DemoError if the program has ended, unless it may finish and has succeeded."""
+        if self.popen.poll() not in self._healthy_codes:
             raise self._error(f"The process {self.name} has ended with code {self.popen.returncode}.")
 
     def wait_until(self, condition, what):

@@ -8,6 +8,7 @@ from .processes import DemoError
 # broker.
 QUIET_ORDERS, BUSY_ORDERS, CLICKS, AUDIT = 60, 300, 200, 10
 BROKER_TARGET, PARTITION_TARGET = "270Ki", "64Ki"
+SHIPPING_STOPS_S = 25
 
 
 def _resource(kind, name, spec):
@@ -73,9 +74,9 @@ class Story:
                 self._start,
             ),
             (
-                25,
+                SHIPPING_STOPS_S,
                 "The group shipping, which reads the keyed topic orders, stops.",
-                lambda: self._stop("shipping"),
+                self._await_shipping,
             ),
             (
                 30,
@@ -121,17 +122,22 @@ class Story:
             self.clients[f"clicks-{partition}"] = Client.producer(
                 self._bootstrap, "clicks", CLICKS / len(hot), self._logs, partition
             )
-        for group in self._checks:
-            self._start_checked(group)
+        self._start_checked("billing")
+        self._start_checked("shipping", limit=(SHIPPING_STOPS_S - 1) * QUIET_ORDERS)
         self.clients["archiver"] = Client.consumer(
             self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs
         )
         self._start_analytics()
 
-    def _start_checked(self, group):
+    def _start_checked(self, group, limit=None):
         self.clients[group] = Client.consumer(
-            self._bootstrap, group, "orders", 3 * BUSY_ORDERS, self._logs, self._checks[group].add
+            self._bootstrap, group, "orders", 3 * BUSY_ORDERS, self._logs, self._checks[group].add, limit
         )
+
+    def _await_shipping(self):
+        process = self.clients["shipping"].process
+        process.wait_until(lambda: process.popen.poll() == 0, "the end of the group shipping")
+        self._stop("shipping")
 
     def _report_order(self):
         self.check_order()

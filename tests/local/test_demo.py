@@ -226,12 +226,12 @@ def test_groups_fall_behind_and_brokers_restart(demo):
     equal(
         [], query(demo, "max_over_time(dohle_cluster_plan_stalled_seconds[30m]) > 120"), "the stalled plans"
     )
-    alerts = [one["metric"] for one in query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])')]
-    # Every group waits briefly for the new partitions of a keyed topic.
-    brief_wait = ("DohleGroupWaitsForPartition", "pending")
+    # Every group waits for the new partitions of a keyed topic, but a healthy one for less than a minute.
+    samples = 60 * PATIENCE / screenshots.SCRAPE_SECONDS
+    brief_wait = f'count_over_time(ALERTS{{alertname="DohleGroupWaitsForPartition"}}[30m]) <= {samples}'
     equal(
         [],
-        [alert for alert in alerts if (alert["alertname"], alert["alertstate"]) != brief_wait],
+        query(demo, f'count_over_time(ALERTS{{consumergroup="billing"}}[30m]) unless {brief_wait}'),
         "the alerts of the healthy group",
     )
 
