@@ -22,6 +22,7 @@ from harness.process import die_with_parent, run
 from harness.prometheus import Prometheus, Target, check_metrics
 from harness.scenario import check, equal, eventually
 from harness.share_consumer import RELEASE, ShareConsumer
+from harness.tool import Tool
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
@@ -44,7 +45,7 @@ class Load:
 
     def __init__(self, bootstrap):
         self._kcat = [packages.command("kcat", "kcat"), "-b", bootstrap]
-        self.produce(30)
+        self.produce(100)
         run([*self._kcat, "-G", GROUP, "-c", "5", "-q", "-X", "auto.offset.reset=earliest", TOPIC])
         self._member = subprocess.Popen(
             [*self._kcat, "-G", GROUP + ".live", "-q", "-X", "auto.offset.reset=earliest", TOPIC],
@@ -59,10 +60,10 @@ class Load:
                 worker.acknowledge(worker.take(1), RELEASE)
 
     def produce(self, count):
-        """Produces `count` records, each in its own request."""
+        """Produces `count` records with different keys, each in its own request."""
         run(
-            [*self._kcat, "-P", "-t", TOPIC, "-X", "batch.num.messages=1", "-X", "acks=all"],
-            stdin="".join(f"value {i}\n" for i in range(count)),
+            [*self._kcat, "-P", "-t", TOPIC, "-K:", "-X", "batch.num.messages=1", "-X", "acks=all"],
+            stdin="".join(f"key {i}:value {i}\n" for i in range(count)),
         )
 
     def close(self):
@@ -79,7 +80,9 @@ def broker(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def prometheus(broker, tmp_path_factory):
-    """Yields a Prometheus that has scraped the broker before and after some traffic."""
+    """Yields a Prometheus that has scraped the broker before and after some traffic and a growth."""
+    tool = Tool(tmp_path_factory.mktemp("tool"), broker.bootstrap)
+    tool("topic", "create", TOPIC, "-p", "2", "-c", "dohle.key.order.partitioner=crc32")
     logged = re.compile(r"metrics and health on http://(localhost:\d+)/metrics")
     address = eventually(
         lambda: logged.findall(broker.log_path.read_text()), "the broker logs the address of its metrics"
@@ -89,6 +92,8 @@ def prometheus(broker, tmp_path_factory):
         Prometheus(tmp_path_factory.mktemp("prometheus"), [Target(address, PLACE)]) as started,
     ):
         started.await_scrapes(1)
+        tool("topic", "alter", TOPIC, "--partitions", "4", "--yes")
+        await_withheld_partitions(started)
         load.produce(30)
         started.await_scrapes(2)
         await_live_member(started)
@@ -107,6 +112,16 @@ def await_live_member(prometheus):
         lambda: has_data(prometheus, f'kafka_consumergroup_members{{consumergroup="{GROUP}.live"}}', True),
         "the group has a member",
     )
+
+
+def await_withheld_partitions(prometheus):
+    """Waits until the growth has ended for the running group. The stopped group keeps waiting."""
+
+    def waiting_groups():
+        rows = prometheus.query("dohle_consumergroup_withheld_partition")
+        return {row.labels["consumergroup"] for row in rows}
+
+    eventually(lambda: waiting_groups() == {GROUP}, "only the stopped group waits for new partitions")
 
 
 def documented_families(heading):
@@ -161,22 +176,12 @@ WITHOUT_SERIES |= {
     "dohle_user_certificate_expiry_timestamp_seconds",
     "dohle_cluster_pending_revocations",
 }
-# These families need spec.rack. tests/local/test_zones.py checks them.
-WITHOUT_SERIES |= {
-    "dohle_cluster_zone_brokers",
-    "dohle_cluster_zone_brokers_ready",
-    "dohle_cluster_zone_loss_survivable",
-}
 # This family needs a deleted Topic. tests/local/test_topic_deletion.py checks it.
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 # This family has series only until a group's first commit.
 WITHOUT_SERIES |= {"dohle_consumergroup_start_offset"}
-# These families need spec.preserveKeyOrder. tests/local/test_key_order_status.py checks them.
-WITHOUT_SERIES |= {
-    "dohle_consumergroup_released_without_offset",
-    "dohle_consumergroup_withheld_partition",
-    "dohle_topic_key_order_phase",
-}
+# This family has series only 90 seconds after a growth. tests/local/test_key_order_status.py checks it.
+WITHOUT_SERIES |= {"dohle_consumergroup_released_without_offset"}
 # These families need a fault. broker/archive/tiering/tiering_test.cc checks them.
 WITHOUT_SERIES |= {
     "dohle_object_storage_problem",
@@ -306,6 +311,7 @@ metadata:
   name: shown
 spec:
   brokers: 1
+  rack: {{topologyKey: topology.kubernetes.io/zone, zones: [a]}}
   objectStorage: {{url: "file://{bucket}", backup: {{}}}}
   storage:
     volumes:
@@ -317,7 +323,6 @@ spec:
 CHOICES = {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}
 NEEDS_SCENARIO = re.compile(
     r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total"
-    r"|_key_order_|_withheld_|_late_records_"
 )
 # The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
@@ -329,6 +334,7 @@ def manifests(port, bucket, partitions):
         OPERATOR_CLUSTER.format(port=port, bucket=bucket)
         + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
         + '  config: {remote.storage.enable: "true"}\n'
+        + "  preserveKeyOrder: {partitioner: CRC32}\n"
         + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1)
     )
 
@@ -366,9 +372,10 @@ def operator_prometheus(operator, port, bucket, tmp_path_factory):
         Prometheus(tmp_path_factory.mktemp("prometheus"), targets, files) as started,
     ):
         started.await_scrapes(1)
-        operator.write(manifests(port, bucket, 3))  # This makes the operator reconcile between two scrapes.
+        operator.write(manifests(port, bucket, 4))  # This makes the operator reconcile between two scrapes.
+        operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 4)
+        await_withheld_partitions(started)
         load.produce(30)
-        operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 3)
         eventually(
             lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True),
             "the operator publishes a lag",
