@@ -121,9 +121,11 @@ def test_cli_serves_the_page_of_a_cluster(editor):
 
 def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
     viewer = person(world, "viewer", "view")
+    # Each connection starts kubectl, for which the doctor allows only five seconds by default.
+    timeout = f"--timeout={deadlines.REQUEST}s"
 
     def refused(words, reason):
-        result = plugin(viewer, words, code=4)
+        result = plugin(viewer, f"{words} {timeout}", code=4)
         print(result.err)
         equal("", result.out, "the output of a refused command")
         contains(result.err, reason, "the refusal")
@@ -136,10 +138,13 @@ def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
     world.kubectl(
         "create", "rolebinding", "billing", "--role=act-as-billing", f"--serviceaccount={PLACE}:viewer"
     )
+    world.await_permission("viewer", "get", "secrets/billing")
     refused("topic consume orders --as-user billing", "to create pods/portforward")
     world.apply(role)
+    world.await_permission("viewer", "create", "pods/main-broker-0", "--subresource=portforward")
     consume, doctor = (
-        viewer.shell(line).out for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
+        viewer.shell(f"{line} {timeout}").out
+        for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
     )
     print(doctor)
     contains(consume, "not an order", "the records")

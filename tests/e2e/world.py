@@ -189,11 +189,21 @@ class KubernetesWorld(World):
         self.kubectl("create", "serviceaccount", account)
         subject = f"--serviceaccount={self.namespace}:{account}"
         self.kubectl("create", "rolebinding", account, f"--clusterrole={role}", subject)
+        self.await_permission(account, "list", "pods")
         config = json.loads(self.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
         config["users"][0]["user"] = {"token": self.kubectl("create", "token", account)[1].strip()}
         path = self.scratch / f"{account}.kubeconfig"
         path.write_text(json.dumps(config))
         return path
+
+    def await_permission(self, account, *action):
+        """Waits until a ServiceAccount may do `action`. The API server applies a new role with a delay."""
+        user = f"system:serviceaccount:{self.namespace}:{account}"
+        eventually(
+            lambda: self.kubectl("auth", "can-i", *action, "--as", user),
+            f"{account} may {' '.join(action)}",
+            deadlines.CHANGE_SEEN,
+        )
 
     # --- Objects
 
