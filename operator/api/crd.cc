@@ -26,7 +26,9 @@ std::string Literal(std::string_view text) {
 }
 
 void AddRule(const CelRule& rule, Json& schema) {
-  schema["x-kubernetes-validations"].push_back({{"rule", rule.rule}, {"message", rule.message}});
+  Json validation = {{"rule", rule.rule}, {"message", rule.message}};
+  if (!rule.field.empty()) validation["fieldPath"] = "." + std::string(rule.field);
+  schema["x-kubernetes-validations"].push_back(std::move(validation));
 }
 
 void AddRules(std::span<const CelRule> rules, Json& schema) {

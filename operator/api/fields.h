@@ -26,6 +26,7 @@ namespace dohle::api {
 struct CelRule {
   std::string_view rule;
   std::string_view message;
+  std::string_view field = {};  // If the rule belongs to an object, the error can name one of its fields.
 };
 
 // The format of a string. The CRD contains `pattern`, and decoding calls `matches`, which applies that

@@ -44,7 +44,8 @@ constexpr CelRule kSpecRules[] = {
     {"!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || "
      "has(self.preserveKeyOrder)",
      "partitions cannot be decreased, because Kafka cannot remove partitions. "
-     "Restore the previous number, or create a new topic."},
+     "Restore the previous number, or create a new topic.",
+     "partitions"},
     {"has(self.cluster) || !has(self.preserveKeyOrder)",
      "preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of "
      "bootstrapServers."},

@@ -94,7 +94,7 @@ TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   ASSERT_EQ(Refusal(topics_, topic), "");
   const Json before = topic;
   const std::pair<const char*, const char*> changes[] = {
-      {R"({"spec": {"partitions": 2}})", "partitions cannot be decreased"},
+      {R"({"spec": {"partitions": 2}})", "spec.partitions: Invalid value: 2: partitions cannot be decreased"},
       {R"({"spec": {"cluster": "other"}})", "cluster cannot be changed"},
       {R"({"spec": {"topicName": "x"}})", "topicName cannot be changed"},
       {R"({"spec": {"cluster": null}})", "Set either cluster"},

@@ -186,7 +186,12 @@ class Validation {
     const StatusOr<bool> holds = program.Evaluate(value, before);
     if (holds.ok() && *holds) return;
     const std::string message = k8s::FindString(rule, "message", "failed rule");
-    Invalid(path, value, holds.ok() ? message : fmt::format("{} ({})", message, Message(holds.status())));
+    const std::string reason =
+        holds.ok() ? message : fmt::format("{} ({})", message, Message(holds.status()));
+    // The CRDs name only direct fields, in the form ".name".
+    const std::string field_path = k8s::FindString(rule, "fieldPath");
+    const Json* field = field_path.empty() ? nullptr : FindChild(&value, field_path.substr(1));
+    Invalid(path + field_path, field != nullptr ? *field : value, reason);
   }
 
   void CheckChoices(const Json& schema, const Json& value, const std::string& path) {

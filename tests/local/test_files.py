@@ -58,7 +58,7 @@ def test_files_mistakes_are_reported_with_their_line(world):
     world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: many"))
     world.wait_for_log(rf"quickstart.yaml:{line}: spec.partitions: ")
     world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: 2"))
-    world.wait_for_log(r"quickstart.yaml:\d+: spec: .*partitions cannot be decreased")
+    world.wait_for_log(rf"quickstart.yaml:{line}: spec.partitions: .*cannot be decreased")
     world.write("quickstart.yaml", good.replace("kind: Topic", "kind: Topics"))
     world.wait_for_log(r"quickstart.yaml:\d+: kind: ")
     since = len(world.operator.lines)

@@ -32,7 +32,7 @@ def test_topic_shrinking_is_refused(world):
     world.ready("Topic", "firm")
     world.await_partitions("Firm_Name", 3)
     for spec, words in (
-        ({"partitions": 2}, r"partitions cannot be decreased"),
+        ({"partitions": 2}, r"spec\.partitions: .*cannot be decreased"),
         ({"topicName": "Other"}, r"topicName cannot be changed"),
         ({"partitions": 0}, r"spec\.partitions: "),
     ):
