@@ -171,7 +171,8 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   }
   options.has_keys = valid.has_keys;
   options.keys = &valid.keys;
-  options.throttle_ms = context.throttle_us / 1000;
+  if (config->key_order.has_value()) [[unlikely]]
+    options.throttle_ms = context.throttle_us / 1000;
   const kafka::RecordBatchView header(std::string_view(valid.batch.data(), valid.batch.size()));
   context.connection.usage.OnProduce(partition->topic_id(), header.has_producer_id());
   auto appended = co_await partition->Append(valid.batch, options);

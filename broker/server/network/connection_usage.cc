@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/kafka/messages/api_keys.h"
-
 namespace dohle::server {
 namespace {
 
@@ -15,10 +13,9 @@ bool IsLibrdkafka(std::string_view software) {
 
 }  // namespace
 
-void ConnectionUsage::OnRequest(int16_t api_key) {
+void ConnectionUsage::NoteRequest(int16_t api_key) {
   using enum kafka::ApiKey;
   switch (static_cast<kafka::ApiKey>(api_key)) {
-    case kProduce:
     case kFetch:
     case kListOffsets:
     case kMetadata:
@@ -41,6 +38,7 @@ void ConnectionUsage::OnRequest(int16_t api_key) {
 }
 
 void ConnectionUsage::Note(const TopicId& topic, bool produces) {
+  if (produces) last_produced_ = topic;
   const auto at = std::ranges::lower_bound(topics_, topic, {}, &UsedTopic::id);
   if (at != topics_.end() && at->id == topic) {
     at->produces = at->produces || produces;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/ids.h"
+#include "lib/kafka/messages/api_keys.h"
 
 namespace dohle::server {
 
@@ -23,12 +24,15 @@ struct GrownTopic {
 class ConnectionUsage {
  public:
   // Must be called for every request, before it is served.
-  void OnRequest(int16_t api_key);
+  void OnRequest(int16_t api_key) {
+    if (api_key != static_cast<int16_t>(kafka::ApiKey::kProduce)) NoteRequest(api_key);
+  }
   // Records that the client has described or read `topic`. Only the first 1,024 topics are remembered.
   void OnRead(const TopicId& topic) { Note(topic, false); }
   void OnProduce(const TopicId& topic, bool idempotent) {
-    repeatable_ = repeatable_ && idempotent;
-    Note(topic, true);
+    if (!idempotent) repeatable_ = false;
+    if (topic != last_produced_) [[unlikely]]
+      Note(topic, true);
   }
   void OnProduceWithoutAcks() { sends_without_acks_ = true; }
 
@@ -45,9 +49,11 @@ class ConnectionUsage {
     bool produces = false;
   };
 
+  void NoteRequest(int16_t api_key);
   void Note(const TopicId& topic, bool produces);
 
   std::vector<UsedTopic> topics_;  // They are sorted by id.
+  TopicId last_produced_;          // Further batches for this topic need no search.
   bool repeatable_ = true;  // True if clients repeat all requests so far automatically and without harm.
   bool sends_without_acks_ = false;
 };
