@@ -75,10 +75,15 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionRe
   Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "", reply);
 }
 
+// Makes a producer that has missed a growth refresh its metadata.
+void RefreshProducer(ConnectionInfo& connection) {
+  if (SurvivesDisconnect(connection.client_software_name)) connection.draining = true;
+}
+
 // Refuses a batch with keys that have moved to another partition, and makes its producer refresh its metadata.
 void RefuseLateRecords(RequestContext& context, const TopicPartition& partition, bool explain,
                        PartitionResult* reply) {
-  context.connection.draining = true;
+  RefreshProducer(context.connection);
   if (!explain) return Refuse(ErrorCode::kInvalidRecord, "", reply);
   log::LimitedWarning("server",
                       "Refused late records for {} from client {} at {}, which has missed a growth.",
@@ -197,7 +202,7 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   const replica::Appended& result = *appended;
-  if (result.stale_producer) context.connection.draining = true;
+  if (result.stale_producer) RefreshProducer(context.connection);
   reply.base_offset = result.first_offset.value();
   reply.log_append_time_ms = result.log_append_time_ms;
   reply.log_start_offset = result.log_start_offset.value();

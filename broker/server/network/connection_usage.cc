@@ -49,7 +49,7 @@ void ConnectionUsage::Note(const TopicId& topic, bool produces) {
 
 bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view software) const {
   const auto at = std::ranges::lower_bound(topics_, topic.id, {}, &UsedTopic::id);
-  if (at == topics_.end() || at->id != topic.id) return false;
+  if (at == topics_.end() || at->id != topic.id || !SurvivesDisconnect(software)) return false;
   if (topic.keeps_key_order && at->produces) return true;
   if (!repeatable_ || sends_without_acks_) return false;
   // Only these two libraries are known to reconnect and to refresh their metadata without failing a call.

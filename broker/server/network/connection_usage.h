@@ -21,6 +21,11 @@ struct GrownTopic {
   bool spares_librdkafka = false;
 };
 
+// Returns whether a growth may end a connection of the library `software` (KIP-511) at all. KafkaJS, which sends no
+// name, partitions a whole send() again after a disconnect, and then skips the brokers that have already responded.
+// It would report success for records that it has never stored.
+inline bool SurvivesDisconnect(std::string_view software) { return !software.empty(); }
+
 class ConnectionUsage {
  public:
   // Must be called for every request, before it is served.
@@ -38,9 +43,9 @@ class ConnectionUsage {
 
   // Returns true if the client cannot know whether a request was served, and therefore never repeats one.
   bool sends_without_acks() const { return sends_without_acks_; }
-  // Returns whether the connection should end because `topic` has grown. If the topic keeps the order of its keys,
-  // that includes all of its producers, whose records would otherwise be refused. Any other connection ends only if
-  // its client loses nothing. `software` is the name of the client's library (KIP-511).
+  // Returns whether the connection should end because `topic` has grown, which requires SurvivesDisconnect(). If the
+  // topic keeps the order of its keys, that includes its producers, whose records would otherwise be refused. Any
+  // other connection ends only if its client loses nothing.
   bool ShouldEnd(const GrownTopic& topic, std::string_view software) const;
 
  private:

@@ -16,8 +16,14 @@ TEST(ConnectionUsageTest, EndsOnlyTheKnownClientsOfTheTopic) {
   EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "librdkafka"));
   usage.OnRead(kGrownTopic);
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "apache-kafka-java"));
-  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, ""));
-  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true}, ""));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "other"));
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true}, "other"));
+}
+
+TEST(ConnectionUsageTest, NeverEndsAClientThatCouldBeKafkaJs) {
+  ConnectionUsage usage;
+  usage.OnProduce(kGrownTopic, /*idempotent=*/true);
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, ""));
 }
 
 TEST(ConnectionUsageTest, SparesAConnectionWhoseRequestsMayNotBeRepeated) {
