@@ -43,7 +43,8 @@ constexpr size_t kMaxPartitionsAtOnce = 1000;
 // the client retries.
 constexpr size_t kMaxAutoCreatedTopics = 1000;
 
-// A response waits this long for a prepared growth, which exceeds KeyGrowthIntents::kMaxPrepareMs.
+// A response waits this long for a growth. That exceeds KeyGrowthIntents::kMaxPrepareMs, and leaves Sarama, whose
+// heartbeats wait behind the response, within its session timeout.
 constexpr int64_t kMaxGrowthWaitMs = 4'000;
 constexpr absl::Duration kGrowthPollInterval = absl::Milliseconds(10);
 
@@ -313,32 +314,35 @@ env::Task<void> WaitForSuspectedLeaders(RequestContext& context, SuspectedBroker
   }
 }
 
-// Returns whether the growth of one of `topics`, or of any topic for `all`, is being prepared.
-bool IsPreparingGrowth(const MetadataImage& image, const DistinctTopics& topics, bool all) {
-  const auto is_preparing = [&image](const metadata::TopicImage* topic) {
-    return topic != nullptr && StoredGrowths(image, *topic).stage() == kafka::KeyGrowth::Stage::kPreparing;
+// Returns whether the response should wait for the growth of one of `topics`, or of any topic for `all`.
+bool ShouldAwaitGrowth(const ConnectionInfo& client, const MetadataImage& image, const DistinctTopics& topics,
+                       bool all) {
+  const auto must_wait = [&](const metadata::TopicImage* topic) {
+    if (topic == nullptr) return false;
+    const kafka::KeyGrowth::Stage stage = StoredGrowths(image, *topic).stage();
+    if (stage != kafka::KeyGrowth::Stage::kSwitching) return stage == kafka::KeyGrowth::Stage::kPreparing;
+    return client.usage.ShouldAwaitLeaders(topic->id, client.client_software_name);
   };
   for (const auto* topic : topics) {
-    if (is_preparing(FindRequested(image, *topic))) return true;
+    if (must_wait(FindRequested(image, *topic))) return true;
   }
   if (!all) return false;
   for (const auto& [key, settings] : image.configs.by_resource) {
     if (settings.contains(kafka::kGrowthsProperty) &&
-        is_preparing(image.topics.Find(metadata::ConfigsImage::Resource(key).name)))
+        must_wait(image.topics.Find(metadata::ConfigsImage::Resource(key).name)))
       return true;
   }
   return false;
 }
 
-// Returns the current image, after it has waited for the prepared growths of the requested topics. It does not wait
+// Returns the current image, after it has waited for the growths of the requested topics. It does not wait
 // for a controller that has stopped writing, because that would also delay the connection's later responses.
-env::Task<metadata::ImagePtr> WaitForPreparedGrowths(RequestContext& context,
-                                                     const metadata::MetadataCache& metadata,
-                                                     const DistinctTopics& topics, bool all) {
+env::Task<metadata::ImagePtr> WaitForGrowths(RequestContext& context, const metadata::MetadataCache& metadata,
+                                             const DistinctTopics& topics, bool all) {
   const env::Clock& clock = env::Executor::Current()->clock();
   for (;;) {
     metadata::ImagePtr image = metadata.Current();
-    if (!IsPreparingGrowth(*image, topics, all) ||
+    if (!ShouldAwaitGrowth(context.connection, *image, topics, all) ||
         clock.Now() - context.received_at > absl::Milliseconds(kMaxGrowthWaitMs) ||
         clock.WallTimeMs() - image->provenance.last_contained_log_time_ms > kMaxGrowthWaitMs)
       co_return image;
@@ -378,8 +382,8 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   image = metadata.Current();
-  if (components.rules.hide_prepared_growths && IsPreparingGrowth(*image, topics, all))
-    image = co_await WaitForPreparedGrowths(context, metadata, topics, all);
+  if (components.rules.hide_prepared_growths && ShouldAwaitGrowth(context.connection, *image, topics, all))
+    image = co_await WaitForGrowths(context, metadata, topics, all);
   AddReachableBrokers(context, config.node_id, components.departed_brokers, *image, &response);
   response.cluster_id = kafka::Text::Copy(components.cluster_id);
   response.controller_id = ControllerForClients(*image, context.connection.listener_name,

@@ -151,6 +151,22 @@ TEST_F(MetadataHandlerTest, WaitsForAPreparedGrowthAndHidesTheLeadersOfClosedChi
   EXPECT_EQ(partitions[3].closed_leader_id, kDead.value());
 }
 
+TEST_F(MetadataHandlerTest, DelaysTheRetriesOfSaramaForABoundedTimeWhileAChildIsClosed) {
+  connection_.client_software_name = "sarama";
+  PublishGrowths("2>4:7,?", 4);
+  EXPECT_TRUE(RequestTopic("t")->response);
+  const auto second = RequestTopic("t");
+  EXPECT_FALSE(second->response);
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_TRUE(second->response);
+  PublishGrowths("2>4:7,?", 4);
+  const auto third = RequestTopic("t");
+  PublishGrowths("2>4:7,9", 4);
+  world_.RunFor(absl::Milliseconds(20));
+  ASSERT_TRUE(third->response);
+  EXPECT_EQ(third->response->topics.front().partitions.back().leader_id, kDead.value());
+}
+
 TEST_F(MetadataHandlerTest, NeverRevealsTheOldCountOfAPreparedGrowth) {
   PublishGrowths("2>4", 2);
   const auto first = RequestTopic("t");

@@ -11,6 +11,10 @@ bool IsLibrdkafka(std::string_view software) {
   return software.starts_with("confluent-kafka") || software.find("rdkafka") != std::string_view::npos;
 }
 
+bool RejectsLeaderlessPartitions(std::string_view software) {
+  return software.empty() || software == "sarama";
+}
+
 }  // namespace
 
 void ConnectionUsage::NoteRequest(int16_t api_key) {
@@ -47,11 +51,21 @@ void ConnectionUsage::Note(const TopicId& topic, bool produces) {
   }
 }
 
+const ConnectionUsage::UsedTopic* ConnectionUsage::Find(const TopicId& topic) const {
+  const auto at = std::ranges::lower_bound(topics_, topic, {}, &UsedTopic::id);
+  return at != topics_.end() && at->id == topic ? &*at : nullptr;
+}
+
+bool ConnectionUsage::ShouldAwaitLeaders(const TopicId& topic, std::string_view software) const {
+  const UsedTopic* used = Find(topic);
+  return used != nullptr && last_produced_ == TopicId() && RejectsLeaderlessPartitions(software);
+}
+
 bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view software) const {
-  const auto at = std::ranges::lower_bound(topics_, topic.id, {}, &UsedTopic::id);
-  if (at == topics_.end() || at->id != topic.id || !SurvivesDisconnect(software)) return false;
-  if (topic.keeps_key_order && at->produces) return true;
-  if (!repeatable_ || sends_without_acks_) return false;
+  const UsedTopic* used = Find(topic.id);
+  if (used == nullptr || !SurvivesDisconnect(software)) return false;
+  if (topic.keeps_key_order && used->produces) return true;
+  if (!repeatable_ || sends_without_acks_ || RejectsLeaderlessPartitions(software)) return false;
   // Only these two libraries are known to reconnect and to refresh their metadata without failing a call.
   if (IsLibrdkafka(software)) return !topic.spares_librdkafka;
   return topic.keeps_key_order || software == "apache-kafka-java";

@@ -47,6 +47,10 @@ class ConnectionUsage {
   // topic keeps the order of its keys, that includes its producers, whose records would otherwise be refused. Any
   // other connection ends only if its client loses nothing.
   bool ShouldEnd(const GrownTopic& topic, std::string_view software) const;
+  // Returns whether a Metadata response about `topic` should wait while that topic has closed children. KafkaJS and
+  // Sarama reject a response with a leaderless partition, and fail after a few attempts. The first response never
+  // waits, so that a producer learns the new count. Neither does one that would delay the responses to batches.
+  bool ShouldAwaitLeaders(const TopicId& topic, std::string_view software) const;
 
  private:
   struct UsedTopic {
@@ -54,6 +58,8 @@ class ConnectionUsage {
     bool produces = false;
   };
 
+  // Returns null if the connection has not used `topic`.
+  const UsedTopic* Find(const TopicId& topic) const;
   void NoteRequest(int16_t api_key);
   void Note(const TopicId& topic, bool produces);
 

@@ -20,6 +20,17 @@ TEST(ConnectionUsageTest, EndsOnlyTheKnownClientsOfTheTopic) {
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true}, "other"));
 }
 
+TEST(ConnectionUsageTest, OnlyRepeatedRequestsOfImpatientClientsAwaitLeaders) {
+  ConnectionUsage usage;
+  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
+  usage.OnRead(kGrownTopic);
+  EXPECT_TRUE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
+  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "kgo"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "sarama"));
+  usage.OnProduce(kUnchangedTopic, /*idempotent=*/false);
+  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
+}
+
 TEST(ConnectionUsageTest, NeverEndsAClientThatCouldBeKafkaJs) {
   ConnectionUsage usage;
   usage.OnProduce(kGrownTopic, /*idempotent=*/true);
