@@ -6,6 +6,7 @@ namespace dohle::server {
 namespace {
 
 constexpr size_t kMaxUsedTopics = 1'024;
+constexpr std::string_view kJavaSoftware = "apache-kafka-java";
 
 bool IsLibrdkafka(std::string_view software) {
   return software.starts_with("confluent-kafka") || software.find("rdkafka") != std::string_view::npos;
@@ -66,9 +67,11 @@ bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view softwa
   if (used == nullptr || !SurvivesDisconnect(software)) return false;
   if (topic.keeps_key_order && used->produces) return true;
   if (!repeatable_ || sends_without_acks_ || RejectsLeaderlessPartitions(software)) return false;
-  // Only these two libraries are known to reconnect and to refresh their metadata without failing a call.
+  // A drained connection has stored no batch that it has not answered, so a retry is no duplicate. librdkafka also
+  // keeps the order of its retries without idempotence, if they all fail together.
   if (IsLibrdkafka(software)) return !topic.spares_librdkafka;
-  return topic.keeps_key_order || software == "apache-kafka-java";
+  // franz-go refreshes its metadata when it has to repeat a batch or a fetch.
+  return idempotent_ && (topic.keeps_key_order || software == kJavaSoftware || software == "kgo");
 }
 
 }  // namespace dohle::server

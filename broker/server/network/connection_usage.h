@@ -35,7 +35,7 @@ class ConnectionUsage {
   // Records that the client has described or read `topic`. Only the first 1,024 topics are remembered.
   void OnRead(const TopicId& topic) { Note(topic, false); }
   void OnProduce(const TopicId& topic, bool idempotent) {
-    if (!idempotent) repeatable_ = false;
+    if (!idempotent) idempotent_ = false;
     if (topic != last_produced_) [[unlikely]]
       Note(topic, true);
   }
@@ -65,7 +65,8 @@ class ConnectionUsage {
 
   std::vector<UsedTopic> topics_;  // They are sorted by id.
   TopicId last_produced_;          // Further batches for this topic need no search.
-  bool repeatable_ = true;  // True if clients repeat all requests so far automatically and without harm.
+  bool repeatable_ = true;         // True if clients repeat all kinds of requests so far automatically.
+  bool idempotent_ = true;         // True if all batches so far had a producer id.
   bool sends_without_acks_ = false;
 };
 

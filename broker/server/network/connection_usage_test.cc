@@ -46,10 +46,22 @@ TEST(ConnectionUsageTest, SparesAConnectionWhoseRequestsMayNotBeRepeated) {
   ConnectionUsage producer;
   producer.OnRead(kGrownTopic);
   producer.OnProduce(kUnchangedTopic, /*idempotent=*/false);
-  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, true}, "librdkafka"));
+  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, true}, "apache-kafka-java"));
   producer.OnProduce(kGrownTopic, /*idempotent=*/false);
-  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, false}, "librdkafka"));
-  EXPECT_TRUE(producer.ShouldEnd({kGrownTopic, true}, "librdkafka"));
+  EXPECT_FALSE(producer.ShouldEnd({kGrownTopic, false}, "apache-kafka-java"));
+  EXPECT_TRUE(producer.ShouldEnd({kGrownTopic, true}, "apache-kafka-java"));
+}
+
+TEST(ConnectionUsageTest, AnOrdinaryGrowthEndsTheDefaultProducersThatLoseNothing) {
+  ConnectionUsage usage;
+  usage.OnProduce(kGrownTopic, /*idempotent=*/true);
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "kgo"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "sarama"));
+  usage.OnProduce(kGrownTopic, /*idempotent=*/false);
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "kgo"));
+  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "librdkafka"));
+  usage.OnProduceWithoutAcks();
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "librdkafka"));
 }
 
 TEST(ConnectionUsageTest, OneBrokerKeepsTheConnectionsOfLibrdkafkaUnlessRecordsWouldBeRefused) {
