@@ -60,6 +60,8 @@ inline constexpr std::string_view kMatchingKeysMetric = "dohle_partition_matchin
 inline constexpr int32_t kKeysMismatch = -1;
 // A counter of each leader, with the labels topic and partition. It counts refused and accepted late records.
 inline constexpr std::string_view kLateRecordsMetric = "dohle_partition_late_records_total";
+// A gauge with the labels topic, partition and client_id. It names the recent producers that a growth could fail.
+inline constexpr std::string_view kProducerAtRiskMetric = "dohle_partition_producer_at_risk";
 
 // Combines the values of kMatchingKeysMetric of several partitions.
 constexpr int32_t AddMatchingKeys(int32_t a, int32_t b) { return a < 0 || b < 0 ? kKeysMismatch : a + b; }

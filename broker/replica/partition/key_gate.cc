@@ -62,6 +62,19 @@ KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, LeaderEpoch ep
   return {.late = late, .refresh = refresh};
 }
 
+void KeyGate::NoteProducerAtRisk(std::string_view name, int64_t now_ms) {
+  constexpr size_t kMaxNames = 4, kMaxNameBytes = 64;
+  name = name.substr(0, kMaxNameBytes);
+  auto known = at_risk_until_ms_.find(name);
+  if (known == at_risk_until_ms_.end()) {
+    std::erase_if(at_risk_until_ms_, [now_ms](const auto& entry) { return entry.second <= now_ms; });
+    known =
+        at_risk_until_ms_.try_emplace(std::string(at_risk_until_ms_.size() < kMaxNames ? name : "(others)"))
+            .first;
+  }
+  known->second = now_ms + kMismatchMs;
+}
+
 KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms) {
   DOHLE_CHECK(high_watermark <= log_end);
   EnterEpoch(epoch, now_ms);
@@ -90,6 +103,9 @@ KeyStatistics KeyGate::Statistics(int64_t now_ms) const {
                                       : std::popcount(evidence_[i].fingerprints);
   }
   statistics.late_records = late_records_;
+  for (const auto& [name, until_ms] : at_risk_until_ms_) {
+    if (now_ms < until_ms) statistics.producers_at_risk.push_back(name);
+  }
   return statistics;
 }
 

@@ -7,8 +7,12 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/replica/isr/rules.h"
@@ -20,6 +24,7 @@ namespace dohle::replica {
 struct KeyStatistics {
   kafka::MatchingKeys matching_keys = {};
   int64_t late_records = 0;
+  std::vector<std::string> producers_at_risk = {};
 };
 
 // Holds a leader's report to the controller during a growth.
@@ -42,7 +47,7 @@ class KeyGate {
   // A producer that has refreshed its metadata may still send old batches, so accepted records disconnect
   // their producers no more often than this.
   static constexpr int64_t kRefreshIntervalMs = 2'000;
-  // A key that contradicts a partitioner counts for this long.
+  // A key that contradicts a partitioner counts for this long, and so does a batch of a producer at risk.
   static constexpr int64_t kMismatchMs = 600'000;
 
   struct Verdict {
@@ -61,6 +66,8 @@ class KeyGate {
   Verdict Judge(const storage::ScannedKeys& keys, LeaderEpoch epoch, int64_t now_ms, int64_t throttle_ms);
   // Counts the records of a late batch that has turned out to be no duplicate.
   void CountLateRecords(const storage::ScannedKeys& keys) { late_records_ += keys.moved_records; }
+  // Remembers a producer whose sends could fail in a growth. The number and the length of the names are bounded.
+  void NoteProducerAtRisk(std::string_view name, int64_t now_ms);
   // Returns the barriers that the metadata lacks, or that are beyond the end of the leader's log. It must be called
   // regularly during a switch.
   KeyProgress Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms);
@@ -96,6 +103,7 @@ class KeyGate {
   std::array<Evidence, kafka::kPartitioners.size()> evidence_ = {};
   int64_t samples_ = 0;
   int64_t late_records_ = 0;
+  std::map<std::string, int64_t, std::less<>> at_risk_until_ms_;  // The keys are the names of producers.
 };
 
 }  // namespace dohle::replica

@@ -69,6 +69,17 @@ TEST_F(KeyGateTest, SetsTheBarrierWhenMovedKeysHaveStoppedAndAreCommitted) {
   EXPECT_EQ(BarrierAfter(100, 15, 12), 12);
 }
 
+TEST_F(KeyGateTest, RemembersAFewProducersAtRiskForTenMinutes) {
+  using Names = std::vector<std::string>;
+  Configure("", 2);
+  for (const char* name : {"a", "b", "c", "d", "e"}) gate_.NoteProducerAtRisk(name, 0);
+  gate_.NoteProducerAtRisk("f", 1);
+  EXPECT_EQ(gate_.Statistics(1).producers_at_risk, (Names{"(others)", "a", "b", "c", "d"}));
+  EXPECT_EQ(gate_.Statistics(KeyGate::kMismatchMs).producers_at_risk, Names{"(others)"});
+  gate_.NoteProducerAtRisk("f", KeyGate::kMismatchMs + 1);
+  EXPECT_EQ(gate_.Statistics(KeyGate::kMismatchMs + 1).producers_at_risk, Names{"f"});
+}
+
 TEST_F(KeyGateTest, WaitsForAThrottledProducer) {
   Configure("2>4:?,?", 4);
   Judge(KeysOfPartition(2, 4), 7'000);

@@ -172,6 +172,8 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
 
 KeyGate::Verdict Partition::JudgeKeys(const AppendOptions& options) {
   if (options.keys == nullptr) return {};
+  if (!options.producer_at_risk.empty())
+    key_gate_->NoteProducerAtRisk(options.producer_at_risk, role_.context().NowMs());
   const KeyGate::Verdict verdict = key_gate_->Judge(*options.keys, role_.leadership().leader_epoch,
                                                     role_.context().NowMs(), options.throttle_ms);
   has_key_samples_.store(key_gate_->has_enough_samples(), std::memory_order_relaxed);

@@ -18,6 +18,7 @@
 #pragma once
 
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -44,6 +45,8 @@ struct AppendOptions {
   // The keys of a producer's batch, for KeyGate. They must outlive the append.
   const storage::ScannedKeys* keys = nullptr;
   int64_t throttle_ms = 0;  // The time for which a quota keeps the producer from sending.
+  // If it is not empty, it is passed to KeyGate::NoteProducerAtRisk().
+  std::string_view producer_at_risk = {};
 };
 
 struct Appended : storage::AppendedRecords {

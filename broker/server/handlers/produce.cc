@@ -176,8 +176,12 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   }
   options.has_keys = valid.has_keys;
   options.keys = &valid.keys;
-  if (config->key_order.has_value()) [[unlikely]]
+  if (config->key_order.has_value()) [[unlikely]] {
     options.throttle_ms = context.throttle_us / 1000;
+    const ConnectionInfo& client = context.connection;
+    if (!client.usage.FollowsKeyGrowth(client.client_software_name))
+      options.producer_at_risk = context.client_id.empty() ? client.client_host : context.client_id;
+  }
   const kafka::RecordBatchView header(std::string_view(valid.batch.data(), valid.batch.size()));
   context.connection.usage.OnProduce(partition->topic_id(), header.has_producer_id());
   auto appended = co_await partition->Append(valid.batch, options);

@@ -63,6 +63,7 @@
 {"dohle_partition_late_records_total", kCounter, "topic,partition", "Records that arrived after their key had moved to a new partition, while this broker was the leader."},
 {"dohle_partition_losses", kGauge, "topic,partition,cause", "Unacknowledged losses of records in a partition. Only controllers report it."},
 {"dohle_partition_matching_keys", kGauge, "topic,partition,partitioner", "At least this many different keys match the partitioner, or -1 if a recent key does not. It needs dohle.key.order.partitioner."},
+{"dohle_partition_producer_at_risk", kGauge, "topic,partition,client_id", "1 for up to four producers of the last ten minutes whose sends could fail if the topic grows in the order of its keys."},
 {"dohle_partition_remote_missing_records", kGauge, "topic,partition", "The offsets that neither the archive nor the local log has. Only the leader of an affected partition reports it."},
 {"dohle_partition_remote_set_aside_bytes", kGauge, "topic,partition", "The size of the remote segments that were set aside because a new leader lacked their records. Only the leader of an affected partition reports it."},
 {"dohle_partition_retention_headroom_records", kGauge, "topic,partition", "The records that can be appended before retention.bytes allows the deletion of the oldest segment. Only the leader reports it."},

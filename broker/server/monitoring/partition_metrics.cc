@@ -101,14 +101,22 @@ void WriteKeyOrder(const ReplicaRows& led) {
   }
 }
 
-// A former leader reports its count too, so that the sum over the brokers does not change with an election.
-void WriteLateRecords(std::span<const PartitionSample> samples, Exposition& out) {
+// A former leader reports these too, so that an election does not change the result for the whole topic.
+void WriteKeyedProducers(std::span<const PartitionSample> samples, Exposition& out) {
   BeginFamily(out, kafka::kLateRecordsMetric);
   for (const PartitionSample& sample : samples) {
     if (!sample.key_order.has_value()) continue;
     out.Sample({{"topic", sample.partition.topic},
                 {"partition", std::to_string(sample.partition.partition.value())}},
                sample.key_order->late_records);
+  }
+  BeginFamily(out, kafka::kProducerAtRiskMetric);
+  for (const PartitionSample& sample : samples) {
+    if (!sample.key_order.has_value()) continue;
+    const std::string index = std::to_string(sample.partition.partition.value());
+    for (const std::string& client : sample.key_order->producers_at_risk)
+      out.Sample({{"topic", sample.partition.topic}, {"partition", index}, {"client_id", client}},
+                 int64_t{1});
   }
 }
 
@@ -177,7 +185,7 @@ void WritePartitionTraffic(std::span<const PartitionSample> samples, Exposition&
     if (sample.leader) led.push_back({sample, std::to_string(sample.partition.partition.value())});
   }
   WriteTraffic({out, led});
-  WriteLateRecords(samples, out);
+  WriteKeyedProducers(samples, out);
 }
 
 void WritePartitionMetrics(std::span<const PartitionSample> samples, const metadata::MetadataImage& image,
@@ -192,7 +200,7 @@ void WritePartitionMetrics(std::span<const PartitionSample> samples, const metad
   WriteAllReplicas({out, all});
   WriteLeaders({out, led}, now_ms - max_transaction_ms - kLateTransactionMarginMs);
   WriteRetention({out, led}, now_ms);
-  WriteLateRecords(samples, out);
+  WriteKeyedProducers(samples, out);
 }
 
 }  // namespace dohle::server

@@ -74,4 +74,9 @@ bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view softwa
   return idempotent_ && (topic.keeps_key_order || software == kJavaSoftware || software == "kgo");
 }
 
+bool ConnectionUsage::FollowsKeyGrowth(std::string_view software) const {
+  if (sends_without_acks_) return false;
+  return software == kJavaSoftware || IsLibrdkafka(software) || software == "dohle";
+}
+
 }  // namespace dohle::server

@@ -51,6 +51,8 @@ class ConnectionUsage {
   // Sarama reject a response with a leaderless partition, and fail after a few attempts. The first response never
   // waits, so that a producer learns the new count. Neither does one that would delay the responses to batches.
   bool ShouldAwaitLeaders(const TopicId& topic, std::string_view software) const;
+  // Returns whether this producer is known to fail no send while a topic grows in the order of its keys.
+  bool FollowsKeyGrowth(std::string_view software) const;
 
  private:
   struct UsedTopic {

@@ -31,6 +31,15 @@ TEST(ConnectionUsageTest, OnlyRepeatedRequestsOfImpatientClientsAwaitLeaders) {
   EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
 }
 
+TEST(ConnectionUsageTest, OnlyJavaAndLibrdkafkaWithAcksFollowAGrowth) {
+  ConnectionUsage usage;
+  EXPECT_TRUE(usage.FollowsKeyGrowth("apache-kafka-java"));
+  EXPECT_TRUE(usage.FollowsKeyGrowth("confluent-kafka-python"));
+  for (const char* software : {"", "kgo", "sarama"}) EXPECT_FALSE(usage.FollowsKeyGrowth(software));
+  usage.OnProduceWithoutAcks();
+  EXPECT_FALSE(usage.FollowsKeyGrowth("apache-kafka-java"));
+}
+
 TEST(ConnectionUsageTest, NeverEndsAClientThatCouldBeKafkaJs) {
   ConnectionUsage usage;
   usage.OnProduce(kGrownTopic, /*idempotent=*/true);
