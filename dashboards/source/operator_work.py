@@ -38,6 +38,7 @@ DECISIONS = {
     "MaxPartitions": ("At maximum", WARNING),
     "ClusterIsFull": ("The cluster has no room", WARNING),
     "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
+    "ProducersAtRisk": ("Growth could fail sends", WARNING),
     "Compacted": ("Blocked by compaction", WARNING),
     "CleanupPolicyUnknown": ("The cleanup policy is unknown", WARNING),
     "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING),

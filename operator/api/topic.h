@@ -35,6 +35,7 @@ enum class LateRecords { kRefuse, kAccept };
 struct PreserveKeyOrder {
   std::optional<KeyPartitioner> partitioner;  // If it is unset, the operator adopts the one that matches.
   LateRecords late_records = LateRecords::kRefuse;
+  bool allow_failed_sends = false;  // If true, autoscaling ignores KeyOrderStatus::producers_at_risk.
 };
 
 // Records how a Topic came to manage its Kafka topic.
@@ -140,6 +141,7 @@ struct KeyOrderStatus {
   std::optional<int64_t> late_records;  // Unset until it has been measured.
   std::vector<WithheldPartition> waiting;
   std::vector<std::string> groups_without_offsets;
+  std::vector<std::string> producers_at_risk;
 
   bool operator==(const KeyOrderStatus&) const = default;
 };

@@ -112,6 +112,10 @@ void DescribePreserveKeyOrder(FieldVisitor& v, PreserveKeyOrder& order) {
               "partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read "
               "out of order. If omitted, it is `Refuse`."},
       kLateRecordPolicies, order.late_records);
+  v.Scalar(
+      {.name = "allowFailedSends",
+       .doc = "If true, autoscaling grows the topic even while it has `status.keyOrder.producersAtRisk`."},
+      order.allow_failed_sends);
 }
 
 void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
@@ -290,6 +294,10 @@ void DescribeKeyOrderStatus(FieldVisitor& v, KeyOrderStatus& order) {
       {.name = "groupsWithoutOffsets",
        .doc = "Up to 20 groups for which the order is not guaranteed, because they commit no offset."},
       order.groups_without_offsets);
+  DescribeNameList(v,
+                   {.name = "producersAtRisk",
+                    .doc = "Up to 20 client ids of recent producers whose sends could fail in a growth."},
+                   order.producers_at_risk);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {

@@ -193,6 +193,10 @@ bool RespectsKeys(const PartitionLimits& limits, const PartitionObservation& obs
          (limits.preserves_key_order || observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
 }
 
+bool RisksSends(const PartitionLimits& limits, const PartitionObservation& observed) {
+  return observed.producers_at_risk && !limits.allows_failed_sends;
+}
+
 // Applies the key order and the limits to a decision to grow.
 PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObservation& observed,
                               PartitionDecision decision) {
@@ -237,6 +241,13 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
                    fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
   }
   decision.wanted = std::min(decision.wanted, max_partitions);
+  if (RisksSends(limits, observed)) {
+    return blocked(
+        partition_reason::kProducersAtRisk,
+        "a growth could fail sends of status.keyOrder.producersAtRisk, or a broker has not reported its "
+        "producers. Use the Java client or librdkafka with acknowledgements, or set "
+        "spec.preserveKeyOrder.allowFailedSends.");
+  }
   return observed.obstacle ? BlockedBy(*observed.obstacle, std::move(decision)) : decision;
 }
 
@@ -260,13 +271,14 @@ bool IsOutdated(std::string_view reason, const PartitionLimits& limits,
                 const PartitionObservation& observed) {
   if (reason == partition_reason::kCompacted) return observed.compacted == false;
   if (reason == partition_reason::kUnknownPolicy) return observed.compacted.has_value();
+  if (reason == partition_reason::kProducersAtRisk) return !RisksSends(limits, observed);
   return reason == partition_reason::kKeyOrder && RespectsKeys(limits, observed);
 }
 
 // Returns true if `reason` replaces another reason that is still being held.
 bool IsReportedAtOnce(std::string_view reason) {
   return reason == partition_reason::kCompacted || reason == partition_reason::kCountInUse ||
-         reason == partition_reason::kUnknownReaders;
+         reason == partition_reason::kUnknownReaders || reason == partition_reason::kProducersAtRisk;
 }
 
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
@@ -302,11 +314,12 @@ PartitionLimits LimitsOf(const api::TopicSpec& spec) {
           .bytes_per_second = static_cast<double>(bytes),
           .lag_seconds = static_cast<double>(autoscaling.target_lag_seconds.value_or(0)),
           .key_order = autoscaling.key_order,
-          .preserves_key_order = spec.preserve_key_order.has_value()};
+          .preserves_key_order = spec.preserve_key_order.has_value(),
+          .allows_failed_sends = spec.preserve_key_order && spec.preserve_key_order->allow_failed_sends};
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return RespectsKeys(limits, observed) && !observed.obstacle;
+  return RespectsKeys(limits, observed) && !RisksSends(limits, observed) && !observed.obstacle;
 }
 
 bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,

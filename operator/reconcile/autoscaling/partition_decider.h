@@ -38,6 +38,7 @@ struct PartitionLimits {
   api::KeyOrder key_order = api::KeyOrder::kStrict;
   // If true, the brokers keep the order of the keys, so `key_order` has no effect. The topic grows by whole factors.
   bool preserves_key_order = false;
+  bool allows_failed_sends = false;  // If true, PartitionObservation::producers_at_risk has no effect.
 };
 // `spec` must have autoscaling.
 PartitionLimits LimitsOf(const api::TopicSpec& spec);
@@ -68,6 +69,8 @@ struct PartitionObservation {
   std::optional<std::vector<GroupLag>> groups;
   // Set if growth could stop an application. Finding that out is expensive, so see WouldGrow().
   std::optional<kafka::GrowthObstacle> obstacle;
+  // True if the topic keeps the order of its keys, and its brokers have not ruled out producers that growth would fail.
+  bool producers_at_risk = false;
 };
 
 // The values of PartitionDecision::reason. The first two accompany a decision to grow.
@@ -80,6 +83,7 @@ inline constexpr std::string_view kNoData = "NothingKnownYet";
 inline constexpr std::string_view kMaxPartitions = "MaxPartitions";
 inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
+inline constexpr std::string_view kProducersAtRisk = "ProducersAtRisk";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
 inline constexpr std::string_view kCountInUse = reconcile::topic_reason::kCountInUse;

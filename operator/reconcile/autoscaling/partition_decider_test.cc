@@ -136,6 +136,20 @@ TEST(PartitionDecider, ATopicThatPreservesKeyOrderGrowsByWholeFactors) {
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kMaxPartitions);
 }
 
+TEST(PartitionDecider, ProducersAtRiskPreventGrowthUnlessFailedSendsAreAllowed) {
+  PartitionLimits limits{.max_partitions = 12, .bytes_per_second = 1, .preserves_key_order = true};
+  PartitionObservation observed{
+      .partitions = 6, .bytes_in_per_second = 100, .compacted = false, .producers_at_risk = true};
+  PartitionScalingState state;
+  for (; observed.time_ms < kMinuteMs; observed.time_ms += kSecondMs)
+    ASSERT_FALSE(DecidePartitions(limits, observed, state).grow);
+  EXPECT_EQ(DecidePartitions(limits, observed, state).reason, partition_reason::kProducersAtRisk);
+  EXPECT_FALSE(IsSafeToGrow(limits, observed));
+  limits.allows_failed_sends = true;
+  observed.time_ms += kSecondMs;
+  EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
+}
+
 TEST(PartitionDecider, IgnoresSpikes) {
   TopicRun topic(4);
   // One second in ten is seven times as busy.

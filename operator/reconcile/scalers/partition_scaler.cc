@@ -106,6 +106,10 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (fresh) observed.bytes_in_per_second = cluster.window.BytesInPerSecond(topic.name);
     Topic& known = cluster.topics[topic.name];
     observed.keyless = fresh && sample.IsKeyless(topic.name, observed.partitions);
+    if (names.at(topic.name).preserves_key_order) {
+      const std::optional<KeyOrderMeasurement> order = sample.KeyOrderOf(topic.name);
+      observed.producers_at_risk = !fresh || !order || !order->producers_at_risk.empty();
+    }
     if (policies[i].ok() && !policies[i]->empty())
       observed.compacted = policies[i]->find("compact") != std::string::npos;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);

@@ -59,6 +59,7 @@ void AddKeyOrderValue(const MetricSample& sample, int32_t partition, KeyOrderMea
   if (sample.name == kWithheldMetric)
     order.withheld[{partition, std::string(sample.Label("consumergroup"))}] = value;
   if (sample.name == kReleasedMetric) order.groups_without_offsets.emplace(sample.Label("consumergroup"));
+  if (sample.name == kafka::kProducerAtRiskMetric) order.producers_at_risk.emplace(sample.Label("client_id"));
   if (sample.name != kafka::kMatchingKeysMetric || order.partitions > kafka::kMaxOrderedPartitions) return;
   const std::optional<kafka::Partitioner> partitioner = kafka::ParsePartitioner(sample.Label("partitioner"));
   if (!partitioner) return;
@@ -98,6 +99,7 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (!sample.Label("partition").empty()) page.estimated_bytes += kMapNodeBytes;
   if (const size_t group = sample.Label("consumergroup").size(); group > 0)
     page.estimated_bytes += 3 * kMapNodeBytes + group + name.size();
+  if (sample.name == kafka::kProducerAtRiskMetric) page.estimated_bytes += sample.Label("client_id").size();
   BrokerPage::Topic& topic = page.topics[name];
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
@@ -150,6 +152,7 @@ MetricsParser BrokerPageParser(BrokerPage* page) {
                         kGroupShardsMetric,
                         kLoadedShardMetric,
                         kafka::kMatchingKeysMetric,
+                        kafka::kProducerAtRiskMetric,
                         kafka::kLateRecordsMetric},
                        [page](const MetricSample& sample) { AddToPage(sample, *page); });
 }

@@ -34,6 +34,7 @@ struct KeyOrderMeasurement {
   // Maps a withheld partition and a group to the partition that the group must finish first.
   std::map<std::pair<int32_t, std::string>, int32_t> withheld;
   std::set<std::string> groups_without_offsets;
+  std::set<std::string> producers_at_risk;  // See kafka::kProducerAtRiskMetric.
 };
 
 // The state of one broker at one moment. Counters start at zero when the broker starts.

@@ -20,12 +20,14 @@ dohle_partition_matching_keys{topic="t",partition="1",partitioner="fnv1a"} 7
 dohle_partition_matching_keys{topic="t",partition="0",partitioner="crc32"} -1
 dohle_partition_matching_keys{topic="t",partition="1",partitioner="crc32"} 7
 dohle_partition_late_records_total{topic="t",partition="1"} 4000
+dohle_partition_producer_at_risk{topic="t",partition="1",client_id="sarama"} 1
 dohle_consumergroup_withheld_partition{consumergroup="g",topic="t",partition="3"} 1
 )");
   const KeyOrderMeasurement& order = page.TopicOrEmpty("t").key_order;
   EXPECT_EQ(order.partitions, 2);
   EXPECT_EQ(order.matching_keys, (std::array{0, kafka::kKeysMismatch, 12}));
   EXPECT_EQ(order.late_records, 4000);
+  EXPECT_TRUE(order.producers_at_risk.contains("sarama"));
   EXPECT_EQ(order.withheld.at({3, "g"}), 1);
 }
 

@@ -32,6 +32,7 @@ std::optional<KeyOrderMeasurement> ClusterSample::KeyOrderOf(std::string_view to
     all.late_records += one.late_records;
     all.withheld.insert(one.withheld.begin(), one.withheld.end());
     all.groups_without_offsets.insert(one.groups_without_offsets.begin(), one.groups_without_offsets.end());
+    all.producers_at_risk.insert(one.producers_at_risk.begin(), one.producers_at_risk.end());
   }
   if (!complete || loaded_shards < shards) return std::nullopt;
   return all;

@@ -83,6 +83,11 @@ void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
         accepted ? "They were stored, and may be read out of order." : "They were refused.");
   }
   order.late_records = measured.late_records;
+  order.producers_at_risk.clear();
+  for (const std::string& client : measured.producers_at_risk) {
+    if (order.producers_at_risk.size() < kMaxKeyOrderEntries)
+      order.producers_at_risk.push_back(StatusText(client));
+  }
   order.waiting.clear();
   for (const auto& [key, parent] : measured.withheld) {
     if (order.waiting.size() < kMaxKeyOrderEntries) order.waiting.push_back({key.second, key.first, parent});
@@ -97,6 +102,15 @@ void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
                   "parents, so it may read a key out of order. Make the group commit its offsets.",
                   StatusText(group), name);
   }
+}
+
+void WarnAboutProducersAtRisk(TopicDecision& decision) {
+  const std::vector<std::string>& producers = decision.status.key_order->producers_at_risk;
+  if (producers.empty()) return;
+  decision.Warn(
+      "ProducersAtRisk",
+      "The growth can fail sends of {}. Restart these producers, and send the failed records again.",
+      StatusText(JoinWithAnd(producers)));
 }
 
 // Returns the phase while no switch is in progress.
@@ -141,6 +155,8 @@ void ReportKeyOrder(TopicDecision& decision, const TopicInput& input) {
   const KeyOrderMeasurement* measured = is_current ? &*input.key_order : nullptr;
   ChoosePartitioner(decision, input, measured);
   if (measured != nullptr) ReportMeasuredKeyOrder(decision, input, *measured);
+  // ReportKeySwitch() covers the operator's own growths, and this covers those by other tools.
+  if (input.status->key_order && partitions > input.status->partitions) WarnAboutProducersAtRisk(decision);
   const std::string text = ObservedSetting(input, kafka::kGrowthsProperty);
   const kafka::KeyGrowths growths = kafka::KeyGrowths::Parse(text, partitions);
   const bool contradictory = (growths.list.empty() && !text.empty()) || partitions < input.status->partitions;
@@ -160,6 +176,7 @@ void ReportKeySwitch(TopicDecision& decision) {
   if (!decision.grow || !decision.status.key_order) return;
   decision.status.key_order->phase = KeyOrderPhase::kSwitching;
   decision.requeue_after = kKeySwitchPoll;
+  WarnAboutProducersAtRisk(decision);
 }
 
 }  // namespace dohle::reconcile

@@ -95,6 +95,18 @@ TEST_F(KeyOrderPlanTest, ReportsEachStepOfAGrowthOnlyWhenItIsObserved) {
   EXPECT_TRUE(configs_.contains("dohle.key.order.growths"));
 }
 
+TEST_F(KeyOrderPlanTest, NamesTheProducersAtRiskAndWarnsAboutEachGrowth) {
+  measured_ = KeyOrderMeasurement{6, {40, -1, -1}};
+  measured_->producers_at_risk.insert("sarama");
+  Pass();
+  EXPECT_EQ(order().producers_at_risk, std::vector<std::string>{"sarama"});
+  topic_.partitions = 12;
+  EXPECT_EQ(Pass(), "ProducersAtRisk ");
+  EXPECT_EQ(Pass(), "");
+  resource_.spec.partitions = 24;
+  EXPECT_EQ(Pass(), "PartitionsGrown ProducersAtRisk ");
+}
+
 TEST_F(KeyOrderPlanTest, OnlyRemovingTheFieldForgetsTheBarriers) {
   const kafka::client::TopicConfigs restored = {{"dohle.key.order.partitioner", "crc32"},
                                                 {"dohle.key.order.growths", "3>6:1,2,3"}};
