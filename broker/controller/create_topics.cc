@@ -349,8 +349,7 @@ ApiError Grow(const DecisionContext& context,
   }
   DOHLE_CHECK(placement.front().size() == replication_factor);
   DOHLE_CHECK(current + std::ssize(placement) == wanted.count);
-  if (auto order = kafka::KeyOrder::Of(image.configs.Topic(topic->name), current);
-      order.has_value() && !prepared)
+  if (auto order = image.KeyOrderOf(topic); order.has_value() && !prepared)
     return PrepareKeyGrowth(context, *topic, *std::move(order), wanted.count, records);
   AppendPartitions(context, topic->id, PartitionIndex(current), placement, records);
   return ApiError();

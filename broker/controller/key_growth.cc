@@ -16,11 +16,6 @@ using GrowthStage = kafka::KeyGrowth::Stage;
 // An intent is forgotten this long after its deadline, because its request must have failed.
 constexpr int64_t kAbandonedIntentMs = 2'000;
 
-std::optional<kafka::KeyOrder> KeyOrderIn(const MetadataImage& image, const TopicImage* topic) {
-  if (topic == nullptr) return std::nullopt;
-  return kafka::KeyOrder::Of(image.configs.Topic(topic->name), topic->partition_count());
-}
-
 VersionedRecord GrowthsRecord(const std::string& topic, const kafka::KeyGrowths& growths) {
   std::optional<std::string> value;
   if (!growths.list.empty()) value = growths.Encode();
@@ -212,7 +207,7 @@ std::optional<ApiError> KeyGrowthIntents::Finish(
     const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, RecordList* records) {
   DOHLE_CHECK(records->empty());
   const TopicImage* topic = context.image.topics.Find(intent.topic);
-  std::optional<kafka::KeyOrder> order = KeyOrderIn(context.image, topic);
+  std::optional<kafka::KeyOrder> order = context.image.KeyOrderOf(topic);
   const auto known = intents_.find(intent.topic);
   if (known == intents_.end() || known->second.offset != intent.offset || !order.has_value() ||
       order->growths.stage() != GrowthStage::kPreparing || order->growths.list.back().to != wanted.count)
@@ -257,7 +252,7 @@ RecordList KeyGrowthIntents::OnReport(const DecisionContext& context, KeyReport 
   std::map<std::string, kafka::KeyGrowths> changed;
   for (const auto& [id, keys] : report.prepared) {
     const TopicImage* topic = image.topics.Find(id);
-    std::optional<kafka::KeyOrder> order = KeyOrderIn(image, topic);
+    std::optional<kafka::KeyOrder> order = image.KeyOrderOf(topic);
     if (!order.has_value() || order->growths.stage() != GrowthStage::kPreparing || intents_.contains(id))
       continue;
     log::Info("controller", "Cancelling the growth of topic {}, because its request has ended.", topic->name);
@@ -273,7 +268,7 @@ RecordList KeyGrowthIntents::OnReport(const DecisionContext& context, KeyReport 
     if (!leads && context.config.rules.check_barrier_epochs) continue;
     if (const auto found = changed.find(topic->name); found != changed.end()) {
       StoreBarrier(barrier, found->second);
-    } else if (auto order = KeyOrderIn(image, topic);
+    } else if (auto order = image.KeyOrderOf(topic);
                order.has_value() && StoreBarrier(barrier, order->growths)) {
       changed[topic->name] = std::move(order->growths);
     }

@@ -53,4 +53,9 @@ const ConfigMap& ConfigsImage::Find(ConfigResourceType type, std::string_view na
   return found == nullptr ? kNone : *found;
 }
 
+std::optional<kafka::KeyOrder> MetadataImage::KeyOrderOf(const TopicImage* topic) const {
+  if (topic == nullptr) return std::nullopt;
+  return kafka::KeyOrder::Of(configs.Topic(topic->name), topic->partition_count());
+}
+
 }  // namespace dohle::metadata

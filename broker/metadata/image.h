@@ -21,6 +21,7 @@
 #include "broker/metadata/persistent_map.h"
 #include "broker/raft/types.h"
 #include "lib/base/ids.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::metadata {
 
@@ -246,6 +247,8 @@ struct MetadataImage {
   MetadataUsage usage;
 
   bool empty() const { return provenance.last_contained_offset < Offset(0) && features.finalized.empty(); }
+  // Returns nothing if `topic` is null or does not keep the order of its keys. Each call parses the settings.
+  std::optional<kafka::KeyOrder> KeyOrderOf(const TopicImage* topic) const;
 };
 
 using ImagePtr = std::shared_ptr<const MetadataImage>;

@@ -354,8 +354,7 @@ env::Task<void> ReplicaSet::SetKeyOrder(const metadata::MetadataImage& image,
   std::optional<kafka::KeyOrder> order;
   for (const AssignedPartition& each : changed) {
     if (each.registration->leader != options_.node_id) continue;
-    if (std::exchange(topic, each.topic) != each.topic)
-      order = kafka::KeyOrder::Of(image.configs.Topic(topic->name), topic->partition_count());
+    if (std::exchange(topic, each.topic) != each.topic) order = image.KeyOrderOf(topic);
     if (!order.has_value()) continue;
     const std::shared_ptr<Partition> partition = partitions_.Find(topic->id, each.partition);
     if (partition == nullptr || partition->config()->key_order == order) continue;

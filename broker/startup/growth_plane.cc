@@ -89,8 +89,7 @@ env::Task<controller::KeyReport> GrowthPlane::CollectReport() {
   report.metadata_offset = image->provenance.last_contained_offset;
   for (const TopicId& id : topics) {
     const metadata::TopicImage* topic = image->topics.Find(id);
-    if (topic == nullptr) continue;
-    const auto order = kafka::KeyOrder::Of(image->configs.Topic(topic->name), topic->partition_count());
+    const auto order = image->KeyOrderOf(topic);
     if (!order.has_value()) continue;
     const kafka::KeyGrowth::Stage stage = order->growths.stage();
     if (stage != kafka::KeyGrowth::Stage::kDone) unsettled_.insert(id);

@@ -27,11 +27,9 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
   }
 
   std::optional<OrderedTopic> FindOrdered(std::string_view name) const override {
-    const std::optional<Topic> topic = Find(name);
-    if (!topic || !topic->keeps_key_order) return std::nullopt;
-    std::optional<kafka::KeyOrder> order =
-        kafka::KeyOrder::Of(image_->configs.Topic(name), topic->partition_count);
-    return OrderedTopic{*topic, order ? std::move(order->growths) : kafka::KeyGrowths()};
+    std::optional<kafka::KeyOrder> order = image_->KeyOrderOf(image_->topics.Find(name));
+    if (!order) return std::nullopt;
+    return OrderedTopic{*Find(name), std::move(order->growths)};
   }
 
   std::optional<std::string> NameOf(const Uuid& id) const override {

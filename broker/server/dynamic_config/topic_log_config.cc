@@ -34,8 +34,7 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker
   config.tiered_segment_bytes = broker.config.dohle_object_storage_segment_bytes;
   config.has_object_storage = !broker.config.dohle_object_storage_url.empty();
   config.followers_skip_uploaded = broker.config.follower_fetch_last_tiered_offset_enable;
-  if (const metadata::TopicImage* found = image.topics.Find(topic))
-    config.key_order = kafka::KeyOrder::Of(overrides, found->partition_count());
+  config.key_order = image.KeyOrderOf(image.topics.Find(topic));
   return std::make_shared<const storage::LogConfig>(config);
 }
 

@@ -105,11 +105,6 @@ MetadataResponse::MetadataResponsePartition DescribeMetadata(
   return partition;
 }
 
-kafka::KeyGrowths StoredGrowths(const MetadataImage& image, const metadata::TopicImage& topic) {
-  auto order = kafka::KeyOrder::Of(image.configs.Topic(topic.name), topic.partition_count());
-  return order.has_value() ? std::move(order->growths) : kafka::KeyGrowths();
-}
-
 MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& context,
                                                          const MetadataImage& image,
                                                          const metadata::TopicImage& topic, bool operations,
@@ -120,21 +115,21 @@ MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& c
   described.is_internal = IsInternalTopic(topic.name);
   if (operations)
     described.topic_authorized_operations = AuthorizedOperations(context, AclResource::Topic(topic.name));
-  const kafka::KeyGrowths growths = StoredGrowths(image, topic);
+  const std::optional<kafka::KeyOrder> order = image.KeyOrderOf(&topic);
+  const kafka::KeyGrowth::Stage stage = order ? order->growths.stage() : kafka::KeyGrowth::Stage::kDone;
   // Another broker may already have told the client the new number of partitions.
-  if (growths.stage() == kafka::KeyGrowth::Stage::kPreparing && rules.hide_prepared_growths) {
+  if (stage == kafka::KeyGrowth::Stage::kPreparing && rules.hide_prepared_growths) {
     described.error_code = Code(ErrorCode::kLeaderNotAvailable);
     return described;
   }
-  const bool has_closed_children =
-      growths.stage() == kafka::KeyGrowth::Stage::kSwitching && rules.close_children;
+  const bool has_closed_children = stage == kafka::KeyGrowth::Stage::kSwitching && rules.close_children;
   const int32_t count = topic.partition_count();
   described.partitions.reserve(static_cast<size_t>(count));
   for (PartitionIndex index(0); index < PartitionIndex(count); ++index) {
     const metadata::PartitionRegistration* registration = topic.Partition(index);
     if (registration == nullptr) continue;
     described.partitions.push_back(DescribeMetadata(context, image, index, *registration));
-    if (!has_closed_children || !growths.IsClosed(index)) continue;
+    if (!has_closed_children || !order->growths.IsClosed(index)) continue;
     // Producers queue the records of a partition without a leader, and report no error.
     MetadataResponse::MetadataResponsePartition& child = described.partitions.back();
     child.closed_leader_id = std::exchange(child.leader_id, kNoNode.value());
@@ -319,7 +314,7 @@ bool ShouldAwaitGrowth(const ConnectionInfo& client, const MetadataImage& image,
                        bool all) {
   const auto must_wait = [&](const metadata::TopicImage* topic) {
     if (topic == nullptr) return false;
-    const kafka::KeyGrowth::Stage stage = StoredGrowths(image, *topic).stage();
+    const auto stage = kafka::KeyOrder::StageOf(image.configs.Topic(topic->name), topic->partition_count());
     if (stage != kafka::KeyGrowth::Stage::kSwitching) return stage == kafka::KeyGrowth::Stage::kPreparing;
     return client.usage.ShouldAwaitLeaders(topic->id, client.client_software_name);
   };
