@@ -308,10 +308,6 @@ void Broker::Parts::MakeComponents() {
       LossPlane::Components{config(), *metadata_log, control->controller.runner(), data->losses(),
                             private_services, has_backup ? &archive_plane->store() : nullptr,
                             rules.replication.report_found_losses});
-  growth_plane = std::make_unique<GrowthPlane>(
-      security.controller_env(),
-      GrowthPlane::Components{config(), *metadata_log, control->controller, data->partitions(),
-                              broker_listeners, private_services, rules.replication.refresh_clients});
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   shares =
@@ -327,6 +323,11 @@ void Broker::Parts::MakeComponents() {
           [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); },
           [this](const coordinator::ParentRange& range) { return parent_ranges->HoldsNoRecord(range); }},
       incarnation_id, rules);
+  growth_plane = std::make_unique<GrowthPlane>(
+      security.controller_env(),
+      GrowthPlane::Components{config(), *metadata_log, control->controller, data->partitions(),
+                              group_plane->groups, broker_listeners, private_services,
+                              rules.replication.refresh_clients});
   share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
                                                         data->partitions(), nullptr);
   parent_ranges = std::make_unique<server::ParentRangeReader>(*env.executors.front(), cache, *share_lag);

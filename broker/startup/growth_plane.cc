@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "broker/controller/key_growth.h"
 
@@ -68,15 +69,21 @@ env::Task<void> GrowthPlane::RefreshClients(TopicId topic, bool keeps_key_order)
 env::Task<void> GrowthPlane::Publish(const metadata::MetadataUpdate& update) {
   image_ = update.after;
   const std::set<TopicId> touched = TopicsTouchedBy(update);
+  std::vector<std::string> growing;
   for (const TopicId& id : touched) {
     const metadata::TopicImage* topic = update.after->topics.Find(id);
     if (topic == nullptr || stop_.stopped()) continue;
-    const bool has_growths = update.after->configs.Topic(topic->name).contains(kafka::kGrowthsProperty);
+    const metadata::ConfigMap& settings = update.after->configs.Topic(topic->name);
+    const bool has_growths = settings.contains(kafka::kGrowthsProperty);
     if (has_growths) unsettled_.insert(id);
     const metadata::TopicImage* before = update.before == nullptr ? nullptr : update.before->topics.Find(id);
-    if (before != nullptr && before->partition_count() < topic->partition_count())
-      co_await RefreshClients(id, has_growths);
+    const bool grown = before != nullptr && before->partition_count() < topic->partition_count();
+    if (grown ||
+        kafka::KeyOrder::StageOf(settings, topic->partition_count()) == kafka::KeyGrowth::Stage::kPreparing)
+      growing.push_back(topic->name);
+    if (grown) co_await RefreshClients(id, has_growths);
   }
+  if (!growing.empty()) components_.groups.OnTopicsGrowing(growing);
   if (!unsettled_.empty() && !stop_.stopped() && !std::exchange(reporting_, true))
     env::Spawn(*env_.executors.front(), ReportLoop(running_.Take()));
 }

@@ -1,12 +1,13 @@
-// Does a broker's part when a topic grows. It makes the topic's clients refresh their metadata, and carries the
-// reports of a growth that keeps the order of keys to the active controller (see broker/controller/key_growth.h).
-// All methods must run on the first executor.
+// Does a broker's part when a topic grows. It makes the topic's clients refresh their metadata, notifies the groups,
+// and carries the reports of a growth that keeps the order of keys to the active controller (see
+// broker/controller/key_growth.h). All methods must run on the first executor.
 #pragma once
 
 #include <set>
 #include <string>
 
 #include "broker/controller/controller.h"
+#include "broker/coordinator/group_coordinator.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/private_link.h"
@@ -23,6 +24,7 @@ class GrowthPlane : public metadata::MetadataPublisher {
     metadata::MetadataLog& metadata_log;
     controller::Controller& controller;
     const replica::PartitionRegistry& partitions;
+    coordinator::GroupCoordinator& groups;
     const Listeners& listeners;
     server::PrivateServices& services;
     bool refreshes_clients = true;  // See ReplicationRules::refresh_clients.

@@ -42,24 +42,6 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
   const metadata::ImagePtr image_;
 };
 
-// Returns the topics to which `update` adds partitions, and those for which it prepares a growth in the order of keys.
-std::vector<std::string> GrowingTopicsIn(const metadata::MetadataUpdate& update) {
-  std::vector<std::string> names;
-  for (const auto& changed : update.changes.partitions) {
-    const metadata::TopicImage* earlier = update.before->topics.Find(changed.first);
-    const metadata::TopicImage* now = update.after->topics.Find(changed.first);
-    if (earlier != nullptr && now != nullptr && earlier->partition_count() < now->partition_count())
-      names.push_back(now->name);
-  }
-  const PinnedTopicLookup after(update.after);
-  for (const metadata::ConfigResource& changed : update.changes.configs) {
-    if (changed.type != metadata::ConfigResourceType::kTopic) continue;
-    const auto now = after.FindOrdered(changed.name);
-    if (now && now->growths.stage() == kafka::KeyGrowth::Stage::kPreparing) names.push_back(changed.name);
-  }
-  return names;
-}
-
 }  // namespace
 
 std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::string_view name) const {
@@ -84,8 +66,6 @@ env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) 
   std::vector<coordinator::DeletedTopic> deleted;
   for (const auto& [id, name] : DeletedTopicsOf(update)) deleted.push_back({id, name});
   if (!deleted.empty()) groups_.OnTopicsDeleted(std::move(deleted));
-  const std::vector<std::string> growing = GrowingTopicsIn(update);
-  if (!growing.empty()) groups_.OnTopicsGrowing(growing);
   co_return;
 }
 

@@ -42,7 +42,7 @@ class ImageTopicLookup : public coordinator::TopicLookup {
 };
 
 // Notifies the coordinator when this broker gains or loses the leadership of a partition of
-// __consumer_offsets, and when topics are deleted or grow. This publisher must be added
+// __consumer_offsets, and when topics are deleted. This publisher must be added
 // after the one that updates the replicas, so that a partition can be read as soon as it has a coordinator.
 class GroupPublisher : public metadata::MetadataPublisher {
  public:
