@@ -74,25 +74,24 @@ std::optional<std::string> KeyGrowthObstacle(const DecisionContext& context, con
 // Returns the reason and the remedy unless `keys` verify the topic's partitioner.
 std::optional<std::string> UnverifiedPartitioner(const kafka::KeyOrder& order,
                                                  const kafka::MatchingKeys& keys) {
-  const int32_t required = kafka::RequiredMatchingKeys(order.partitions);
-  const bool declared = order.partitioner.has_value();
-  const int32_t matching = declared ? keys[static_cast<size_t>(*order.partitioner)] : std::ranges::max(keys);
-  if (declared && matching >= required) return std::nullopt;
-  for (size_t i = 0; i < keys.size(); ++i) {
-    if (keys[i] < required) continue;
-    return fmt::format("Its keys match the partitioner {0}, which it does not name. Set {1}={0}.",
-                       kafka::Name(kafka::kPartitioners[i]), kafka::kPartitionerProperty);
+  const kafka::PartitionerCheck check(order.partitioner, keys, order.partitions);
+  if (order.partitioner && check.confirmed) return std::nullopt;
+  if (check.verified) {
+    return fmt::format(
+        "Its keys match the partitioner {0}, which it does not name. Set {1}={0}. If a Topic manages it, "
+        "omit spec.preserveKeyOrder.partitioner instead.",
+        kafka::Name(*check.verified), kafka::kPartitionerProperty);
   }
-  if (matching == kafka::kKeysMismatch) {
+  if (check.matching_keys == kafka::kKeysMismatch) {
     return fmt::format(
         "Some recent keys do not match {}. Make all producers use the same one, and try again ten minutes "
         "later.",
-        declared ? "its partitioner" : "any known partitioner");
+        order.partitioner ? "its partitioner" : "any known partitioner");
   }
   return fmt::format(
       "Its partitioner is not verified, because the current leaders have seen only {} of the {} different "
       "keys that they need. Try again when the producers have sent more.",
-      matching, required);
+      check.matching_keys, kafka::RequiredMatchingKeys(order.partitions));
 }
 
 // Returns true if `barrier` has changed `growths`.

@@ -90,6 +90,14 @@ int32_t RequiredMatchingKeys(int32_t partitions) {
   return keys;
 }
 
+PartitionerCheck::PartitionerCheck(std::optional<Partitioner> named, const MatchingKeys& keys,
+                                   int32_t partitions) {
+  const auto best = static_cast<size_t>(std::ranges::max_element(keys) - keys.begin());
+  matching_keys = keys[named ? static_cast<size_t>(*named) : best];
+  confirmed = matching_keys >= RequiredMatchingKeys(partitions);
+  if (keys[best] >= RequiredMatchingKeys(partitions)) verified = kPartitioners[best];
+}
+
 KeyGrowth::Stage KeyGrowth::stage() const {
   if (barriers.empty()) return Stage::kPreparing;
   for (const std::optional<Offset>& barrier : barriers) {

@@ -74,6 +74,15 @@ constexpr void AddMatchingKeys(const MatchingKeys& keys, MatchingKeys* sum) {
 // probability below one in a billion. Nothing can be verified with a single partition, which needs INT32_MAX.
 int32_t RequiredMatchingKeys(int32_t partitions);
 
+// Describes what the keys of all partitions show about the partitioner that a topic names, or else about the best one.
+struct PartitionerCheck {
+  PartitionerCheck(std::optional<Partitioner> named, const MatchingKeys& keys, int32_t partitions);
+
+  int32_t matching_keys = 0;            // It can be kKeysMismatch.
+  bool confirmed = false;               // True if that number verifies the partitioner.
+  std::optional<Partitioner> verified;  // The best partitioner, if it has enough keys.
+};
+
 // ---- Growths
 
 // Only the controller writes this topic setting. Its value is an encoded KeyGrowths.

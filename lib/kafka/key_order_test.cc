@@ -20,6 +20,16 @@ TEST(KeyOrderTest, FewerPartitionsNeedMoreKeys) {
   EXPECT_EQ(RequiredMatchingKeys(6), 12);
 }
 
+TEST(KeyOrderTest, ChecksTheNamedOrTheBestPartitioner) {
+  const MatchingKeys keys = {kKeysMismatch, 12, 11};
+  EXPECT_TRUE(PartitionerCheck(std::nullopt, keys, 6).confirmed);
+  EXPECT_TRUE(PartitionerCheck(Partitioner::kCrc32, keys, 6).confirmed);
+  EXPECT_FALSE(PartitionerCheck(Partitioner::kFnv1a, keys, 6).confirmed);
+  EXPECT_EQ(PartitionerCheck(Partitioner::kMurmur2, keys, 6).matching_keys, kKeysMismatch);
+  EXPECT_TRUE(PartitionerCheck(Partitioner::kMurmur2, keys, 6).verified == Partitioner::kCrc32);
+  EXPECT_FALSE(PartitionerCheck(std::nullopt, keys, 2).verified.has_value());
+}
+
 TEST(KeyOrderTest, FindsTheParentsOfSeveralGrowths) {
   const std::string text = "2>4:17,0;4>12:90,?,3,?";
   const KeyGrowths growths = KeyGrowths::Parse(text, 12);

@@ -28,21 +28,11 @@ bool IsBeforeSwitchEnd(KeyOrderPhase phase) {
   return phase == KeyOrderPhase::kPreparing || phase == KeyOrderPhase::kSwitching;
 }
 
-// Returns kReady, kMismatch or kVerifying. Without a partitioner, it returns the best result of any.
-KeyOrderPhase VerdictOn(std::optional<api::KeyPartitioner> partitioner, const KeyOrderMeasurement& measured) {
-  const int32_t keys = partitioner ? measured.matching_keys[static_cast<size_t>(*partitioner)]
-                                   : std::ranges::max(measured.matching_keys);
-  if (keys == kafka::kKeysMismatch) return KeyOrderPhase::kMismatch;
-  return keys >= kafka::RequiredMatchingKeys(measured.partitions) ? KeyOrderPhase::kReady
-                                                                  : KeyOrderPhase::kVerifying;
-}
-
-std::optional<api::KeyPartitioner> VerifiedPartitioner(const KeyOrderMeasurement& measured) {
-  for (const kafka::Partitioner each : kafka::kPartitioners) {
-    const auto partitioner = static_cast<api::KeyPartitioner>(each);
-    if (VerdictOn(partitioner, measured) == KeyOrderPhase::kReady) return partitioner;
-  }
-  return std::nullopt;
+kafka::PartitionerCheck CheckPartitioner(const api::KeyOrderStatus& order,
+                                         const KeyOrderMeasurement& measured) {
+  std::optional<kafka::Partitioner> named;
+  if (order.partitioner) named = static_cast<kafka::Partitioner>(*order.partitioner);
+  return {named, measured.matching_keys, measured.partitions};
 }
 
 void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
@@ -60,12 +50,12 @@ void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
     chosen = static_cast<api::KeyPartitioner>(*stored);
     return;
   }
-  if (measured == nullptr || (chosen && VerdictOn(chosen, *measured) != KeyOrderPhase::kMismatch)) return;
-  const std::optional<api::KeyPartitioner> verified = VerifiedPartitioner(*measured);
-  if (!verified) return;
-  chosen = verified;
+  if (measured == nullptr) return;
+  const kafka::PartitionerCheck check = CheckPartitioner(*decision.status.key_order, *measured);
+  if (!check.verified || (chosen && check.matching_keys != kafka::kKeysMismatch)) return;
+  chosen = static_cast<api::KeyPartitioner>(*check.verified);
   decision.Inform("PartitionerAdopted", "The keys of topic {} match the partitioner {}. Adopted it.",
-                  input.resource->KafkaName(), api::Name(*verified));
+                  input.resource->KafkaName(), api::Name(*chosen));
 }
 
 void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
@@ -116,7 +106,10 @@ void WarnAboutProducersAtRisk(TopicDecision& decision) {
 // Returns the phase while no switch is in progress.
 KeyOrderPhase PhaseAtRest(const api::KeyOrderStatus& order, const KeyOrderMeasurement* measured) {
   if (measured == nullptr) return IsBeforeSwitchEnd(order.phase) ? KeyOrderPhase::kDraining : order.phase;
-  return order.waiting.empty() ? VerdictOn(order.partitioner, *measured) : KeyOrderPhase::kDraining;
+  if (!order.waiting.empty()) return KeyOrderPhase::kDraining;
+  const kafka::PartitionerCheck check = CheckPartitioner(order, *measured);
+  if (check.matching_keys == kafka::kKeysMismatch) return KeyOrderPhase::kMismatch;
+  return check.confirmed ? KeyOrderPhase::kReady : KeyOrderPhase::kVerifying;
 }
 
 void ReportPhaseChange(TopicDecision& decision, const TopicInput& input, KeyOrderPhase before,
@@ -132,10 +125,11 @@ void ReportPhaseChange(TopicDecision& decision, const TopicInput& input, KeyOrde
     decision.Inform("GroupsCaughtUp", "No group waits for a partition of topic {}.", name);
   if (phase != KeyOrderPhase::kMismatch) return;
   DOHLE_CHECK(measured != nullptr);
-  const std::optional<api::KeyPartitioner> verified = VerifiedPartitioner(*measured);
+  const auto verified = CheckPartitioner(*decision.status.key_order, *measured).verified;
   decision.Warn("PartitionerMismatch",
                 "Topic {} cannot grow, because keys arrive in unexpected partitions. {}", name,
-                verified ? fmt::format("Set spec.preserveKeyOrder.partitioner to {}.", api::Name(*verified))
+                verified ? fmt::format("Set spec.preserveKeyOrder.partitioner to {}.",
+                                       api::Name(static_cast<api::KeyPartitioner>(*verified)))
                          : std::string("Make all producers use the same standard partitioner."));
 }
 
