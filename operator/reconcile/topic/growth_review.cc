@@ -5,9 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_replace.h"
 #include "lib/base/check.h"
-#include "lib/kafka/key_order.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/topic/topic_status.h"
 
@@ -44,23 +42,6 @@ void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const
   api::SetCondition(decision.status.conditions, std::move(blocked), observed.now_ms);
 }
 
-// The brokers' remedy names a topic setting, which the operator would overwrite.
-std::string ExplainRefusedGrowth(const TopicDecision& decision, const TopicInput& input,
-                                 const Status& refusal) {
-  const std::optional<api::KeyOrderStatus>& order = decision.status.key_order;
-  const std::string setting(kafka::kPartitionerProperty);
-  std::string cause = StatusText(Message(refusal));
-  absl::StrReplaceAll({{"POLICY_VIOLATION: ", ""}, {setting, "spec.preserveKeyOrder.partitioner"}}, &cause);
-  absl::StrReplaceAll({{"murmur2", "Murmur2"}, {"crc32", "CRC32"}, {"fnv1a", "FNV1a"}}, &cause);
-  if (order && !order->partitioner && input.topic->partitions > 1) {
-    cause =
-        "No partitioner is known to match the keys. The operator adopts one when the producers have written "
-        "enough keys with the same standard partitioner.";
-  }
-  return fmt::format("Topic {} keeps its {}. {}", input.resource->KafkaName(),
-                     CountText(input.topic->partitions, "partition"), cause);
-}
-
 }  // namespace
 
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
@@ -95,7 +76,7 @@ void ReportRefusedGrowth(TopicDecision& decision, const TopicInput& input, const
   const api::TopicSpec& spec = input.resource->spec;
   const int32_t wanted = std::exchange(decision.grow, std::nullopt)->partitions;
   const std::string cause = topic_reason::kKeyOrderAtRisk;
-  const std::string message = ExplainRefusedGrowth(decision, input, refusal);
+  const std::string message = StatusText(Message(refusal));
   api::TopicStatus& status = decision.status;
   status.partitions = input.topic->partitions;
   std::erase_if(decision.events,

@@ -132,7 +132,7 @@ TEST_F(KeyOrderPlanTest, ARefusedGrowthIsReportedOnceWithItsRemedy) {
   EXPECT_EQ(resource_.status.partitions, 6);
   EXPECT_EQ(ReadyReason(resource_.status), "KeyOrderAtRisk");
   EXPECT_EQ(api::FindCondition(resource_.status.conditions, kGrowthBlockedCondition)->message,
-            "Topic orders keeps its 6 partitions. Use 12.");
+            "POLICY_VIOLATION: Use 12.");
   resource_.spec.partitions = 12;
   EXPECT_EQ(Pass(), "PartitionsGrown ");
   EXPECT_TRUE(IsReady(resource_.status));
