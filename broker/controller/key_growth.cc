@@ -5,6 +5,7 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 
@@ -114,9 +115,12 @@ std::string KeyReport::Encode() const {
   writer.Int32(broker.value());
   writer.Int64(metadata_offset.value());
   writer.Int32(static_cast<int32_t>(prepared.size()));
-  for (const auto& [topic, keys] : prepared) {
+  for (const auto& [topic, found] : prepared) {
     writer.WriteUuid(topic);
-    for (const int32_t matching : keys) writer.Int32(matching);
+    for (const int32_t matching : found.keys) writer.Int32(matching);
+    writer.Bool(found.has_streams_reader);
+    writer.Int32(static_cast<int32_t>(found.group_shards.size()));
+    for (const PartitionIndex shard : found.group_shards) writer.Int32(shard.value());
   }
   writer.Int32(static_cast<int32_t>(barriers.size()));
   for (const Barrier& barrier : barriers) {
@@ -136,8 +140,12 @@ std::optional<KeyReport> KeyReport::Decode(std::string_view body) {
   report.broker = NodeId(reader.Int32());
   report.metadata_offset = Offset(reader.Int64());
   for (int32_t left = reader.Int32(); left > 0 && reader.ok(); --left) {
-    for (int32_t& matching : report.prepared[reader.ReadUuid()])
+    Prepared& found = report.prepared[reader.ReadUuid()];
+    for (int32_t& matching : found.keys)
       matching = std::clamp(reader.Int32(), kafka::kKeysMismatch, kEnoughKeys);
+    found.has_streams_reader = reader.Bool();
+    for (int32_t shards = reader.Int32(); shards > 0 && reader.ok(); --shards)
+      found.group_shards.insert(PartitionIndex(reader.Int32()));
   }
   for (int32_t left = reader.Int32(); left > 0 && reader.ok(); --left) {
     const Barrier barrier{reader.ReadUuid(), PartitionIndex(reader.Int32()), LeaderEpoch(reader.Int32()),
@@ -213,21 +221,33 @@ std::optional<ApiError> KeyGrowthIntents::Finish(
     return RefuseKeyGrowth(intent.name, "The growth was cancelled while it was being prepared. Try again.");
 
   std::optional<std::string> obstacle = KeyGrowthObstacle(context, *topic, wanted.count);
-  kafka::MatchingKeys keys = {};
+  KeyReport::Prepared all;
+  std::optional<std::string> missing;
   for (const auto& [id, broker] : context.image.cluster.brokers) {
-    if (obstacle.has_value()) break;
     const KeyReport& report = reports_[id];
-    if (report.metadata_offset >= intent.offset && report.prepared.contains(intent.topic)) {
-      kafka::AddMatchingKeys(report.prepared.at(intent.topic), &keys);
-    } else if (context.now_ms < intent.deadline_ms) {
-      return std::nullopt;
-    } else {
-      obstacle =
+    const auto found = report.prepared.find(intent.topic);
+    if (report.metadata_offset < intent.offset || found == report.prepared.end()) {
+      missing =
           fmt::format("Broker {} has not confirmed the growth in time. Check it, and try again.", id.value());
+      continue;
     }
+    kafka::AddMatchingKeys(found->second.keys, &all.keys);
+    all.group_shards.insert(found->second.group_shards.begin(), found->second.group_shards.end());
+    if (!found->second.has_streams_reader || obstacle.has_value()) continue;
+    obstacle = fmt::format(
+        "A Kafka Streams application reads it, or is stopped and may read it. The log of broker {} names it. "
+        "Start it to reveal its inputs, or delete its group. To grow an input, give up the order first.",
+        id.value());
   }
+  const TopicImage* groups = context.image.topics.Find(kafka::kConsumerOffsetsTopic);
+  if (!missing.has_value() && groups != nullptr && std::ssize(all.group_shards) < groups->partition_count())
+    missing =
+        "A group coordinator is unavailable, so a Kafka Streams application may read it. Try again later.";
+  if (!obstacle.has_value() && missing.has_value() && context.now_ms < intent.deadline_ms)
+    return std::nullopt;
   intents_.erase(known);
-  if (!obstacle.has_value()) obstacle = UnverifiedPartitioner(*order, keys);
+  if (!obstacle.has_value())
+    obstacle = missing.has_value() ? missing : UnverifiedPartitioner(*order, all.keys);
   const ApiError error = obstacle.has_value() ? RefuseKeyGrowth(intent.name, *obstacle)
                                               : AppendPreparedPartitions(context, wanted, records);
   if (error.ok()) {
@@ -249,7 +269,7 @@ RecordList KeyGrowthIntents::OnReport(const DecisionContext& context, KeyReport 
     return context.now_ms > entry.second.deadline_ms + kAbandonedIntentMs;
   });
   std::map<std::string, kafka::KeyGrowths> changed;
-  for (const auto& [id, keys] : report.prepared) {
+  for (const auto& [id, findings] : report.prepared) {
     const TopicImage* topic = image.topics.Find(id);
     std::optional<kafka::KeyOrder> order = image.KeyOrderOf(topic);
     if (!order.has_value() || order->growths.stage() != GrowthStage::kPreparing || intents_.contains(id))

@@ -1,12 +1,14 @@
 // Decides the steps of a growth that keeps the order of keys (see lib/kafka/key_order.h).
 //
 // CreatePartitions() first stores only the intent. Each broker then stops describing the topic, and reports how its
-// keys match the partitioners. The partitions are added when all brokers have done so, because a producer that saw the
-// new count and then the old one would reorder its records. Finally, the leader of each parent reports its barrier.
+// keys match the partitioners and whether Kafka Streams reads it. The partitions are added when all brokers have done so,
+// because a producer that saw the new count and then the old one would reorder its records. Finally, the leader of each
+// parent reports its barrier.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,10 +28,16 @@ struct KeyReport {
     Offset offset;
   };
 
+  struct Prepared {
+    kafka::MatchingKeys keys = {};  // The keys of the partitions that the broker leads.
+    std::set<PartitionIndex> group_shards =
+        {};  // The partitions of __consumer_offsets whose groups it has examined.
+    bool has_streams_reader = false;
+  };
+
   NodeId broker = kNoNode;
-  Offset metadata_offset = kNoOffset;  // The last offset that the broker has applied.
-  // The topics that are being prepared at that offset, with the keys of the partitions that the broker leads.
-  std::map<TopicId, kafka::MatchingKeys> prepared;
+  Offset metadata_offset = kNoOffset;    // The last offset that the broker has applied.
+  std::map<TopicId, Prepared> prepared;  // The topics that are being prepared at that offset.
   std::vector<Barrier> barriers;
 
   std::string Encode() const;

@@ -54,8 +54,10 @@ class KeyGrowthTest : public ::testing::Test {
   void Send(const KeyReport& report) {
     cluster_.Replay(intents_.OnReport(cluster_.Context(), KeyReport::Decode(report.Encode()).value()));
   }
-  void Confirm(int broker, kafka::MatchingKeys keys = {20, -1, -1}) {
-    Send({NodeId(broker), cluster_.next_offset - 1, {{topic_, keys}}, {}});
+  void Confirm(int broker, kafka::MatchingKeys keys = {20, -1, -1},
+               std::set<PartitionIndex> group_shards = {}, bool streams = false) {
+    const KeyReport::Prepared found{keys, std::move(group_shards), streams};
+    Send({NodeId(broker), cluster_.next_offset - 1, {{topic_, found}}, {}});
   }
   void SendBarrier(int broker, int partition, int epoch, int64_t offset) {
     KeyReport report;
@@ -138,6 +140,24 @@ TEST_F(KeyGrowthTest, RefusesAnUnverifiedPartitioner) {
   }
 }
 
+TEST_F(KeyGrowthTest, RefusesUnlessAllCoordinatorsRuleOutKafkaStreams) {
+  cluster_.AddTopic("__consumer_offsets", {testing::Ids({1, 2}), testing::Ids({2, 1})});
+  const kafka::MatchingKeys keys = {20, -1, -1};
+  Prepare(4);
+  Confirm(2, keys, {PartitionIndex(1)}, /*streams=*/true);
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("The log of broker 2 names"));
+  Prepare(4);
+  // The first shard has moved between the reports, and the second one is still loading.
+  for (const int broker : {1, 2}) Confirm(broker, keys, {PartitionIndex(0)});
+  EXPECT_EQ(Finish(), "waits");
+  cluster_.now_ms += KeyGrowthIntents::kMaxPrepareMs;
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("coordinator is unavailable"));
+  EXPECT_EQ(Stored(), "2");
+  Prepare(4);
+  for (const int broker : {1, 2}) Confirm(broker, keys, {PartitionIndex(broker - 1)});
+  EXPECT_EQ(Finish(), "");
+}
+
 TEST_F(KeyGrowthTest, RefusesWhatTheMetadataRulesOut) {
   EXPECT_THAT(Prepare(5), ::testing::HasSubstr("Ask for 6."));
   EXPECT_THAT(Prepare(2'000), ::testing::HasSubstr("Ask for fewer"));
@@ -178,7 +198,8 @@ TEST_F(KeyGrowthTest, AfterAGrowthAClientCanOnlyGiveUpTheOrderExplicitly) {
 }
 
 TEST_F(KeyGrowthTest, RejectsATruncatedReport) {
-  const std::string body = KeyReport{NodeId(1), Offset(5), {{topic_, {1, 2, 3}}}, {}}.Encode();
+  const KeyReport::Prepared found{{1, 2, 3}, {PartitionIndex(4)}, true};
+  const std::string body = KeyReport{NodeId(1), Offset(5), {{topic_, found}}, {}}.Encode();
   for (size_t size = 0; size < body.size(); ++size)
     EXPECT_FALSE(KeyReport::Decode(body.substr(0, size)).has_value());
 }

@@ -8,6 +8,7 @@
 #include "broker/coordinator/group_driver.h"
 #include "broker/coordinator/membership/heartbeat_interval.h"
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
 
@@ -481,6 +482,24 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
     }
   }
   co_return response;
+}
+
+env::Task<bool> GroupCoordinator::HasStreamsReader(std::string topic, std::set<PartitionIndex>* examined) {
+  const auto all = shards_->All();
+  std::optional<std::string> reader;
+  for (GroupDriver* shard : *all) {
+    absl::AnyInvocable<void(const GroupShard&)> find = [&](const GroupShard& groups) {
+      reader = groups.FindStreamsReader(topic, topics_);
+      examined->insert(shard->partition());
+    };
+    (void)co_await shard->Inspect(std::move(find));
+    if (reader) break;
+    co_await env::Yield();
+  }
+  if (reader)
+    log::LimitedInfo("coordinator", "The Kafka Streams application {:.256} keeps topic {} from growing.",
+                     *reader, topic);
+  co_return reader.has_value();
 }
 
 env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -154,6 +155,10 @@ class GroupCoordinator {
   // shard's lane and should only copy data. The task regularly leaves the lane and yields its executor.
   using GroupVisitor = std::function<void(PartitionIndex partition, const GroupView& group)>;
   env::Task<void> VisitGroups(GroupVisitor visitor);
+
+  // Returns true if GroupShard::FindStreamsReader() finds a group in a loaded shard, and logs its id. It adds the
+  // loaded shards to `examined`.
+  env::Task<bool> HasStreamsReader(std::string topic, std::set<PartitionIndex>* examined);
 
   // Any thread may call this.
   CoordinatorStats Stats() const;

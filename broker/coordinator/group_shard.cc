@@ -6,6 +6,7 @@
 #include "broker/coordinator/consumer/consumer_describe.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/kafka/growth_obstacle.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -23,6 +24,16 @@ AssignedPartitions PartitionsAssignedIn(const ClassicGroup& group, const TopicLo
       all.insert(all.end(), assignment->partitions.begin(), assignment->partitions.end());
   }
   return all;
+}
+
+bool BelongsToStreams(const ClassicGroup& group, const std::vector<GroupView::Offset>& offsets) {
+  for (const Member& member : group.members()) {
+    if (!member.protocols.empty() && kafka::IsStreamsMember(member.protocols.front().name, member.client_id))
+      return true;
+  }
+  return std::ranges::any_of(offsets, [](const GroupView::Offset& offset) {
+    return kafka::IsStreamsOffsetMetadata(offset.committed->metadata);
+  });
 }
 
 }  // namespace
@@ -376,6 +387,28 @@ void GroupShard::List(const GroupFilter& filter,
     listed.group_state = ToString(group->state());
     listed.group_type = ToString(group->type());
   }
+}
+
+std::optional<std::string> GroupShard::FindStreamsReader(std::string_view topic,
+                                                         const TopicLookup& topics) const {
+  const auto count = [&topics](std::string_view name) {
+    return topics.Find(name).value_or(TopicLookup::Topic()).partition_count;
+  };
+  for (const std::string& id : core_.GroupIds()) {
+    const Group* group = core_.FindCommittedGroup(id);
+    const auto* streams = GroupAs<const StreamsGroup>(group);
+    const auto* classic = GroupAs<const ClassicGroup>(group);
+    if (streams == nullptr && classic == nullptr) continue;
+    const std::vector<GroupView::Offset> offsets = ViewOffsets(id);
+    if (classic != nullptr && !BelongsToStreams(*classic, offsets)) continue;
+    if (streams != nullptr && streams->subscribed_topics().contains(topic)) return id;
+    if (!group->Subscriptions([topic](std::string_view name) { return name == topic; }).empty()) return id;
+    const bool hides_inputs = classic != nullptr && classic->member_count() == 0;
+    for (const GroupView::Offset& offset : offsets) {
+      if (offset.topic == topic || (hides_inputs && count(offset.topic) >= count(topic))) return id;
+    }
+  }
+  return std::nullopt;
 }
 
 std::vector<GroupView::Offset> GroupShard::ViewOffsets(std::string_view group_id) const {

@@ -139,6 +139,7 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
     topic.name = "orders";
     topic.topic_id = topics_.Find("orders")->id;
     topic.partitions.push_back({partition, offset});
+    topic.partitions[0].committed_metadata = kafka::Text::Copy(offset_metadata_);
     Apply(shard_->Commit({++last_request_, 9, {}, {}, from_restore}, request, now_));
     EXPECT_EQ(std::get<kafka::OffsetCommitResponse>(replies_.back().response)
                   .topics.at(0)
@@ -157,7 +158,7 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
     join.member_id = member_id_;
     join.session_timeout_ms = join.rebalance_timeout_ms = 30'000;
     join.protocol_type = "consumer";
-    join.protocols.push_back({"range", metadata});
+    join.protocols.push_back({assignor_, metadata});
     Apply(shard_->Join({++last_request_, 3, {}, {}}, join, now_));
     Apply(shard_->Advance(now_));
     const auto& joined = std::get<kafka::JoinGroupResponse>(replies_.back().response);
@@ -248,6 +249,8 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
   std::vector<Reply> replies_;
   std::unique_ptr<GroupShard> shard_;
   RequestId last_request_ = 0;
+  std::string assignor_ = "range";
+  std::string offset_metadata_;
   std::string member_id_;
   int32_t epoch_ = 0;
   int32_t known_count_ = 0;
@@ -342,6 +345,27 @@ TEST_P(WithheldChildrenTest, ALeaderCannotAssignPartitionsThatTheCoordinatorDoes
   EXPECT_EQ(Consume(), (PartitionList{0, 1}));
   Grow(4, "2>4:0,0");
   EXPECT_EQ(Consume().size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, FindsARunningStreamsApplicationWithTheClassicProtocol) {
+  topics_.metadata.SetTopic("other", 2);
+  assignor_ = "stream";
+  Consume();
+  EXPECT_EQ(shard_->FindStreamsReader("orders", topics_).value_or(""), GetParam() ? "" : "g");
+  EXPECT_FALSE(shard_->FindStreamsReader("other", topics_).has_value());
+}
+
+TEST_P(WithheldChildrenTest, AStoppedStreamsApplicationMayReadEveryTopicThatIsNotLarger) {
+  topics_.metadata.SetTopic("equal", 2);
+  topics_.metadata.SetTopic("larger", 3);
+  CommitOffset(0, 3);
+  EXPECT_FALSE(shard_->FindStreamsReader("orders", topics_).has_value());
+  offset_metadata_ = "AgAAAZnB3x5k";
+  CommitOffset(1, 3);
+  Reload();
+  EXPECT_TRUE(shard_->FindStreamsReader("orders", topics_).has_value());
+  EXPECT_TRUE(shard_->FindStreamsReader("equal", topics_).has_value());
+  EXPECT_FALSE(shard_->FindStreamsReader("larger", topics_).has_value());
 }
 
 INSTANTIATE_TEST_SUITE_P(BothProtocols, WithheldChildrenTest, testing::Bool());

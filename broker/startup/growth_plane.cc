@@ -115,7 +115,10 @@ env::Task<controller::KeyReport> GrowthPlane::CollectReport() {
         unsettled_.insert(id);
       }
     }
-    if (stage == kafka::KeyGrowth::Stage::kPreparing) report.prepared[id] = keys;
+    if (stage != kafka::KeyGrowth::Stage::kPreparing) continue;
+    controller::KeyReport::Prepared& found = report.prepared[id];
+    found.keys = keys;
+    found.has_streams_reader = co_await components_.groups.HasStreamsReader(topic->name, &found.group_shards);
   }
   co_return report;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace dohle::kafka {
 
@@ -13,5 +14,17 @@ struct GrowthObstacle {
 
   bool operator==(const GrowthObstacle&) const = default;
 };
+
+// Returns true if a member of a classic group with this assignor and client id belongs to Kafka Streams.
+inline bool IsStreamsMember(std::string_view assignor, std::string_view client_id) {
+  return assignor == "stream" || client_id.find("-StreamThread-") != std::string_view::npos;
+}
+
+// Kafka Streams commits the version 1 or 2 and a timestamp or -1 with each offset, encoded in base64.
+inline bool IsStreamsOffsetMetadata(std::string_view metadata) {
+  constexpr size_t kEncodedBytes = 12;
+  return metadata.size() >= kEncodedBytes && (metadata.starts_with("AQAA") || metadata.starts_with("AgAA") ||
+                                              metadata.starts_with("Af//") || metadata.starts_with("Av//"));
+}
 
 }  // namespace dohle::kafka

@@ -41,13 +41,6 @@ bool HasStreamsInternalName(std::string_view topic) {
   return topic.ends_with("-topic") && topic.find("-KTABLE-FK-JOIN-SUBSCRIPTION-") != std::string_view::npos;
 }
 
-// Kafka Streams commits the version 1 or 2 and a timestamp or -1 with each offset, encoded in base64.
-bool IsStreamsOffsetMetadata(std::string_view metadata) {
-  constexpr size_t kEncodedBytes = 12;
-  return metadata.size() >= kEncodedBytes && (metadata.starts_with("AQAA") || metadata.starts_with("AgAA") ||
-                                              metadata.starts_with("Af//") || metadata.starts_with("Av//"));
-}
-
 void AskAbout(const std::string& id, DescribeGroupsRequest& request) { request.groups.emplace_back(id); }
 void AskAbout(const std::string& id, StreamsGroupDescribeRequest& request) {
   request.group_ids.emplace_back(id);
@@ -59,12 +52,11 @@ void AskAbout(const std::string& id, OffsetFetchRequest& request) {
 }
 
 Status LearnFrom(const DescribeGroupsResponse::DescribedGroup& group, ReadingGroup& reader) {
-  reader.streams = reader.streams || group.protocol_data.view() == "stream";
+  reader.streams = reader.streams || IsStreamsMember(group.protocol_data.view(), "");
   reader.rebalancing = !group.members.empty() && group.protocol_data.view().empty();
   reader.lists_all_inputs = !group.members.empty() && !reader.rebalancing;
   for (const auto& member : group.members) {
-    reader.streams =
-        reader.streams || member.client_id.view().find("-StreamThread-") != std::string_view::npos;
+    reader.streams = reader.streams || IsStreamsMember("", member.client_id.view());
     SubscriptionParser parser;
     parser.AddSubscription(member.member_metadata.view());
     parser.AddAssignment(member.member_assignment.view());
