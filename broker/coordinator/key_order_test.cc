@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -156,6 +157,7 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
     kafka::JoinGroupRequest join;
     join.group_id = "g";
     join.member_id = member_id_;
+    if (is_static_) join.group_instance_id = kafka::Text("pod-0");
     join.session_timeout_ms = join.rebalance_timeout_ms = 30'000;
     join.protocol_type = "consumer";
     join.protocols.push_back({assignor_, metadata});
@@ -200,18 +202,40 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
   void PollConsumer() {
     kafka::ConsumerGroupHeartbeatRequest request;
     request.group_id = "g";
-    request.member_id = "m";
+    request.member_id = consumer_id_;
+    if (is_static_) request.instance_id = kafka::Text("pod-0");
     request.member_epoch = epoch_;
     request.rebalance_timeout_ms = 30'000;
-    request.subscribed_topic_names.emplace().emplace_back("orders");
+    if (by_regex_) {
+      request.subscribed_topic_regex = kafka::Text("ord.*");
+    } else {
+      request.subscribed_topic_names.emplace().emplace_back("orders");
+    }
     auto& reported = request.topic_partitions.emplace();
     if (!owned_.empty()) reported.push_back({topics_.Find("orders")->id, owned_});
-    Apply(shard_->ConsumerHeartbeat({++last_request_, 1, {}, {}}, request, now_));
+    std::optional<RegexJob> job;
+    Apply(shard_->ConsumerHeartbeat({++last_request_, 1, {}, {}}, request, now_, &job));
     const auto& response = std::get<kafka::ConsumerGroupHeartbeatResponse>(replies_.back().response);
     ASSERT_EQ(response.error_code, 0);
-    member_id_ = "m";
+    member_id_ = consumer_id_;
     epoch_ = response.member_epoch;
-    if (response.assignment) owned_ = response.assignment->topic_partitions.at(0).partitions;
+    if (response.assignment && !response.assignment->topic_partitions.empty())
+      owned_ = response.assignment->topic_partitions[0].partitions;
+    if (!job) return;
+    job->matches.emplace_back("orders");
+    Apply(shard_->OnRegexResolved(*std::move(job), "", now_));
+  }
+
+  // Replaces the static member with a new process that has the same instance id.
+  void RestartMember() {
+    if (GetParam()) {
+      epoch_ = kStaticLeaveEpoch;
+      PollConsumer();
+      consumer_id_ += "m";
+    }
+    member_id_.clear();
+    epoch_ = known_count_ = 0;
+    owned_.clear();
   }
 
   // Sends a heartbeat each second, and returns the partitions that the member has at the end.
@@ -251,6 +275,9 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
   RequestId last_request_ = 0;
   std::string assignor_ = "range";
   std::string offset_metadata_;
+  bool is_static_ = false;
+  bool by_regex_ = false;  // A classic client matches the expression itself.
+  std::string consumer_id_ = "m";
   std::string member_id_;
   int32_t epoch_ = 0;
   int32_t known_count_ = 0;
@@ -345,6 +372,39 @@ TEST_P(WithheldChildrenTest, ALeaderCannotAssignPartitionsThatTheCoordinatorDoes
   EXPECT_EQ(Consume(), (PartitionList{0, 1}));
   Grow(4, "2>4:0,0");
   EXPECT_EQ(Consume().size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, TheRestartOfAStaticMemberNeitherReleasesNorLosesAChild) {
+  is_static_ = true;
+  Consume();
+  CommitOffset(0, 3);
+  CommitOffset(1, 3);
+  Grow(4, "2>4:10,20");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  RestartMember();
+  EXPECT_EQ(Consume(), (PartitionList{0, 1}));
+  CommitOffset(0, 10);
+  RestartMember();
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1, 2}));
+  CommitOffset(1, 20);
+  Reload();
+  RestartMember();
+  EXPECT_EQ(Consume(10).size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, ASubscriptionByRegularExpressionWaitsToo) {
+  by_regex_ = true;
+  EXPECT_EQ(Consume(), (PartitionList{0, 1}));
+  Grow(2, "2>4");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  EXPECT_EQ(StoredOffsets(), (PositionsByPartition{{2, 0}, {3, 0}}));
+  Grow(4, "2>4:10,20");
+  CommitOffset(0, 10);
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1, 2}));
+  EXPECT_EQ(Waits(), (PositionsByPartition{{3, 1}}));
+  CommitOffset(1, 20);
+  Reload();
+  EXPECT_EQ(Consume(10).size(), 4u);
 }
 
 TEST_P(WithheldChildrenTest, FindsARunningStreamsApplicationWithTheClassicProtocol) {
