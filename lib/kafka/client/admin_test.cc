@@ -254,6 +254,18 @@ TEST_F(AdminTest, UnreachableClusterFailsEveryItem) {
   EXPECT_EQ(Run(admin_->DescribeLogDirs()).status.code(), StatusCode::kUnavailable);
 }
 
+TEST_F(AdminTest, ListsNoHiddenTopicAsOneWithoutPartitions) {
+  broker_->On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) {
+    MetadataResponse response;
+    auto& topic = response.topics.emplace_back();
+    topic.name = Text("orders");
+    topic.error_code = ToCode(ErrorCode::kLeaderNotAvailable);
+    return std::optional(response);
+  });
+  const Status status = Run(admin_->ListTopics()).status();
+  EXPECT_NE(Message(status).find("its growth"), std::string::npos) << status;
+}
+
 TEST_F(AdminTest, SkipsAStoppedBrokerThatMetadataStillLists) {
   broker_->On<MetadataRequest, MetadataResponse>([](const MetadataRequest&, int16_t) {
     MetadataResponse response;

@@ -55,6 +55,9 @@ env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
   std::vector<TopicDescription> topics;
   topics.reserve(response->message.topics.size());
   for (const auto& topic : response->message.topics) {
+    if (topic.partitions.empty() && topic.error_code == ToCode(ErrorCode::kLeaderNotAvailable))
+      co_return UnavailableError("topic {} waits for the controller to complete its growth",
+                                 View(topic.name));
     if (topic.name) topics.push_back(Describe(topic));
   }
   co_return topics;

@@ -58,7 +58,8 @@ class TopicAdmin {
   explicit TopicAdmin(ClusterClient& client, Route source = {})
       : client_(client), source_(std::move(source)) {}
 
-  // Returns all topics in the order of the broker's response. It sends a single Metadata request.
+  // Returns all topics in the order of the broker's response. It sends a single Metadata request, and fails if the
+  // broker hides the partitions of a topic whose growth is being prepared.
   env::Task<StatusOr<std::vector<TopicDescription>>> ListTopics();
   // Describes the named topics. A result is kNotFound if the topic does not exist, and kInvalidArgument if
   // the name is not a valid topic name.

@@ -112,7 +112,8 @@ env::Task<Status> TopicObserver::DescribeCandidates(KafkaClient* kafka,
     const auto& topic = described[i];
     if (topic.ok()) {
       AddTopic(names[i], *topic, *snapshot);
-    } else if (!kafka::client::KafkaError(topic.status())) {
+    } else if (const auto error = kafka::client::KafkaError(topic.status());
+               !error || *error == kafka::ErrorCode::kLeaderNotAvailable) {
       co_return topic.status();
     } else if (!absl::IsNotFound(topic.status()) && !absl::IsInvalidArgument(topic.status())) {
       snapshot->unknown.insert(names[i]);
