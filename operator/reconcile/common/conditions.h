@@ -193,6 +193,7 @@ inline constexpr char kWaitingForBrokers[] = "WaitingForBrokers";
 inline constexpr char kCountInUse[] = "PartitionCountInUse";
 inline constexpr char kUnknownReaders[] = "ReadersUnknown";
 inline constexpr char kKeyOrderAtRisk[] = "KeyOrderAtRisk";
+inline constexpr char kKeysPaused[] = "KeysPaused";
 }  // namespace topic_reason
 
 namespace user_reason {

@@ -84,6 +84,7 @@ TEST_F(KeyOrderPlanTest, ReportsEachStepOfAGrowthOnlyWhenItIsObserved) {
   configs_["dohle.key.order.growths"] = "6>12:1,2,3,4,5,?";
   EXPECT_EQ(Pass(), "");
   EXPECT_EQ(order().phase, api::KeyOrderPhase::kSwitching);
+  EXPECT_EQ(ReadyReason(resource_.status), "KeysPaused");
   configs_["dohle.key.order.growths"] = "6>12:1,2,3,4,5,6";
   EXPECT_EQ(Pass(), "KeysSwitched ");
   EXPECT_EQ(order().phase, api::KeyOrderPhase::kDraining) << "the measurement precedes the growth";

@@ -339,6 +339,10 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   } else if (const api::Condition* blocked = api::FindCondition(status.conditions, kGrowthBlockedCondition)) {
     const api::Condition copy = *blocked;  // SetReady() can move the conditions.
     SetReady(decision, input, observed, false, copy.reason, copy.message);
+  } else if (status.key_order && status.key_order->phase == api::KeyOrderPhase::kSwitching) {
+    SetReady(decision, input, observed, true, reason::kKeysPaused,
+             "The keys that move to new partitions are paused for up to 30 seconds, and beyond that while "
+             "their old partition has no leader or the Cluster has no active controller.");
   } else if (topic.partitions > max_partitions) {
     SetReady(
         decision, input, observed, true, reason::kMorePartitions,
