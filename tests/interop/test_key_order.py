@@ -13,6 +13,7 @@ from harness.cluster import APACHE, combined
 from harness.process import PATIENCE
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, tools
+from interop.applications import WordCountAndJoin
 from interop.ground import Ground
 from interop.keyed_load import KEY_COUNT, Driver, Pacer, Producer, check_order
 
@@ -226,6 +227,16 @@ def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
     for application in applications[:2]:
         for name in [*application.groups, *(p.name for p in application.producers if p.keeps_order)]:
             check(delays[name], f"{name} has not used a new partition")
+
+
+def test_kafkas_tool_cannot_grow_the_input_of_a_running_or_stopped_streams_application(testbed):
+    with new_ground(testbed) as ground, WordCountAndJoin(ground, "classic") as application:
+        topic = ("--entity-type", "topics", "--entity-name", application.left)
+        ground.tools.ask(tools.CONFIG, *topic, "--alter", "--add-config", f"{PARTITIONER}=crc32")
+        application.await_output("at first")
+        contains(alter(ground, [application.left], 4, ok=False), "Streams application reads", "the refusal")
+        application.stop()
+        contains(alter(ground, [application.left], 4, ok=False), "Streams application reads", "the refusal")
 
 
 def test_kafkas_tool_gets_the_refusals_and_apache_kafka_takes_over(testbed):
