@@ -30,11 +30,17 @@ enum class UnverifiedCopies {
   kNotTiered,  // The Cluster has no object storage, or the node is a dedicated controller.
   kUnknown,    // The broker does not report, and nothing suggests that it has copies.
   kPossible,   // The last report named copies, or a drain may have made some since.
+  kOutdated,  // The last report named none, but the operator has not seen what happened to the replicas since.
   kNone,
 };
 
+// Returns true if only an explicit request of the user may give up the copies.
+inline bool AreSuspected(UnverifiedCopies copies) {
+  return copies == UnverifiedCopies::kPossible || copies == UnverifiedCopies::kOutdated;
+}
+
 inline bool MayExist(UnverifiedCopies copies) {
-  return copies == UnverifiedCopies::kUnknown || copies == UnverifiedCopies::kPossible;
+  return copies == UnverifiedCopies::kUnknown || AreSuspected(copies);
 }
 
 // The main role of a node, which follows from its ID.

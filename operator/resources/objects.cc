@@ -63,7 +63,7 @@ Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
     annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
-  if (member.copies == UnverifiedCopies::kNone)
+  if (member.copies == UnverifiedCopies::kNone || member.copies == UnverifiedCopies::kOutdated)
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "none";
   if (member.copies == UnverifiedCopies::kPossible)
     annotations[std::string(kUnverifiedCopiesAnnotation)] = "possible";

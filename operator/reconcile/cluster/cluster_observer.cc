@@ -120,7 +120,9 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observed.quorum_reports = co_await dependencies_.fetch_reports(reporters, context_.AdmitPageOf(name));
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
   if (cluster->spec.object_storage && observation.observe_status.ok())
-    histories_[name].unreported_copies.Observe(WithRecordedCopies(for_nodes), &observation.topology);
+    histories_[name].unreported_copies.Observe(WithRecordedCopies(for_nodes),
+                                               context_.env.clock.Now().nanoseconds() / 1'000'000,
+                                               &observation.topology);
   const NodeStates node_states =
       co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
   observation.topology.keeps_racks = !cluster->spec.zones.empty();

@@ -60,6 +60,8 @@ struct BrokerInfo {
   int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
   // The number of former and departing replicas that may have the last copy of tiered records, if the broker reports it.
   std::optional<int32_t> unverified_copies;
+  // True if the broker is fenced, and the operator has seen that no replica left it between its last report and then.
+  bool kept_replicas = false;
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
   int64_t available_bytes() const { return disk_free_bytes + droppable_bytes; }

@@ -137,6 +137,19 @@ TEST_F(UnverifiedCopiesTest, CopiesFromBalancingCountWhenABrokerIsGivenUp) {
   EXPECT_FALSE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, AnOldReportWithoutCopiesCountsOnlyIfNoReplicaHasLeftSince) {
+  Report(0);
+  Settle();
+  GoDown();
+  topology_.SetLag(3, 60'000);
+  RequestNewVolumes();
+  EXPECT_THAT(Settle(), testing::HasSubstr("remove the annotation dohle.dev/unverified-copies"));
+  EXPECT_FALSE(lost_volume_);
+  topology_.Broker(3).kept_replicas = true;
+  Settle();
+  EXPECT_TRUE(lost_volume_);
+}
+
 TEST_F(UnverifiedCopiesTest, TheUserCanStillGiveUpABrokerThatWasNotDrained) {
   GoDown();
   topology_.SetLag(3, 60'000);

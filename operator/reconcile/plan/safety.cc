@@ -290,7 +290,7 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
       return Obstacle::Brief(*std::move(refusal));
   }
   if (rule.copies == CopyRule::kReported && MayExist(node.copies)) return Obstacle::Brief(kCopiesNotVerified);
-  if (rule.copies == CopyRule::kUnlessPossible && node.copies == resources::UnverifiedCopies::kPossible) {
+  if (rule.copies == CopyRule::kUnlessPossible && AreSuspected(node.copies)) {
     return Obstacle::Brief(fmt::format("{}; to give them up, remove the annotation {} from its claims",
                                        kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation));
   }

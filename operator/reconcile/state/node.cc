@@ -36,10 +36,13 @@ void ReadRecordedState(const k8s::ObjectMeta& claim, Member* member) {
   const Removal removal = resources::ReadRemoval(claim);
   member->removal = std::max(member->removal, removal);
   const std::string_view copies = claim.Annotation(resources::kUnverifiedCopiesAnnotation);
-  // A broker that is not being drained may have set records aside since it reported none.
-  if (copies.empty() || (copies == "none" && removal == Removal::kNone)) return;
-  if (member->copies != UnverifiedCopies::kPossible)
-    member->copies = copies == "none" ? UnverifiedCopies::kNone : UnverifiedCopies::kPossible;
+  if (copies.empty() || member->copies == UnverifiedCopies::kPossible) return;
+  if (copies != "none") {
+    member->copies = UnverifiedCopies::kPossible;
+  } else if (member->copies != UnverifiedCopies::kOutdated) {
+    // A broker that is not being drained may have set records aside since it reported none.
+    member->copies = removal == Removal::kNone ? UnverifiedCopies::kOutdated : UnverifiedCopies::kNone;
+  }
 }
 
 // The name identifies a claim that the spec lists, even if its labels were changed.
@@ -109,6 +112,7 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
     return *broker->unverified_copies == 0 ? kNone : kPossible;
   // A report only stays true if no replica has left the broker since.
   if (recorded.copies == kNone && recorded.removal == Removal::kDraining) return kPossible;
+  if (recorded.copies == kOutdated && broker != nullptr && broker->kept_replicas) return kUnknown;
   if (recorded.copies != kNotTiered) return recorded.copies;
   // A drain also sets records aside on a broker that cannot report them, such as one with an offline directory.
   const bool drained =

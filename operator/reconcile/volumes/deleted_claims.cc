@@ -127,7 +127,7 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
 // The record of a broker's unverified copies ends with its claims, so their volume must stay retained afterwards.
 std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, const Claim& claim) {
   const OwnedObject* volume = RetainedVolumeOf(input.storage, claim);
-  if (input.nodes[claim.node].copies != resources::UnverifiedCopies::kPossible || volume == nullptr ||
+  if (!AreSuspected(input.nodes[claim.node].copies) || volume == nullptr ||
       volume->meta.Annotation(kPreviousPolicyAnnotation) != "Delete")
     return std::nullopt;
   return PatchVolume(
