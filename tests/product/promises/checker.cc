@@ -142,7 +142,9 @@ std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const 
       return excuse;
     }
     const auto first = destruction.first_offsets.find(write.record->partition);
-    if (destruction.in_place && first != destruction.first_offsets.end() &&
+    const bool leaves_later_records =
+        destruction.in_place || destruction.holes.contains(write.record->partition);
+    if (leaves_later_records && first != destruction.first_offsets.end() &&
         first->second <= write.record->offset)
       accept(kBehindDamage, destruction);
     // The markers follow the acknowledgement of a commit, but not by longer than a pause.

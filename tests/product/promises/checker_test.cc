@@ -196,6 +196,19 @@ TEST_F(PromiseCheckerTest, AReportDoesNotExcuseTheLossOfARecordThatHadACopy) {
   EXPECT_EQ(Verdict(), kBehindDamage.name);
 }
 
+TEST_F(PromiseCheckerTest, TheLossOfAVolumeExcusesTheRecordsBehindAHoleInAnotherOne) {
+  Destruction& destruction = Destroy();
+  ReportLoss(60'000);
+  Copies before, after;
+  before.batches = {{orders_, 1}};
+  after.ranges.emplace(orders_, std::pair<int64_t, int64_t>(2, 5));
+  EXPECT_TRUE(Compare(before, after).holes.empty()) << "a log that starts later has no hole";
+  after.ranges.emplace(orders_, std::pair<int64_t, int64_t>(0, 5));
+  destruction = Compare(before, after);
+  destruction.at_ms = 50'000;
+  EXPECT_EQ(Verdict(), kBehindDamage.name);
+}
+
 TEST_F(PromiseCheckerTest, APowerCutMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {
   Destroy().power_cut = true;
   EXPECT_EQ(Verdict(), kUnreported);

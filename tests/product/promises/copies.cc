@@ -29,12 +29,13 @@ std::optional<TopicPartition> PartitionOfSegment(std::string_view path) {
 
 void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
   std::map<std::pair<TopicPartition, int64_t>, std::vector<sim::RecordId>> open_transactions;
+  std::map<TopicPartition, std::set<int64_t>> logs;
   for (const auto& [path, content] : files) {
     const std::optional<TopicPartition> partition = PartitionOfSegment(path);
     if (!partition || path.find("/__cluster_metadata-") != std::string::npos) continue;
     kafka::BatchCursor cursor(content);
     for (auto batch = cursor.Next(); batch && batch->CrcMatches(); batch = cursor.Next()) {
-      if (batch->record_count() > 0) batches.emplace(*partition, batch->base_offset().value());
+      if (batch->record_count() > 0) logs[*partition].insert(batch->base_offset().value());
       std::vector<sim::RecordId>& open = open_transactions[{*partition, batch->producer_id().value()}];
       if (batch->is_control()) {
         ended_records.insert(open.begin(), open.end());
@@ -50,6 +51,10 @@ void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
       }
     }
   }
+  for (const auto& [partition, offsets] : logs) {
+    for (const int64_t offset : offsets) batches.emplace(partition, offset);
+    ranges.emplace(partition, std::pair(*offsets.begin(), *offsets.rbegin()));
+  }
 }
 
 Destruction Compare(const Copies& before, const Copies& after) {
@@ -59,6 +64,12 @@ Destruction Compare(const Copies& before, const Copies& after) {
   std::ranges::set_difference(before.ended_records, after.ended_records, destroyed);
   for (const auto& batch : before.batches) {
     if (!after.batches.contains(batch)) destruction.first_offsets.insert(batch);
+  }
+  for (const auto& [partition, range] : after.ranges) {
+    const auto first = destruction.first_offsets.find(partition);
+    if (first != destruction.first_offsets.end() && range.first < first->second &&
+        first->second < range.second)
+      destruction.holes.insert(partition);
   }
   return destruction;
 }

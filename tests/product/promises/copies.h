@@ -20,6 +20,8 @@ struct Copies {
 
   // The base offsets of the batches that are not empty.
   std::set<std::pair<TopicPartition, int64_t>> batches;
+  // The lowest and the highest of those offsets in each log.
+  std::multimap<TopicPartition, std::pair<int64_t, int64_t>> ranges;
   std::set<sim::RecordId> records;
   // The transactional records whose marker follows them in the same log.
   std::set<sim::RecordId> ended_records;

@@ -133,6 +133,8 @@ struct Destruction {
   std::set<sim::RecordId> records;
   // The lowest affected offsets, also of the internal topics.
   std::map<TopicPartition, int64_t> first_offsets;
+  // The partitions of which another volume has batches on both sides of that offset, because of an earlier fault.
+  std::set<TopicPartition> holes;
 };
 
 // The lag of a group in one partition, while nothing is produced or consumed.
