@@ -122,6 +122,8 @@ class Observer {
   void Launch(ApplicationOptions options);
   void KillApplications();
   Status AwaitApplications();
+  // Starts the killed applications and the stopped groups, and waits until all clients work.
+  Status ResumeApplications();
   env::Task<Status> WriteOne(std::string topic, int32_t turn, size_t bytes);
   // Reads all partitions of a topic, and replaces `scans` with the result.
   env::Task<Status> ScanTopic(std::string topic, std::shared_ptr<std::vector<Scan>> scans);
@@ -410,16 +412,28 @@ Status Observer::FailZone(const Step& step) {
   return OkStatus();
 }
 
-Status Observer::Recover() {
-  world_.EndAll();
-  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+Status Observer::ResumeApplications() {
   if (std::exchange(killed_, false)) {
     for (const auto& entry : running_) Launch(entry.second->options());
   }
   for (const auto& [topic, group] : history_.groups) {
     if (!group.stops.empty()) DOHLE_RETURN_IF_ERROR(SetGroupStopped(topic, false));
   }
-  DOHLE_RETURN_IF_ERROR(AwaitApplications());
+  return AwaitApplications();
+}
+
+Status Observer::Recover() {
+  world_.EndAll();
+  const int64_t began_ms = NowMs();
+  DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+  // The status may not have shown the last fault yet. The checker limits that delay.
+  const bool early = NowMs() - began_ms < kMaxUnreportedOutageMs;
+  Status resumed = ResumeApplications();
+  if (!resumed.ok() && early && !history_.statuses.empty() && !history_.statuses.back().claims_health) {
+    DOHLE_RETURN_IF_ERROR(administrator_.Recover());
+    resumed = ResumeApplications();
+  }
+  DOHLE_RETURN_IF_ERROR(resumed);
   for (Disturbance& disturbance : history_.disturbances)
     disturbance.until_ms = std::min(disturbance.until_ms, NowMs());
   return OkStatus();
