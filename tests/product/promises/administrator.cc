@@ -100,6 +100,10 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   std::string advice = reason.empty() ? "" : degraded->message;
   for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
   RunQuotedCommands(advice);
+  for (const api::PlanStep& step : status.plan) {
+    if (Mentions(step.blocked_by, "delete its claims if their data is not needed"))
+      Try("delete PersistentVolumeClaim/data-main-" + step.object.substr(step.object.find('/') + 1));
+  }
   for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
   if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
     GiveUpDestroyedVolumes();
