@@ -191,6 +191,7 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(description, topics, reassignments, *quorum, dirs);
   const std::shared_ptr<Cache> cache = CacheOf(bootstrap, topology.cluster_id);
+  cache->moves.Observe(clock_.Now(), &topology);
   if (WantsTopicConfigs(topology)) {
     DOHLE_CO_RETURN_IF_ERROR(co_await AddTopicConfigs(kafka->cluster_admin, cache.get(), &topology));
   }
@@ -354,6 +355,9 @@ struct ActionExecutor {
 
 env::Task<Status> KafkaAdminControl::Execute(KafkaAddress bootstrap, KafkaAction action) {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
+  const auto* reassign = std::get_if<ReassignPartitions>(&action);
+  if (reassign != nullptr && caches_.contains(bootstrap.owner))
+    caches_.at(bootstrap.owner)->moves.Add(*reassign, clock_.Now());
   const ActionExecutor action_executor{kafka->cluster_admin};
   co_return co_await std::visit(action_executor, action);
 }

@@ -12,6 +12,7 @@
 #include "lib/kafka/client/cluster_admin.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/kafka/recent_moves.h"
 
 namespace dohle::reconcile {
 
@@ -46,6 +47,7 @@ class KafkaAdminControl : public KafkaControl {
     StringMap<int32_t> min_in_sync_replicas;
     // The time until which the lists of throttled replicas are fetched even without a rate.
     std::optional<env::MonotonicTime> lists_due_until;
+    RecentMoves moves;
   };
   // Returns the cache for the cluster at `address`. It is empty if the cluster has reported another id before.
   std::shared_ptr<Cache> CacheOf(const KafkaAddress& address, const std::string& cluster_id);
