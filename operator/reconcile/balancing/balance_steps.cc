@@ -350,6 +350,9 @@ BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
       goals.drained.push_back(id);
     }
   }
+  // A partition with two replicas in a zone that is being replaced must move both at once. It would otherwise gain a zone
+  // and lose it again.
+  if (topology.keeps_racks && goals.drained.size() < membership.leaving.size()) goals.drained.clear();
   // The broker may only stop when no registered broker can take one of its replicas (see DrainBlocker()).
   if (goals.temporary_drain) goals.brokers.clear();
   return goals;

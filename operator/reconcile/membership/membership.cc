@@ -87,12 +87,17 @@ std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topolo
   std::vector<std::string> zones = spec.zones;
   if (zones.empty() || topology == nullptr || spec.brokers <= std::ssize(zones)) return zones;
   std::vector<std::string> unlisted;
+  bool replacing = std::ssize(topology->brokers) > spec.brokers;
   for (const BrokerInfo& broker : topology->brokers) {
-    const std::string& zone = membership->nodes[broker.id.value()].zone;
-    if (zone.empty() || std::ranges::count(zones, zone) + std::ranges::count(unlisted, zone) > 0) continue;
-    if (ReplicasOn(*topology, broker.id) > 0) unlisted.push_back(zone);
+    const Node& node = membership->nodes[broker.id.value()];
+    if (node.zone.empty() || std::ranges::count(zones, node.zone) > 0 ||
+        ReplicasOn(*topology, broker.id) == 0)
+      continue;
+    replacing = replacing && node.recorded && node.recorded->removal == Removal::kDraining;
+    if (std::ranges::count(unlisted, node.zone) == 0) unlisted.push_back(node.zone);
   }
-  if (unlisted.empty()) return zones;
+  // Once the drains have been accepted, a partition can use both an old zone and the one that replaces it.
+  if (unlisted.empty() || replacing) return zones;
   for (const PartitionInfo& partition : topology->partitions) {
     std::set<std::string_view> used;
     for (const NodeId id : ReplicasExcept(partition.replicas, partition.removing))

@@ -195,5 +195,17 @@ TEST(ZoneMembershipTest, NoBrokerLeavesWhileAZoneIsDown) {
   EXPECT_EQ(membership.drain_blocker, "no broker is serving in zone c");
 }
 
+TEST(ZoneMembershipTest, AReplacementContinuesWhileAPartitionUsesBothZones) {
+  LiveObjects live = ConvergedObjects(ZonedCluster(5, R"("a","b","c","d")"));
+  TestTopology topology({0, 1, 2, 3, 4}, {1, 2, 3});
+  topology.Topic("orders", {{0, 1, 2, 3}});
+  const ClusterResource cluster = ZonedCluster(4, R"("b","c","d")");
+  EXPECT_THAT(ComputeMembership(cluster, live, &*topology).zone_refusal, HasSubstr("in 4 zones"));
+  k8s::Json claim = *live.at("persistentvolumeclaims").at({"ns", "data-quickstart-0"})->body;
+  claim["metadata"]["annotations"][std::string(resources::kRemovalAnnotation)] = "draining";
+  Store(live, k8s::kPersistentVolumeClaims, claim);
+  EXPECT_EQ(ComputeMembership(cluster, live, &*topology).zone_refusal, "");
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
