@@ -157,6 +157,14 @@ void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, 
       if (broker.id.value() < api::kMaxBrokers && ReplicasOn(*topology, broker.id) > 0)
         add(broker.id.value(), false);
     }
+    // After removals, the IDs have gaps, so the broker whose volumes are replaced can have a higher ID. It only fills a
+    // vacancy, because an outdated topology can still show a broker that has been removed.
+    for (const BrokerInfo& broker : topology->brokers) {
+      const int32_t id = broker.id.value();
+      if (broker.fenced && id < api::kMaxBrokers && !recorded.contains(id) &&
+          std::ssize(*members) < cluster.spec.brokers)
+        add(id, false);
+    }
   }
 }
 
