@@ -162,6 +162,9 @@ std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const Broker
   if (highest_load < 0) return std::nullopt;
   // If the scheduler has placed the brokers unevenly, a whole step can be smaller than the cluster.
   needs.out.brokers = missing == 0 ? sum : std::max(count * needs.out.per_zone, observed.brokers + missing);
+  DOHLE_CHECK(observed.step > 0);
+  if (missing > 0 && observed.zones.empty())
+    needs.out.brokers = (needs.out.brokers + observed.step - 1) / observed.step * observed.step;
   return needs;
 }
 

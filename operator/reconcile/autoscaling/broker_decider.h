@@ -69,6 +69,8 @@ struct BrokerObservation {
   // The zones, in the order in which they get new brokers. It is empty if the cluster is evaluated as a whole. The
   // sizes need not add up to `brokers` while the cluster scales.
   std::vector<BrokerZone> zones = {};
+  // If `zones` is empty, a scale-out rounds the number of brokers up to a multiple of this positive value.
+  int32_t step = 1;
 };
 
 // The values of BrokerDecision::reason. The first six accompany a decision to scale.

@@ -372,5 +372,14 @@ TEST(ZoneScalingTest, AZoneThatIsDownIsNotIdle) {
   EXPECT_EQ(DecideForZones({2, 2, 2}, {0.1, 0.1, -1}).wanted, 6);
 }
 
+TEST(ZoneScalingTest, TakesAWholeStepWhileTheZonesCannotBeEvaluated) {
+  const BrokerLimits limits{.min_brokers = 3, .max_brokers = 12, .disk_share = 0.7};
+  BrokerObservation observed{.brokers = 3, .step = 3};
+  observed.readings.assign(3, BrokerReading{.disk_used_bytes = 80, .disk_bytes = 100});
+  BrokerScalingState state;
+  for (; observed.time_ms < 600'000; observed.time_ms += kPeriodMs) DecideBrokers(limits, observed, state);
+  EXPECT_EQ(DecideBrokers(limits, observed, state).wanted, 6);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile::autoscaling

@@ -50,9 +50,15 @@ std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const Br
   const int32_t replicas =
       std::max(observed.max_replication_factor, resources::DefaultReplicasFor(observed.brokers));
   if (zones.size() < 2 || (cluster.spec.zones.empty() && std::ssize(zones) > replicas)) return {};
+  int32_t brokers = 0;
+  for (const BrokerZone& zone : zones) brokers += zone.brokers;
+  // The disks are read less often than the status, so they can include brokers that have been removed since.
+  int32_t disks = 0;
   for (const BrokerReading& reading : observed.readings) {
     if (std::ranges::count(zones, reading.rack, &BrokerZone::name) == 0) return {};
+    disks += reading.disk_bytes ? 1 : 0;
   }
+  if (!cluster.spec.zones.empty() && std::max(brokers, disks) > observed.brokers) return {};
   return zones;
 }
 

@@ -24,7 +24,8 @@ std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const Li
 
 // Returns the zones that the autoscaler evaluates one by one, or none if a reading in `observed` belongs to no known
 // zone. Unless the spec lists them, it also returns none if there are more zones than replicas, such as one for each
-// machine. The balancer can then move load between them.
+// machine. The balancer can then move load between them. With a list, it returns none while brokers are leaving, because
+// their load may move to other zones.
 std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const BrokerObservation& observed);
 
 }  // namespace dohle::reconcile::autoscaling

@@ -160,6 +160,7 @@ BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, const C
     if (const auto cpu = broker.Rate(&BrokerPage::cpu_seconds)) reading.cpu_share = *cpu / cores;
   }
   observed.zones = ZonesToEvaluate(resource, observed);
+  observed.step = std::max(static_cast<int32_t>(resource.spec.zones.size()), 1);
   return observed;
 }
 
