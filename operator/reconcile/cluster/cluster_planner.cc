@@ -207,7 +207,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Decide which of the nodes that need a restart get it now.
   NeededRestarts needed = FindNeededRestarts(observed, volumes, objects, windows);
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
-      {cluster, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
+      {cluster, observation.brokers(), topology, BrokersForDefaults(cluster, membership),
        !RequestedCopies(cluster).empty(), now_ms},
       std::move(needed.pending));
   const RestartSteps roll =

@@ -29,7 +29,7 @@ struct ReplicationDefaultsInput {
 
   std::span<const PodState> pods;  // The brokers in the result of NodePods().
   const Topology* topology;        // Null if no broker answered.
-  int32_t brokers;                 // The number of broker members, including new and leaving ones.
+  int32_t brokers;                 // The result of BrokersForDefaults().
   bool topics_await_copies;        // True if a Topic is about to start copying replicas.
   int64_t now_ms;                  // The wall clock time.
 };

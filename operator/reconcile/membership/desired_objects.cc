@@ -13,6 +13,7 @@
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
+#include "operator/resources/pod_settings.h"
 #include "operator/resources/services.h"
 
 namespace dohle::reconcile {
@@ -55,13 +56,25 @@ void TrackAccountAnnotations(const LiveObjects& live, std::vector<resources::Des
 
 }  // namespace
 
+int32_t BrokersForDefaults(const ClusterResource& cluster, const Membership& membership) {
+  const auto brokers = static_cast<int32_t>(membership.brokers().size());
+  if (brokers <= cluster.spec.brokers) return brokers;
+  int32_t in_force = 0;
+  for (const resources::Member& member : membership.brokers()) {
+    const std::string& settings = membership.nodes[member.id].pod.settings;
+    in_force = std::max(in_force, resources::RecordedDefaultReplicas(settings).value_or(0));
+  }
+  if (in_force == 0 || in_force >= resources::DefaultReplicasFor(brokers)) return brokers;
+  return std::max(cluster.spec.brokers, in_force);
+}
+
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
                                                      const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options,
                                                      resources::ObjectCache* cache) {
   const InternalTlsPlan& tls = membership.internal_tls;
   api::ClusterSpec spec = SpecInForce(cluster.spec, tls.state, tls.settings.stage);
-  spec.brokers = static_cast<int32_t>(membership.brokers().size());
+  spec.brokers = BrokersForDefaults(cluster, membership);
   const std::vector<PodState> pods = NodePods(membership);
   spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
   std::vector<resources::Member> members = membership.members;

@@ -2,6 +2,7 @@
 // the state of its existing Pods and Services.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -16,6 +17,10 @@
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
+
+// Returns the number of brokers that the default replication factor and min.insync.replicas follow. Leaving brokers
+// count, so the defaults fall only after a scale-in. A broker that replaces another one does not raise them.
+int32_t BrokersForDefaults(const ClusterResource& cluster, const Membership& membership);
 
 // Returns the objects that the Cluster should have, in the order in which they must be created. The result is
 // not ready for PlanObjects() yet. The caller completes it with AddRacks(), SizeClaims(), HoldEvictions() and
