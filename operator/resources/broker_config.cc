@@ -64,17 +64,24 @@ std::string InitialControllers(const ClusterContext& subject) {
 
 std::string QuorumBootstrap(const ClusterContext& subject) {
   std::vector<std::string> servers;
+  const auto add_pod = [&](int32_t id) {
+    servers.push_back(fmt::format("{}:{}", PodHost(subject.name(), subject.ns(), id), api::kControllerPort));
+  };
   const auto add = [&](const std::string& service, int32_t first) {
     if (subject.options.addressing == Addressing::kDns)
       servers.push_back(fmt::format("{}.{}.svc:{}", service, subject.ns(), api::kControllerPort));
-    for (int32_t id = first; id < first + kBootstrapPods; ++id) {
-      servers.push_back(
-          fmt::format("{}:{}", PodHost(subject.name(), subject.ns(), id), api::kControllerPort));
-    }
+    for (int32_t id = first; id < first + kBootstrapPods; ++id) add_pod(id);
   };
   if (!MembersOf(subject, Role::kController).empty())
     add(ControllerServiceName(subject.name()), api::kFirstControllerId);
   if (!subject.quorum.dedicated) add(HeadlessServiceName(subject.name()), 0);
+  // Local mode has no Service, and the brokers with the lowest IDs may all have been replaced.
+  if (!subject.quorum.dedicated && subject.options.addressing != Addressing::kDns) {
+    int32_t added = 0;
+    for (const Member& member : MembersOf(subject, Role::kBroker)) {
+      if (member.id >= kBootstrapPods && added++ < kBootstrapPods) add_pod(member.id);
+    }
+  }
   return fmt::format("{}", fmt::join(servers, ","));
 }
 

@@ -259,6 +259,16 @@ TEST(BrokerConfigTest, UserValuesOverrideDefaultsButNotOperatorOwnedKeys) {
   EXPECT_THAT(text, Not(HasSubstr(std::string(kDataMountPath))));
 }
 
+TEST(BrokerConfigTest, LocalModeFindsTheQuorumAfterTheFirstBrokersWereReplaced) {
+  const k8s::ObjectMeta meta;
+  const api::ClusterSpec spec;
+  Options options;
+  options.addressing = Addressing::kPodIp;
+  ClusterContext subject{meta, spec, options};
+  subject.members.push_back({.id = 7});
+  EXPECT_THAT(QuorumBootstrap(subject), HasSubstr("-broker-7."));
+}
+
 TEST(ObjectsTest, OneBrokerCanCreateTheTransactionLog) {
   const Built defaults(Cases()[0]);
   EXPECT_THAT(ServerProperties(defaults.subject()),
