@@ -239,6 +239,8 @@ ConditionValue ZoneTolerant(const std::vector<api::ZoneStatus>& zones) {
 ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultToleranceStatus& status) {
   const int64_t* at_risk = status.topics_at_risk.get();
   if (at_risk == nullptr) return NotObserved(s);
+  if (status.topics.empty() && status.zones.empty() && s.cluster->spec.rack_topology_key && !s.local_mode)
+    return {std::nullopt, kReasonRackUnknown, "The zones of the brokers are unknown."};
   if (status.topics.empty()) return ZoneTolerant(status.zones);
   const api::TopicAtRisk& first = status.topics.front();
   const std::string others = *at_risk == 1 ? "" : fmt::format(" and {} more", *at_risk - 1);

@@ -37,6 +37,15 @@ TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
             "Ready\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=False Healthy\n");
 }
 
+TEST_F(ClusterStatusTest, FaultToleranceIsUnknownIfNoRackIsKnown) {
+  const auto tolerant = [&] {
+    return api::FindCondition(StatusOf(observation_, 1000).conditions, "FaultTolerant")->status;
+  };
+  EXPECT_EQ(tolerant(), "True");
+  cluster_.spec.rack_topology_key = "zone";
+  EXPECT_EQ(tolerant(), "Unknown");
+}
+
 TEST_F(ClusterStatusTest, SuspendedUsersDegradeTheCluster) {
   observation_.suspended_users = {"billing"};
   EXPECT_EQ(
