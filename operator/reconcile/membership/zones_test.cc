@@ -207,5 +207,15 @@ TEST(ZoneMembershipTest, AReplacementContinuesWhileAPartitionUsesBothZones) {
   EXPECT_EQ(ComputeMembership(cluster, live, &*topology).zone_refusal, "");
 }
 
+TEST(ZoneMembershipTest, IgnoresAZoneThatNoLabelCanHave) {
+  const ClusterResource cluster = ZonedCluster(2, kThreeZones);
+  LiveObjects live = ConvergedObjects(cluster);
+  live.erase("pods");
+  k8s::Json claim = *live.at("persistentvolumeclaims").at({"ns", "data-quickstart-1"})->body;
+  claim["metadata"]["annotations"][std::string(resources::kZoneAnnotation)] = std::string(64, 'x');
+  Store(live, k8s::kPersistentVolumeClaims, claim);
+  EXPECT_EQ(ZonesOfMembers(ComputeMembership(cluster, live, nullptr)), "a-");
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

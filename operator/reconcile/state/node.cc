@@ -210,6 +210,11 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     node.zone = ObservedZone(cluster.spec, node, broker);
   }
   RecallZones(cluster, &nodes);
+  // A tenant can forge the annotations, and the status and the metrics repeat each zone several times.
+  constexpr size_t kMaxZoneBytes = 63;  // This is the limit for the value of a label.
+  for (auto& [id, node] : nodes.by_id) {
+    if (node.zone.size() > kMaxZoneBytes) node.zone = std::string();
+  }
   return nodes;
 }
 
