@@ -20,6 +20,9 @@ DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnati
   replication_.may_be_deposed = [&progress = components_.progress](bool acks_all) {
     return progress.metadata_stale() || (!acks_all && progress.DiskHangs());
   };
+  replication_.may_be_outdated = [&progress = components_.progress] {
+    return progress.metadata_stale() || progress.isolated();
+  };
   MakeReplicas(incarnation_id);
   losses_ = std::make_unique<replica::LossWatcher>(config_.node_id, incarnation_id, env_,
                                                    replicas_->directories(), partitions_);

@@ -22,6 +22,8 @@ struct ReplicationContext {
   // Returns true if this broker may have lost its leaderships without learning of it, and must therefore refuse
   // an append to a replicated partition. It is called from any thread and within lanes.
   std::function<bool(bool acks_all)> may_be_deposed = [](bool) { return false; };
+  // Returns true if this broker may have left an ISR without learning of it. It is called like `may_be_deposed`.
+  std::function<bool()> may_be_outdated = [] { return false; };
   int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
   ReplicationRules rules;
   metrics::Counter isr_expands;

@@ -431,8 +431,19 @@ env::Task<void> Partition::RemoveListener(std::shared_ptr<FetchListener> listene
 env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   LeaderState* leader = role_.leader_state();
-  if (leader == nullptr) co_return std::vector<ReadReplica>();
-  std::vector<ReadReplica> replicas = leader->replication().ReadReplicas(offset, leader->View());
+  const Leadership& leadership = role_.leadership();
+  const bool outdated = role_.context().may_be_outdated();
+  std::vector<ReadReplica> replicas;
+  if (leader == nullptr) {
+    // A consumer would otherwise stay with a follower that receives nothing, in Java for metadata.max.age.ms.
+    const bool follows = VisibleLeader(leadership.leader) != kNoNode && leadership.leader != role_.node_id();
+    if (follows && (outdated || !Contains(leadership.in_sync_replicas, role_.node_id())))
+      replicas.push_back({leadership.leader});
+    co_return replicas;
+  }
+  replicas = leader->replication().ReadReplicas(offset, leader->View());
+  // Without a controller, the followers would send the consumer back.
+  if (outdated) replicas.resize(1);
   // The reader that holds the tombstones may be an in-sync follower that is being rebuilt. It sends consumers back to
   // the leader, which must then serve them.
   if (local_.HoldsTombstones(role_.context().NowMs()) && !local_.needs_rebuild()) replicas.resize(1);

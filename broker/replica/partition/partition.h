@@ -205,7 +205,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<void> OnBrokerUnfenced(NodeId broker);
   bool has_followers() const { return role_.has_followers(); }
   // Returns the in-sync replicas from which a consumer can read `offset` (KIP-392), with the leader first.
-  // The result is empty if this broker is not the leader or has no followers.
+  // A follower returns only the leader if it may be out of sync. Otherwise the result is empty, unless this broker
+  // leads and has followers.
   env::Task<std::vector<ReadReplica>> ReadReplicas(Offset offset);
 
   // Reads records for a consumer or a follower. If `listener` is not null and the fetch succeeds, the

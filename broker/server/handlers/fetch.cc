@@ -155,7 +155,8 @@ struct ReadPassResult {
   bool withheld_by_quota = false;  // True if the replication quota has withheld records.
 };
 
-// Redirects a consumer to a replica in its rack (KIP-392). Redirected partitions are not read here.
+// Redirects a consumer to a replica in its rack (KIP-392), or from a follower that is out of sync back to the leader.
+// Redirected partitions are not read here.
 env::Task<void> ChooseReplicas(RequestContext& context, const FetchComponents& components,
                                const FetchReader& reader, std::vector<FetchItem>& items) {
   const metadata::ImagePtr image = components.metadata.Current();
@@ -168,7 +169,10 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchComponents& c
     const NodeId chosen =
         ChooseReadReplica(image->cluster, reader.rack, context.connection.listener_name, replicas);
     if (chosen == kNoNode || chosen == components.config.node_id) continue;
-    const auto check = co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
+    // A follower with outdated metadata would refuse the current epoch, and Java keeps its replica after that error.
+    const LeaderEpoch epoch =
+        chosen == replicas.front().id ? kNoLeaderEpoch : item.request.current_leader_epoch;
+    const auto check = co_await item.partition->CheckEpochAndBounds(epoch, /*only_from_leader=*/false);
     if (!check.ok()) continue;  // The subsequent read reports the error.
     item.read_from = chosen;
     item.fetched.high_watermark = check->high_watermark;

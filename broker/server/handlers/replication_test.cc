@@ -341,6 +341,29 @@ TEST_F(ReplicationHandlersTest, AConsumerIsSentToTheReplicaInItsRack) {
   EXPECT_FALSE(from_rack("")->response);
 }
 
+TEST_F(ReplicationHandlersTest, AFollowerThatMayBeOutOfSyncSendsItsConsumersBack) {
+  const auto preferred = [&](const std::string& rack) {
+    auto call = NewFetch(0, 0);
+    call->request.rack_id = kafka::Text::Copy(rack);
+    Fetch(call);
+    EXPECT_EQ(Only(*call).error_code, 0);
+    return Only(*call).preferred_read_replica;
+  };
+  bool outdated = false;
+  context_.may_be_outdated = [&outdated] { return outdated; };
+  Fetch(NewFollowerFetch(2, 0));
+  EXPECT_EQ(preferred("rack-2"), 2);
+  outdated = true;
+  EXPECT_EQ(preferred("rack-2"), -1) << "A leader without a controller keeps its consumers.";
+  Elect(NodeId(2), {1, 2, 3}, 1, 1);
+  EXPECT_EQ(preferred("rack-1"), 2);
+  outdated = false;
+  EXPECT_EQ(preferred("rack-1"), -1);
+  Elect(NodeId(2), {2, 3}, 1, 2);
+  EXPECT_EQ(preferred("rack-1"), 2);
+  EXPECT_EQ(preferred(""), -1);
+}
+
 TEST_F(ReplicationHandlersTest, CountsTheBytesThatLeaveTheRack) {
   const auto counted = [&](const std::string& reader, const std::string& location) {
     const std::string text = registry_.Collect(0);

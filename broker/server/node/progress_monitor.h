@@ -37,6 +37,9 @@ class ProgressMonitor {
   // The metadata is stale if the controller has fenced this broker, and the broker has applied nothing since.
   bool metadata_stale() const { return metadata_stale_; }
   void set_metadata_stale(bool stale) { metadata_stale_ = stale; }
+  // The broker is isolated if its heartbeats have failed for longer than the election of a controller takes.
+  bool isolated() const { return isolated_; }
+  void set_isolated(bool isolated) { isolated_ = isolated; }
   // Returns kUnavailable with the reason if a disk hangs or the metadata is stale.
   Status Check() const;
   // Returns true if Check() fails and `image` has another active broker that could take over this one's clients.
@@ -51,6 +54,7 @@ class ProgressMonitor {
   env::Env& env_;
   std::vector<std::shared_ptr<Probe>> probes_;
   std::atomic<bool> metadata_stale_{false};
+  std::atomic<bool> isolated_{false};
   const std::shared_ptr<env::StopSignal> stop_ = std::make_shared<env::StopSignal>();
 };
 

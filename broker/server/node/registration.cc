@@ -33,6 +33,7 @@ namespace {
 constexpr absl::Duration kRetryInterval = absl::Milliseconds(50);
 constexpr absl::Duration kRegisterInterval = absl::Milliseconds(500);
 constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
+constexpr absl::Duration kIsolatedAfter = absl::Seconds(10);
 constexpr absl::Duration kRegisterTimeout = absl::Seconds(5);
 constexpr absl::Duration kAssignTimeout = absl::Seconds(2);
 // The timeout of one heartbeat attempt. It is short, because Stop() waits for the heartbeat in flight.
@@ -218,6 +219,7 @@ env::Task<Status> Registration::Register() {
 void Registration::StartHeartbeats() {
   DOHLE_CHECK(ended_ == nullptr);
   ended_ = std::make_shared<env::OneShot<bool>>();
+  heard_at_ = env_.clock.Now();
   env::Spawn(*env_.executors.front(), HeartbeatLoop());
 }
 
@@ -242,6 +244,9 @@ env::Task<absl::Duration> Registration::HeartbeatOrRegister() {
   if (stopped_) co_return absl::ZeroDuration();
   const StatusOr<HeartbeatResult> heartbeat_result =
       co_await SendHeartbeat(/*want_shut_down=*/false, options_.heartbeat_interval);
+  if (heartbeat_result.ok()) heard_at_ = env_.clock.Now();
+  if (options_.progress != nullptr)
+    options_.progress->set_isolated(env_.clock.Now() - heard_at_ > kIsolatedAfter);
   if (heartbeat_result.ok()) {
     if (heartbeat_result->fenced && !fenced_)
       log::Warning("server", "The controller has fenced this broker.");

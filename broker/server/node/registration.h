@@ -128,6 +128,7 @@ class Registration {
   Offset fenced_at_offset_{-1};     // The value of `reported_offset_` when `fenced_` became true.
   bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
   std::shared_ptr<const void> reported_logs_;  // Identifies the leaderless logs in the last heartbeat.
+  env::MonotonicTime heard_at_;  // The time of the last successful heartbeat, or of the start of the loop.
   std::atomic<bool> stopped_{false};
   std::shared_ptr<env::OneShot<bool>> ended_;  // Set when the heartbeat loop has ended.
 };
