@@ -118,6 +118,7 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     }
     co_await CheckReaders(input.client.get(), &cluster, topic.name, names.at(topic.name), &observed);
     changed = Decide(known, names.at(topic.name), observed) || changed;
+    known.scaling.moves_keys = known.scaling.partitions > 0 && !observed.keyless;
     known.report =
         PartitionReport(names.at(topic.name), observed, known.state, known.scaling.decision, known.report);
   }

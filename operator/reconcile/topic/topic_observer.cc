@@ -25,7 +25,13 @@ const Value* FindByTopic(const StringMap<Value>& map, const TopicResource& resou
 bool IsInert(const TopicResource& resource) { return !resource.errors.empty() && !resource.meta.deleting(); }
 
 std::optional<TopicScaling> ScalingOf(const TopicResource& resource, const TopicInputs& inputs) {
-  return resource.spec.autoscaling && inputs.scaling ? inputs.scaling(resource.KafkaName()) : std::nullopt;
+  const api::TopicSpec& spec = resource.spec;
+  if (!spec.autoscaling || !inputs.scaling) return std::nullopt;
+  std::optional<TopicScaling> scaling = inputs.scaling(resource.KafkaName());
+  // The autoscaler may have made its request for an earlier spec, which still allowed the keys to move.
+  const bool strict = !spec.preserve_key_order && spec.autoscaling->key_order == api::KeyOrder::kStrict;
+  if (scaling && scaling->moves_keys && strict) scaling.reset();
+  return scaling;
 }
 
 env::Task<Status> FetchTopicConfigs(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,

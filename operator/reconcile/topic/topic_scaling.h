@@ -14,6 +14,7 @@ namespace dohle::reconcile {
 struct TopicScaling {
   int32_t partitions = 0;  // The minimum number of partitions, or 0 if no growth is pending.
   autoscaling::PartitionDecision decision;
+  bool moves_keys = false;  // True if a growth is pending, and the topic may have records with keys.
 };
 
 // Returns the desired number of partitions. It is the autoscaler's request, limited to maxPartitions, but
