@@ -510,7 +510,9 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.last_stable_offset = local_.LastStableOffset();
   summary.size_bytes = log.size_bytes();
   summary.has_keys = log.HasKeys();
-  if (key_gate_ != nullptr) summary.key_order = key_gate_->Statistics(role_.context().NowMs());
+  // The groups have no offsets during a restore, so the operator would conclude that none of them waits.
+  if (key_gate_ != nullptr && !log.config().restoring())
+    summary.key_order = key_gate_->Statistics(role_.context().NowMs());
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
   // An archived transaction whose marker has not been restored yet is not hanging.

@@ -89,7 +89,7 @@ struct PartitionSummary {
   std::optional<int64_t> oldest_transaction_timestamp_ms;
   storage::RetentionHeadroom retention;         // It is set only on the leader.
   std::optional<bool> has_keys = std::nullopt;  // See storage::Log::HasKeys().
-  // It is set if the topic keeps the order of its keys.
+  // It is set if the topic keeps the order of its keys, and is not being restored.
   std::optional<KeyStatistics> key_order = std::nullopt;
 };
 
