@@ -130,7 +130,8 @@ void ReportPhaseChange(TopicDecision& decision, const TopicInput& input, KeyOrde
                 "Topic {} cannot grow, because keys arrive in unexpected partitions. {}", name,
                 verified ? fmt::format("Set spec.preserveKeyOrder.partitioner to {}.",
                                        api::Name(static_cast<api::KeyPartitioner>(*verified)))
-                         : std::string("Make all producers use the same standard partitioner."));
+                         : std::string("Make all producers use the same standard partitioner. Correct "
+                                       "spec.preserveKeyOrder.partitioner if it names another one."));
 }
 
 }  // namespace
