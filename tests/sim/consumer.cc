@@ -80,7 +80,7 @@ env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition,
 }
 
 env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition,
-                                            bool require_stable) {
+                                            bool require_stable, int32_t* leader_epoch) {
   kafka::OffsetFetchRequest request;
   request.require_stable = require_stable;
   auto& of_group = request.groups.emplace_back();
@@ -100,7 +100,9 @@ env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, T
     client->Forget(RequestTarget::CoordinatorOf(group));
     co_return MakeStatus(StatusCode::kUnavailable, "{}", kafka::Name(kafka::ErrorFromCode(error)));
   }
-  co_return result.topics.at(0).partitions.at(0).committed_offset;
+  const auto& committed = result.topics.at(0).partitions.at(0);
+  if (leader_epoch != nullptr) *leader_epoch = committed.committed_leader_epoch;
+  co_return committed.committed_offset;
 }
 
 Consumer::Consumer(env::Env& env, std::vector<env::Endpoint> brokers, History& history, Control& control,

@@ -37,9 +37,9 @@ struct Fetched {
 env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition, int64_t offset,
                                        int32_t wait_ms);
 // Returns the group's committed offset for `partition`, or -1 if there is none. With `require_stable`, it
-// returns kFailedPrecondition while an open transaction may change the offset.
+// returns kFailedPrecondition while an open transaction may change the offset. It sets `*leader_epoch`, unless that is null.
 env::Task<StatusOr<int64_t>> FetchCommitted(Client* client, std::string group, TopicPartition partition,
-                                            bool require_stable = false);
+                                            bool require_stable = false, int32_t* leader_epoch = nullptr);
 
 class Consumer {
  public:

@@ -306,16 +306,20 @@ env::Task<bool> Application::Commit(sim::groups::Member* member) {
 env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
                                   sim::groups::Member::Position position) {
   if (!position.offset) {
-    const StatusOr<int64_t> committed = co_await consumer->member.FetchOffset(partition);
+    const StatusOr<int64_t> committed =
+        co_await consumer->member.FetchOffset(partition, &position.leader_epoch);
     if (!committed.ok()) co_return;
     position.offset = *committed;
   }
   std::vector<ServedRecord> records;
   Status status = absl::OutOfRangeError("the group has no offset");
   if (*position.offset >= 0) {
-    const StatusOr<int64_t> fetched =
-        co_await FetchRecords(&consumer->fetcher, partition, &*position.offset, &records);
-    status = fetched.status();
+    const int64_t before = *position.offset;
+    status = co_await ConsumeRecords(&consumer->fetcher, partition, &*position.offset, &position.leader_epoch,
+                                     &records);
+    if (*position.offset < before)
+      journal_.Fail(fmt::format("{} found {} truncated from {} to {}", consumer->member.name(),
+                                ToString(partition), before, *position.offset));
   }
   if (absl::IsDataLoss(status)) journal_.Fail(std::string(Message(status)));
   if (absl::IsOutOfRange(status)) {
@@ -326,8 +330,10 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
       journal_.Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset,
                                 *end, ToString(partition)));
     position.offset = *end;
+    position.leader_epoch = -1;
   }
-  if (!consumer->member.Seek(partition, position.acquisition, *position.offset)) co_return;
+  if (!consumer->member.Seek(partition, position.acquisition, *position.offset, position.leader_epoch))
+    co_return;
   for (const ServedRecord& record : records) OnReceived(record.id, partition, metadata_.wall_ms());
 }
 

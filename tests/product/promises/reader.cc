@@ -7,10 +7,76 @@
 #include "lib/kafka/messages/describe_share_group_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_request.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_response.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/transactions/reader.h"
 
 namespace dohle::product::promises {
+namespace {
+
+struct CommittedFetch {
+  std::vector<ServedRecord> records;
+  int64_t next_offset = 0;
+  int64_t last_stable_offset = 0;
+  // The leader epochs of the first and the last batch, or -1 if there is no batch.
+  int32_t first_epoch = -1;
+  int32_t last_epoch = -1;
+};
+
+env::Task<StatusOr<CommittedFetch>> FetchRecords(sim::Client* client, TopicPartition partition,
+                                                 int64_t offset) {
+  const sim::FetchOptions options{.partition = partition, .offset = offset, .wait_ms = 500};
+  const StatusOr<sim::FetchedEntries> fetched = co_await sim::FetchEntries(client, options);
+  if (!fetched.ok()) co_return fetched.status();
+  CommittedFetch result{.next_offset = fetched->next_offset,
+                        .last_stable_offset = fetched->last_stable_offset};
+  std::set<int64_t> committed;
+  for (const sim::LogEntry& entry : sim::WithoutAborted(*fetched)) committed.insert(entry.offset);
+  kafka::BatchCursor cursor(fetched->batches);
+  while (const auto batch = cursor.Next()) {
+    result.last_epoch = batch->partition_leader_epoch().value();
+    if (result.first_epoch < 0) result.first_epoch = result.last_epoch;
+    // FetchEntries() has already checked the batches.
+    StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
+    for (kafka::Record record; reader->Next(&record);) {
+      const int64_t at = record.offset.value();
+      if (at >= offset && (!batch->is_transactional() || committed.contains(at)))
+        result.records.push_back({at, IdOf(record)});
+    }
+  }
+  co_return result;
+}
+
+struct EndOfEpoch {
+  int32_t epoch = -1;
+  int64_t offset = -1;
+};
+
+env::Task<StatusOr<EndOfEpoch>> FindEndOfEpoch(sim::Client* client, TopicPartition partition, int32_t epoch) {
+  const sim::RequestTarget leader = sim::RequestTarget::LeaderOf(partition);
+  kafka::OffsetForLeaderEpochRequest request;
+  request.replica_id = -1;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = kafka::Text::Copy(partition.topic);
+  auto& asked = topic.partitions.emplace_back();
+  asked.partition = partition.partition.value();
+  asked.leader_epoch = epoch;
+  const auto response =
+      co_await client->Call<kafka::OffsetForLeaderEpochResponse>(leader, std::move(request), 4);
+  if (!response.ok()) co_return response.status();
+  const auto& found = response->message.topics.at(0).partitions.at(0);
+  if (found.error_code != 0) {
+    client->Forget(leader);
+    co_return UnavailableError("OffsetForLeaderEpoch failed with {}",
+                               kafka::Name(kafka::ErrorFromCode(found.error_code)));
+  }
+  if (found.leader_epoch < 0 || found.end_offset < 0)
+    co_return absl::OutOfRangeError("the leader does not know the epoch");
+  co_return EndOfEpoch{found.leader_epoch, found.end_offset};
+}
+
+}  // namespace
 
 sim::RecordId IdOf(const kafka::Record& record) {
   if (record.value) return sim::ParseValue(*record.value);
@@ -29,25 +95,25 @@ env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string top
   co_return TopicShape{found.topic_id, static_cast<int32_t>(found.partitions.size())};
 }
 
-env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
-                                          std::vector<ServedRecord>* records) {
-  const sim::FetchOptions options{.partition = partition, .offset = *offset, .wait_ms = 500};
-  const StatusOr<sim::FetchedEntries> fetched = co_await sim::FetchEntries(client, options);
-  if (!fetched.ok()) co_return fetched.status();
-  std::set<int64_t> committed;
-  for (const sim::LogEntry& entry : sim::WithoutAborted(*fetched)) committed.insert(entry.offset);
-  kafka::BatchCursor cursor(fetched->batches);
-  while (const auto batch = cursor.Next()) {
-    // FetchEntries() has already checked the batches.
-    StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
-    for (kafka::Record record; reader->Next(&record);) {
-      const int64_t at = record.offset.value();
-      if (at >= *offset && (!batch->is_transactional() || committed.contains(at)))
-        records->push_back({at, IdOf(record)});
+env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
+                                 int32_t* leader_epoch, std::vector<ServedRecord>* records) {
+  const StatusOr<CommittedFetch> fetched = co_await FetchRecords(client, partition, *offset);
+  const bool suspect = fetched.ok() ? fetched->first_epoch >= 0 && fetched->first_epoch != *leader_epoch
+                                    : absl::IsOutOfRange(fetched.status());
+  if (suspect && *leader_epoch >= 0) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const EndOfEpoch end,
+                              co_await FindEndOfEpoch(client, partition, *leader_epoch));
+    if (end.offset < *offset) {
+      *offset = end.offset;
+      *leader_epoch = end.epoch;
+      co_return OkStatus();
     }
   }
+  if (!fetched.ok()) co_return fetched.status();
+  records->insert(records->end(), fetched->records.begin(), fetched->records.end());
   *offset = fetched->next_offset;
-  co_return fetched->last_stable_offset;
+  if (fetched->last_epoch >= 0) *leader_epoch = fetched->last_epoch;
+  co_return OkStatus();
 }
 
 env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string group,
@@ -77,11 +143,12 @@ env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition part
   DOHLE_CO_ASSIGN_OR_RETURN(scan.start, co_await sim::ListOffset(client, partition, sim::kLogStart));
   for (scan.end = scan.start; scan.end < end;) {
     const int64_t from = scan.end;
-    DOHLE_CO_ASSIGN_OR_RETURN(const int64_t stable,
-                              co_await FetchRecords(client, partition, &scan.end, &scan.records));
+    DOHLE_CO_ASSIGN_OR_RETURN(const CommittedFetch fetched, co_await FetchRecords(client, partition, from));
+    scan.records.insert(scan.records.end(), fetched.records.begin(), fetched.records.end());
+    scan.end = fetched.next_offset;
     if (client->wall_ms() - scan.began_ms > kMaxScanMs)
       co_return UnavailableError("{} is stuck at offset {} of {}, with the last stable offset {}",
-                                 ToString(partition), from, end, stable);
+                                 ToString(partition), from, end, fetched.last_stable_offset);
   }
   scan.ended_ms = client->wall_ms();
   co_return scan;

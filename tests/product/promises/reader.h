@@ -27,10 +27,13 @@ struct TopicShape {
 // Returns kUnavailable if the topic does not exist.
 env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string topic);
 
-// Appends the committed records of one fetch from `*offset` to `records`, and advances `*offset`. Returns the last
-// stable offset, or the errors of sim::FetchEntries().
-env::Task<StatusOr<int64_t>> FetchRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
-                                          std::vector<ServedRecord>* records);
+// Appends the committed records of one fetch from `*offset` to `records`, and advances `*offset`. `*leader_epoch` is the
+// epoch of the last consumed batch, or -1. Returns the errors of sim::FetchEntries().
+//
+// As the Java consumer does (KIP-320), it validates the position after a change of the epoch. If the log was truncated,
+// it moves back to the point of divergence and appends nothing. It returns kOutOfRange if the leader lacks the epoch.
+env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
+                                 int32_t* leader_epoch, std::vector<ServedRecord>* records);
 
 // Returns the offset of the oldest record that a share group has not finished, or -1 if the group has no state.
 env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string group,

@@ -52,10 +52,12 @@ void Member::LoseAll() {
   Revoke();
 }
 
-bool Member::Seek(const TopicPartition& partition, uint64_t acquisition, int64_t offset) {
+bool Member::Seek(const TopicPartition& partition, uint64_t acquisition, int64_t offset,
+                  int32_t leader_epoch) {
   const auto found = owned_.find(partition);
   if (found == owned_.end() || found->second.acquisition != acquisition) return false;
   found->second.offset = offset;
+  found->second.leader_epoch = leader_epoch;
   return true;
 }
 
@@ -86,8 +88,9 @@ void Member::RecordTenures() {
   open_tenures_ = std::move(still_open);
 }
 
-env::Task<StatusOr<int64_t>> Member::FetchOffset(TopicPartition partition) {
-  StatusOr<int64_t> offset = co_await FetchCommitted(&client_, workload_.group, partition);
+env::Task<StatusOr<int64_t>> Member::FetchOffset(TopicPartition partition, int32_t* leader_epoch) {
+  StatusOr<int64_t> offset =
+      co_await FetchCommitted(&client_, workload_.group, partition, /*require_stable=*/false, leader_epoch);
   if (!offset.ok()) ++lookups_;
   co_return offset;
 }
@@ -108,6 +111,7 @@ env::Task<bool> Member::CommitPositions() {
     auto& one = request.topics.back().partitions.emplace_back();
     one.partition_index = partition.partition.value();
     one.committed_offset = *position.offset;
+    one.committed_leader_epoch = position.leader_epoch;
   }
   if (offsets.empty()) co_return true;
   const std::optional<Member::Attempt> heartbeat = clean_heartbeat_;

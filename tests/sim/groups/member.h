@@ -46,6 +46,7 @@ class Member {
   struct Position {
     uint64_t acquisition = 0;       // It differs each time that the member acquires a partition.
     std::optional<int64_t> offset;  // It is unknown until the committed offset has been fetched.
+    int32_t leader_epoch = -1;      // The epoch of the last consumed batch, or -1 if it is unknown.
   };
 
   // `env` and `workload` must outlive this object.
@@ -68,7 +69,7 @@ class Member {
   // Releases all partitions and ends the lease.
   void LoseAll();
   // Sets the position in a partition. Returns false if the member has released it since `acquisition`.
-  bool Seek(const TopicPartition& partition, uint64_t acquisition, int64_t offset);
+  bool Seek(const TopicPartition& partition, uint64_t acquisition, int64_t offset, int32_t leader_epoch = -1);
 
   Attempt BeginAttempt() const { return {now(), lookups_}; }
   // Records a heartbeat whose response left nothing to do, so that no rebalance timer was running.
@@ -82,8 +83,8 @@ class Member {
     if (response.ok() && workload_.Misbehave(0.05)) co_return absl::UnavailableError("the response was lost");
     co_return response;
   }
-  // Returns the committed offset, or -1 if there is none.
-  env::Task<StatusOr<int64_t>> FetchOffset(TopicPartition partition);
+  // Returns the committed offset, or -1 if there is none. Sets `*leader_epoch`, unless that is null.
+  env::Task<StatusOr<int64_t>> FetchOffset(TopicPartition partition, int32_t* leader_epoch = nullptr);
   // Commits the known positions once. Returns whether the coordinator has accepted all of them.
   env::Task<bool> CommitPositions();
   // Handles the errors after which clients look up the coordinator and retry. Returns false for all others.
