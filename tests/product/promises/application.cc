@@ -45,7 +45,11 @@ Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, Hi
              .brokers = bootstrap,
              .group = options_.topic,
              .all_topics = {options_.topic},
-             .kind = kDefaultClient} {}
+             .kind = kDefaultClient} {
+  queue_.on_delivery = [this](const TopicPartition& partition, const std::string& value) {
+    OnReceived(sim::ParseValue(value), partition);
+  };
+}
 
 void Application::Start() { env::Spawn(metadata_.executor(), WatchTopic()); }
 
@@ -98,8 +102,8 @@ Group& Application::GroupRecord() {
   return (options_.replays ? history_.restored_groups : history_.groups)[options_.topic];
 }
 
-void Application::OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms) {
-  GroupRecord().received_ms.emplace(id, at_ms);
+void Application::OnReceived(sim::RecordId id, const TopicPartition& partition) {
+  GroupRecord().received_ms.emplace(id, metadata_.wall_ms());
   if (!id.tracked()) return;
   const sim::Transaction& transaction = history_.writes.transactions.at(static_cast<size_t>(id.transaction));
   int64_t& newest_ms = newest_received_ms_[partition];
@@ -111,20 +115,6 @@ void Application::Collect() {
     journal_.Fail(std::move(violation));
   for (std::string& violation : std::exchange(queue_.history.violations, {}))
     journal_.Fail(std::move(violation));
-  for (const auto& [partition, consumed] : queue_.history.partitions) {
-    size_t fresh =
-        consumed.offsets.size() - std::exchange(collected_offsets_[partition], consumed.offsets.size());
-    // After a loss, a known offset can deliver another record.
-    if (!history_.destructions.empty()) fresh = SIZE_MAX;
-    for (auto offset = consumed.offsets.rbegin(); fresh > 0 && offset != consumed.offsets.rend(); ++offset) {
-      if (offset->second.deliveries.front().received_at > collected_at_) --fresh;
-      const sim::shares::Delivery& last = offset->second.deliveries.back();
-      if (last.received_at < collected_at_) continue;
-      OnReceived(sim::ParseValue(last.value), partition,
-                 metadata_.wall_ms() - absl::ToInt64Milliseconds(metadata_.now() - last.received_at));
-    }
-  }
-  collected_at_ = metadata_.now();
 }
 
 env::Task<void> Application::WatchTopic() {
@@ -334,7 +324,7 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
   }
   if (!consumer->member.Seek(partition, position.acquisition, *position.offset, position.leader_epoch))
     co_return;
-  for (const ServedRecord& record : records) OnReceived(record.id, partition, metadata_.wall_ms());
+  for (const ServedRecord& record : records) OnReceived(record.id, partition);
 }
 
 }  // namespace dohle::product::promises

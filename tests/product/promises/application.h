@@ -54,7 +54,7 @@ class Application {
   void StartGroup();
   // Stops all clients at once, and ends their waits.
   void Kill();
-  // Moves what the reused clients have recorded on their own into the history.
+  // Moves the violations that the reused clients have recorded into the history.
   void Collect();
 
   const ApplicationOptions& options() const { return options_; }
@@ -86,7 +86,7 @@ class Application {
   env::Task<void> Consume(Consumer* consumer);
   env::Task<bool> Commit(sim::groups::Member* member);
   env::Task<void> Poll(Consumer* consumer, TopicPartition partition, sim::groups::Member::Position position);
-  void OnReceived(sim::RecordId id, const TopicPartition& partition, int64_t at_ms);
+  void OnReceived(sim::RecordId id, const TopicPartition& partition);
 
   History& history_;
   Journal journal_;
@@ -104,9 +104,6 @@ class Application {
   std::optional<sim::shares::ShareConsumer> worker_;
   int32_t partitions_ = 0;
   std::map<TopicPartition, int64_t> newest_received_ms_;  // The values are the times of sending.
-  // Collect() has seen this many offsets of the share group.
-  std::map<TopicPartition, size_t> collected_offsets_;
-  env::MonotonicTime collected_at_;
   bool consuming_ = true;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "lib/kafka/internal_topics.h"
@@ -22,7 +23,7 @@ struct Write {
   const sim::Transaction* transaction = nullptr;
   const sim::WrittenRecord* record = nullptr;
   // The later writes of the same key that may be committed, in order. It is empty unless the topic is compacted.
-  std::vector<const Write*> successors;
+  std::span<Write* const> successors;
 
   bool may_be_committed() const {
     return transaction->commit == CommitState::kAcknowledged || transaction->commit == CommitState::kUnknown;
@@ -75,12 +76,13 @@ class Checker {
   const History& h_;
   std::map<RecordId, Write> writes_;
   std::map<TopicPartition, std::vector<const Write*>> partitions_;
+  std::map<std::pair<TopicPartition, std::string>, std::vector<Write*>>
+      keys_;  // Write::successors points into it.
   std::set<std::string_view> violated_;
   Judgement result_;
 };
 
 Checker::Checker(const History& history) : h_(history) {
-  std::map<std::pair<TopicPartition, std::string>, std::vector<Write*>> keys;
   int number = 0;
   for (const sim::Transaction& transaction : h_.writes.transactions) {
     int index = 0;
@@ -89,11 +91,12 @@ Checker::Checker(const History& history) : h_(history) {
       Write& write = writes_[id] = {id, &transaction, &record};
       partitions_[record.partition].push_back(&write);
       if (!h_.topics.at(record.partition.topic).compacted || !write.may_be_committed()) continue;
-      std::vector<Write*>& earlier = keys[{record.partition, record.key}];
-      for (Write* predecessor : earlier) predecessor->successors.push_back(&write);
-      earlier.push_back(&write);
+      keys_[{record.partition, record.key}].push_back(&write);
     }
     ++number;
+  }
+  for (const auto& [key, writes] : keys_) {
+    for (size_t i = 0; i < writes.size(); ++i) writes[i]->successors = std::span(writes).subspan(i + 1);
   }
 }
 

@@ -234,6 +234,7 @@ void Session::OnFetched(const TopicPartition& partition, const kafka::ShareFetch
       held = &history.offsets[offset].deliveries.emplace_back(
           Delivery{session_, value->second, range.delivery_count, partitions_[partition], sent_at,
                    client_.now(), sent_at + (lock_duration_ - kLockMargin)});
+      if (workload_.on_delivery) workload_.on_delivery(partition, value->second);
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -53,6 +54,8 @@ struct ShareWorkload {
   bool misbehaving = false;
   // While this is true, no consumer fetches, so that a backlog builds up.
   bool suspended = false;
+  // If this is set, it is called for each record that a consumer acquires.
+  std::function<void(const TopicPartition& partition, const std::string& value)> on_delivery = {};
 
   std::string group = kGroupId;
   std::set<std::string> all_topics = {kGrowingTopic, kFixedTopic, kKeyedTopic};
