@@ -167,9 +167,10 @@ std::vector<ConfigEntry> ConfigView::DescribeClusterDefault() const {
   return entries;
 }
 
-std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides) const {
+std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides, std::string_view only) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kTopic)) {
+    if (!only.empty() && key.name != only) continue;
     // Tools copy or delete the settings that they see, which the controller would refuse for its own records.
     if (key.Has(ConfigKey::kStoredOnly)) continue;
     if (key.Has(ConfigKey::kInternal) && !overrides.contains(key.name)) continue;

@@ -64,8 +64,9 @@ class ConfigView {
   std::vector<ConfigEntry> DescribeBroker(bool with_unset_dohle_keys = false) const;
   // Describes the cluster-wide dynamic settings, which belong to the BROKER resource with an empty name.
   std::vector<ConfigEntry> DescribeClusterDefault() const;
-  // These three functions describe a resource whose stored settings are the argument.
-  std::vector<ConfigEntry> DescribeTopic(const ConfigMap& overrides) const;
+  // These three functions describe a resource whose stored settings are the first argument. If `only` is not empty, the
+  // result has no other key.
+  std::vector<ConfigEntry> DescribeTopic(const ConfigMap& overrides, std::string_view only = {}) const;
   std::vector<ConfigEntry> DescribeGroup(const ConfigMap& overrides) const;
   static std::vector<ConfigEntry> DescribeClientMetrics(const ConfigMap& subscription);
   // Describes a BROKER_LOGGER resource. `levels` maps the name of each logger to its level.

@@ -119,6 +119,9 @@ TEST(ConfigView, Topic) {
   EXPECT_EQ(of("leader.replication.throttled.replicas"), " 5  LIST ");
   EXPECT_EQ(of("internal.segment.bytes"), "1000 1  INT internal.segment.bytes=1000@1;");
   EXPECT_EQ(Of(MakeView().DescribeTopic({}), "internal.segment.bytes"), "absent");
+  const auto single = MakeView().DescribeTopic({}, "segment.ms");
+  EXPECT_EQ(single.size(), 1u);
+  EXPECT_EQ(Of(single, "segment.ms"), of("segment.ms"));
 }
 
 TEST(ConfigView, GroupAndClientMetrics) {

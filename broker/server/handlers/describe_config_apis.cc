@@ -132,7 +132,10 @@ std::vector<ConfigEntry> Describe(NodeId node_id, const MetadataImage& image, co
       } else if (image.topics.Find(name) == nullptr) {
         result->error_code = Code(ErrorCode::kUnknownTopicOrPartition);
       } else {
-        return view.DescribeTopic(image.configs.Topic(name));
+        // The operator polls single settings of all topics.
+        const auto& keys = requested.configuration_keys;
+        return view.DescribeTopic(image.configs.Topic(name),
+                                  keys && keys->size() == 1 ? keys->front().view() : std::string_view());
       }
       return {};
     case ConfigResourceType::kBroker:
