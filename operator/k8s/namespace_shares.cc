@@ -115,18 +115,19 @@ absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t
   return std::max(until - now - kParsingBurst, absl::ZeroDuration());
 }
 
-void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, std::string reason) {
-  forbidden_.erase({ns, std::string(plural)});
-  const auto [entry, added] = ignored_[ns].emplace(plural, std::move(reason));
-  if (!added) return;
-  log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, entry->second);
+void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, Reason reason) {
+  const auto [entry, added] = ignored_[ns].emplace(plural, reason);
+  if (!added && entry->second.cause == reason.cause) return;
+  log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, reason.text);
+  entry->second = std::move(reason);
   if (on_change_) on_change_(ns);
 }
 
 std::vector<std::string> NamespaceShares::Exceeding(std::string_view plural) const {
   std::vector<std::string> namespaces;
   for (const auto& [ns, reasons] : ignored_) {
-    if (reasons.contains(plural) && !forbidden_.contains({ns, std::string(plural)})) namespaces.push_back(ns);
+    const auto found = reasons.find(plural);
+    if (found != reasons.end() && found->second.cause != Cause::kForbidden) namespaces.push_back(ns);
   }
   return namespaces;
 }
@@ -153,7 +154,7 @@ std::string NamespaceShares::WhyIgnored(const std::string& ns) const {
   DOHLE_CHECK(!found->second.empty());
   return fmt::format(
       "The operator does not manage this namespace, because {}. It resumes when the cause is removed.",
-      found->second.begin()->second);
+      found->second.begin()->second.text);
 }
 
 }  // namespace dohle::k8s

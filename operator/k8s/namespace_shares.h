@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +30,16 @@ class NamespaceShares {
  public:
   // Is called when the operator begins or ceases to ignore a kind in the namespace `ns`.
   using Handler = std::function<void(const std::string& ns)>;
+
+  // The causes for which a cache is incomplete.
+  enum class Cause {
+    kExceeded,   // The namespace has exceeded one of its limits.
+    kForbidden,  // The operator lacks a permission.
+  };
+  struct Reason {
+    Cause cause;
+    std::string text;  // A clause that names the object.
+  };
 
   // `clock` must outlive this object. With a `memory_limit` of SIZE_MAX, neither memory nor time is limited.
   NamespaceShares(const env::Clock& clock, size_t memory_limit, Handler on_change = {});
@@ -53,11 +62,9 @@ class NamespaceShares {
   // Lists have an allowance of their own, so that a large list does not make the watches look too busy.
   absl::Duration Pace(const std::string& ns, bool listing, size_t bytes);
 
-  // Records that the cache of the kind `plural` lacks an object or a change in `ns`. `reason` is a clause that names
-  // the object. If the kind is already ignored there, the first reason is kept.
-  void Ignore(const std::string& ns, std::string_view plural, std::string reason);
-  // Records that the latest call of Ignore() was due to a missing permission.
-  void MarkForbidden(const std::string& ns, std::string_view plural) { forbidden_.emplace(ns, plural); }
+  // Records that the cache of the kind `plural` lacks an object or a change in `ns`. If the kind is already ignored
+  // there for the same cause, the first reason is kept.
+  void Ignore(const std::string& ns, std::string_view plural, Reason reason);
   // Returns the namespaces in which `plural` is ignored for another reason than a missing permission.
   std::vector<std::string> Exceeding(std::string_view plural) const;
   // Records that the cache is complete again.
@@ -66,7 +73,7 @@ class NamespaceShares {
   // Returns the sentences that explain why `ns` cannot be observed, or "" if all its caches are complete.
   std::string WhyIgnored(const std::string& ns) const;
   // Returns the ignored kinds of each namespace, with the reasons.
-  using Reasons = std::map<std::string, std::string, std::less<>>;
+  using Reasons = std::map<std::string, Reason, std::less<>>;
   const std::map<std::string, Reasons>& ignored() const { return ignored_; }
   // Returns the namespaces for which a response was refused in the last minute, each one once.
   std::vector<std::string> RefusingResponses() const;
@@ -91,7 +98,6 @@ class NamespaceShares {
   std::map<std::string, Owner> owners_;
   std::map<std::pair<std::string, bool>, env::MonotonicTime> busy_until_;
   std::map<std::string, Reasons> ignored_;
-  std::set<std::pair<std::string, std::string>> forbidden_;
 };
 
 }  // namespace dohle::k8s

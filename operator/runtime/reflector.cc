@@ -61,8 +61,8 @@ env::Task<void> Reflector::Follow(Stream* stream) {
     }
     if (stop_->stopped()) break;
     if (absl::IsPermissionDenied(status) && scope_.namespaces.size() > 1) {
-      Ignore(scope_.ns, fmt::format("the operator may not list and watch its {}", scope_.resource.plural));
-      if (scope_.shares != nullptr) scope_.shares->MarkForbidden(scope_.ns, scope_.resource.plural);
+      Ignore(scope_.ns, fmt::format("the operator may not list and watch its {}", scope_.resource.plural),
+             k8s::NamespaceShares::Cause::kForbidden);
     }
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
       if (!std::exchange(kind_missing, true)) {
@@ -240,14 +240,14 @@ void Reflector::Upsert(const k8s::ObjectName& name, const k8s::Json& object) {
   }
 }
 
-void Reflector::Ignore(const std::string& ns, std::string reason) {
+void Reflector::Ignore(const std::string& ns, std::string reason, k8s::NamespaceShares::Cause cause) {
   if (scope_.shares == nullptr || ns.empty())
     return log::LimitedWarning("operator", "In the namespace {}, {}.", ns, reason);
   const auto [entry, is_new] = streams_.try_emplace(ns);
   Stream& stream = entry->second;
   stream.ns = ns;
   if (!stream.relist_at) stream.relist_at = ReflectorTime() + kRelistAfterChange;
-  scope_.shares->Ignore(ns, scope_.resource.plural, std::move(reason));
+  scope_.shares->Ignore(ns, scope_.resource.plural, {cause, std::move(reason)});
   if (ns == scope_.ns) synced_ = true;  // The other namespaces of the operator must not wait for this one.
   if (is_new) env::Spawn(*env::Executor::Current(), Follow(&stream));
 }

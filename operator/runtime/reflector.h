@@ -85,7 +85,8 @@ class Reflector {
   void BeginList(Stream& stream);
   void EndList(Stream& stream);
   void Upsert(const k8s::ObjectName& name, const k8s::Json& object);
-  void Ignore(const std::string& ns, std::string reason);
+  void Ignore(const std::string& ns, std::string reason,
+              k8s::NamespaceShares::Cause cause = k8s::NamespaceShares::Cause::kExceeded);
   bool Covers(const Stream& stream, const std::string& ns) const;
   k8s::Selector SelectorOf(const Stream& stream) const;
 
