@@ -7,6 +7,8 @@
 namespace dohle::kafka {
 namespace {
 
+constexpr size_t kAllocatorBytes = 24;  // An allocation has a header, and its size is rounded up.
+
 thread_local DecodeLimit* t_decode_limit = nullptr;
 
 }  // namespace
@@ -21,8 +23,12 @@ bool DecodeLimit::ChargeArray(size_t length, size_t element_bytes) {
   if (limit == nullptr) return true;
   const size_t minimum = element_bytes <= sizeof(int64_t) ? kMinBytesPerNumber : kMinBytesPerStruct;
   const size_t bytes = length * std::max(element_bytes, minimum);
-  if (bytes > limit->max_bytes_ - limit->used_bytes_) return false;
+  if (bytes > limit->max_bytes_ - limit->used_bytes_) {
+    limit->exceeded_ = true;
+    return false;
+  }
   limit->used_bytes_ += bytes;
+  limit->allocated_bytes_ += length * element_bytes + kAllocatorBytes;
   return true;
 }
 

@@ -24,6 +24,10 @@ class DecodeLimit {
   ~DecodeLimit();
 
   size_t used_bytes() const { return used_bytes_; }
+  // Returns the memory that the arrays really take, including the overhead of the allocator.
+  size_t allocated_bytes() const { return allocated_bytes_; }
+  // Returns true if an array did not fit.
+  bool exceeded() const { return exceeded_; }
 
   // Charges an array to the innermost limit of this thread, if there is one. Returns false if the array does
   // not fit. `element_bytes` is the size of one decoded element.
@@ -31,7 +35,8 @@ class DecodeLimit {
 
  private:
   const size_t max_bytes_;
-  size_t used_bytes_ = 0;
+  size_t used_bytes_ = 0, allocated_bytes_ = 0;
+  bool exceeded_ = false;
   DecodeLimit* const outer_;
 };
 

@@ -18,7 +18,10 @@ TEST(DecodeLimitTest, ChargesArraysOnlyWhileItExists) {
     DecodeLimit limit(1500 * DecodeLimit::kMinBytesPerStruct);
     EXPECT_TRUE(DecodeFromBytes(bytes, 2, &request).ok());
     EXPECT_EQ(limit.used_bytes(), 1000 * DecodeLimit::kMinBytesPerStruct);
+    EXPECT_EQ(limit.allocated_bytes() / 1000, sizeof(Text));
+    EXPECT_FALSE(limit.exceeded());
     EXPECT_FALSE(DecodeFromBytes(bytes, 2, &request).ok());
+    EXPECT_TRUE(limit.exceeded());
   }
   EXPECT_TRUE(DecodeFromBytes(bytes, 2, &request).ok());
 }

@@ -78,16 +78,19 @@ Status NamespaceShares::ChargeResponse(const std::string& owner, const std::stri
   const std::string ns = NamespaceOfOwner(owner);
   // Any Kafka client can cause a large response. Its lasting charge must leave room for new objects.
   const size_t eighths = bytes > kLargeResponseBytes ? 6 : 8;
-  if (sum > known.charge.amount() && !known.charge.TrySet(budget_, ns, sum, eighths)) {
-    known.refused_until = now + kResponseWindow;
-    const Status cause = ShareError(ns);
-    log::LimitedWarning("operator", "Ignoring a response of the cluster {}, because {}.", owner,
-                        Message(cause));
-    return MakeStatus(cause.code(), "the response was ignored, because {}", Message(cause));
-  }
+  if (sum > known.charge.amount() && !known.charge.TrySet(budget_, ns, sum, eighths))
+    return RefuseResponse(owner);
   known.sources[source] = bytes;
   known.sum = sum;
   return OkStatus();
+}
+
+Status NamespaceShares::RefuseResponse(const std::string& owner) {
+  owners_[owner].refused_until = clock_.Now() + kResponseWindow;
+  const Status cause = ShareError(NamespaceOfOwner(owner));
+  log::LimitedWarning("operator", "Ignoring a response of the cluster {}, because {}.", owner,
+                      Message(cause));
+  return MakeStatus(cause.code(), "the response was ignored, because {}", Message(cause));
 }
 
 void NamespaceShares::RetainOwners(const std::function<bool(const std::string& owner)>& exists) {

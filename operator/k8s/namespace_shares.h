@@ -56,6 +56,8 @@ class NamespaceShares {
   // such as a broker, so only the largest counts. The reconcilers keep the last state that they have observed, so the
   // charge of an owner falls only when RetainOwners() drops it.
   Status ChargeResponse(const std::string& owner, const std::string& source, size_t bytes);
+  // Records that a response for `owner` is too large, and returns the error for its request.
+  Status RefuseResponse(const std::string& owner);
   void RetainOwners(const std::function<bool(const std::string& owner)>& exists);
 
   // Records that `bytes` of parsed objects were processed for `ns`, and returns how long its stream must now pause.

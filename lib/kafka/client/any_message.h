@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "lib/kafka/codec.h"
+#include "lib/kafka/decode_limit.h"
 #include "lib/kafka/messages/api_keys.h"
 #include "lib/kafka/version_range.h"
 
@@ -61,6 +63,9 @@ struct RawResponse {
   std::unique_ptr<const std::string> bytes;  // The response header, followed by the message.
   std::string_view body;                     // The part of `bytes` that follows the header.
   int16_t version = 0;                       // The version of the request, and therefore of the response.
+  size_t max_decoded_bytes = SIZE_MAX;       // The DecodeLimit for the message.
+  // If it is set, it is called after decoding, and an error replaces the message.
+  std::function<Status(const DecodeLimit&)> admit_decoded = nullptr;
 };
 
 // A decoded response, together with the bytes that it borrows from.
@@ -76,7 +81,10 @@ StatusOr<DecodedResponse<Response>> DecodeResponse(StatusOr<RawResponse> raw) {
   if (!raw.ok()) return raw.status();
   DecodedResponse<Response> answer;
   answer.bytes = std::move(raw->bytes);
-  DOHLE_RETURN_IF_ERROR(DecodeFromBytes(raw->body, raw->version, &answer.message));
+  DecodeLimit limit(raw->max_decoded_bytes);
+  const Status decoded = DecodeFromBytes(raw->body, raw->version, &answer.message);
+  if (raw->admit_decoded) DOHLE_RETURN_IF_ERROR(raw->admit_decoded(limit));
+  if (!decoded.ok()) return decoded;
   return answer;
 }
 

@@ -81,7 +81,7 @@ ClusterClient::ClusterClient(env::Transport& transport, env::Executor& executor,
 std::unique_ptr<ClusterClient> ClusterClient::NewClient(ClusterClientOptions options,
                                                         std::vector<env::Endpoint> bootstrap) const {
   if (bootstrap.empty()) bootstrap = bootstrap_;
-  options.connection.admit_response = options_.connection.admit_response;
+  options.connection.gate = options_.connection.gate;
   return std::make_unique<ClusterClient>(transport_, executor_, std::move(bootstrap), std::move(options));
 }
 

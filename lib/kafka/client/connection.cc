@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -111,6 +112,11 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   RawResponse response;
   response.version = version;
   response.bytes = std::make_unique<const std::string>(std::move(**received));
+  if (const std::shared_ptr<ResponseGate>& gate = state->options.gate; gate != nullptr) {
+    response.max_decoded_bytes = gate->MaxDecodedBytes();
+    response.admit_decoded = std::bind_front(&ResponseGate::AdmitDecoded, gate, state->endpoint,
+                                             request.key(), response.bytes->size());
+  }
   Reader reader(*response.bytes);
   ResponseHeader header;
   DOHLE_CO_RETURN_IF_ERROR(Decode(reader, ResponseHeaderVersion(request.key(), version), &header));
@@ -159,10 +165,10 @@ env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, st
                                    env::ToString(state.stream->peer()), size);
   }
   const auto whole = static_cast<size_t>(size);
-  if (state.options.admit_response) {
+  if (state.options.gate != nullptr) {
     // A node responds in the order of the requests. An unsolicited response is refused once it has been read.
     const ApiKey key = state.waiting.empty() ? ApiKey::kApiVersions : state.waiting.begin()->second.key;
-    DOHLE_CO_RETURN_IF_ERROR(state.options.admit_response(state.endpoint, key, whole));
+    DOHLE_CO_RETURN_IF_ERROR(state.options.gate->AdmitFrame(state.endpoint, key, whole));
   }
   std::string bytes(arrived, kSizeBytes, whole);
   const size_t there = bytes.size();

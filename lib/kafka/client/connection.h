@@ -23,9 +23,23 @@
 #include "lib/base/status.h"
 #include "lib/env/transport.h"
 #include "lib/kafka/client/any_message.h"
+#include "lib/kafka/decode_limit.h"
 #include "lib/kafka/messages/api_keys.h"
 
 namespace dohle::kafka::client {
+
+// Limits what the responses of an untrusted cluster can cost. `bytes` is the size of a response as it is sent.
+class ResponseGate {
+ public:
+  virtual ~ResponseGate() = default;
+  // Is called before the memory for a response is allocated. An error closes the connection.
+  virtual Status AdmitFrame(const env::Endpoint& peer, ApiKey key, size_t bytes) = 0;
+  // Returns the DecodeLimit for one response.
+  virtual size_t MaxDecodedBytes() const = 0;
+  // Is called when the response has been decoded within `limit`, or has exceeded it. An error fails the call.
+  virtual Status AdmitDecoded(const env::Endpoint& peer, ApiKey key, size_t bytes,
+                              const DecodeLimit& limit) = 0;
+};
 
 struct ConnectionOptions {
   std::string client_id;
@@ -35,8 +49,7 @@ struct ConnectionOptions {
   absl::Duration request_timeout = absl::Seconds(30);
   // A larger response closes the connection, and all requests in flight fail with kInvalidArgument.
   size_t max_response_bytes = size_t{64} << 20;
-  // If it is set, it is called before the memory for a response is allocated. An error closes the connection.
-  std::function<Status(const env::Endpoint& peer, ApiKey key, size_t bytes)> admit_response = nullptr;
+  std::shared_ptr<ResponseGate> gate = nullptr;  // It is optional.
 };
 
 // Returns `request` as it is sent, with its size and its header. Returns kInvalidArgument if it cannot be encoded.

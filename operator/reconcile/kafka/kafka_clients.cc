@@ -1,7 +1,5 @@
 #include "operator/reconcile/kafka/kafka_clients.h"
 
-#include <functional>
-
 #include <utility>
 
 #include "operator/reconcile/kafka/secure_transport.h"
@@ -16,31 +14,52 @@ constexpr absl::Duration kRequestTimeout = absl::Seconds(10);
 constexpr absl::Duration kMaxRetryPause = absl::Seconds(1);
 constexpr absl::Duration kIdle = absl::Minutes(1);
 
-// Estimates the memory that the responses of one client cause.
-struct ResponseCharger {
-  // The largest response is decoded, and several reconcilers keep its content. Other responses add up.
-  static constexpr size_t kLargestFactor = 24, kSumFactor = 6;
-  static constexpr size_t kSmallBytes = 4096;  // A single group may be polled without a listing.
+// Charges the responses of one client to the share of its namespace.
+class ResponseCharger final : public kafka::client::ResponseGate {
+ public:
+  ResponseCharger(k8s::NamespaceShares& shares, std::string owner)
+      : shares_(shares), owner_(std::move(owner)) {}
 
-  Status Admit(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) {
-    using enum kafka::ApiKey;
-    DOHLE_RETURN_IF_ERROR(shares->ChargeResponse(owner, "", bytes * kLargestFactor));
-    if (key == kMetadata) return OkStatus();  // All brokers have the same metadata.
-    if (key == kListGroups) group_bytes = 0;
-    // The listed groups are queried in any number of batches.
-    const bool of_groups = key == kOffsetFetch || key == kDescribeGroups || key == kConsumerGroupDescribe ||
-                           key == kShareGroupDescribe || key == kStreamsGroupDescribe ||
-                           key == kDescribeShareGroupOffsets;
-    if (!of_groups || bytes < kSmallBytes)
-      return shares->ChargeResponse(owner, env::ToString(peer), bytes * kSumFactor);
-    DOHLE_RETURN_IF_ERROR(shares->ChargeResponse(owner, "groups", (group_bytes + bytes) * kSumFactor));
-    group_bytes += bytes;
+  Status AdmitFrame(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) override {
+    return Charge(peer, key, bytes);
+  }
+  // The operator decodes one response at a time, and frees it at once if it is refused.
+  size_t MaxDecodedBytes() const override { return shares_.share() / 4; }
+  Status AdmitDecoded(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes,
+                      const kafka::DecodeLimit& limit) override {
+    if (limit.exceeded()) return shares_.RefuseResponse(owner_);
+    const size_t needed = bytes + limit.allocated_bytes();
+    DOHLE_RETURN_IF_ERROR(Charge(peer, key, needed));
+    if (key == kafka::ApiKey::kListGroups) group_bytes_ = 0;
+    if (AddsToGroups(key, bytes)) {
+      DOHLE_RETURN_IF_ERROR(shares_.ChargeResponse(owner_, "groups", (group_bytes_ + needed) * kGroupCopies));
+      group_bytes_ += needed;
+    }
     return OkStatus();
   }
 
-  k8s::NamespaceShares* shares;
-  std::string owner;
-  size_t group_bytes = 0;  // The size of the responses about groups since they were last listed.
+ private:
+  // The reconcilers of Clusters and Topics and the measurements each derive their own state from the metadata. The
+  // content of another response exists twice while it replaces its predecessor. The lag meter also copies the groups.
+  static constexpr size_t kLargestCopies = 5, kPeerCopies = 2, kGroupCopies = 3;
+  static constexpr size_t kSmallBytes = 4096;  // A single group may be polled without a listing.
+
+  // The listed groups are queried in any number of batches.
+  static bool AddsToGroups(kafka::ApiKey key, size_t bytes) {
+    using enum kafka::ApiKey;
+    return bytes >= kSmallBytes &&
+           (key == kOffsetFetch || key == kDescribeGroups || key == kConsumerGroupDescribe ||
+            key == kShareGroupDescribe || key == kStreamsGroupDescribe || key == kDescribeShareGroupOffsets);
+  }
+  Status Charge(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) {
+    DOHLE_RETURN_IF_ERROR(shares_.ChargeResponse(owner_, "", bytes * kLargestCopies));
+    if (key == kafka::ApiKey::kMetadata) return OkStatus();  // All brokers have the same metadata.
+    return shares_.ChargeResponse(owner_, env::ToString(peer), bytes * kPeerCopies);
+  }
+
+  k8s::NamespaceShares& shares_;
+  const std::string owner_;
+  size_t group_bytes_ = 0;  // The memory of the responses about groups since they were last listed.
 };
 
 }  // namespace
@@ -63,9 +82,8 @@ StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport
 
 void ChargeResponses(k8s::NamespaceShares* shares, std::string owner,
                      kafka::client::ClusterClientOptions& options) {
-  if (shares == nullptr) return;
-  options.connection.admit_response = std::bind_front(
-      &ResponseCharger::Admit, std::make_shared<ResponseCharger>(ResponseCharger{shares, std::move(owner)}));
+  if (shares != nullptr)
+    options.connection.gate = std::make_shared<ResponseCharger>(*shares, std::move(owner));
 }
 
 StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& address) {

@@ -2,10 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/metadata_response.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -58,6 +63,41 @@ TEST_F(KafkaClientsTest, RejectsUnusableCredentialsWithoutQuotingThem) {
     EXPECT_EQ(status.code(), StatusCode::kInvalidArgument);
     EXPECT_EQ(status.ToString().find("hidden"), std::string::npos);
   }
+}
+
+// Decodes the metadata of `topics` topics with 50 partitions and three replicas, as a client of `shares` does.
+Status DecodeChargedMetadata(k8s::NamespaceShares& shares, size_t topics) {
+  constexpr int16_t kVersion = 12;
+  kafka::MetadataResponse::MetadataResponseTopic topic;
+  topic.partitions.resize(50);
+  for (auto& partition : topic.partitions) partition.replica_nodes = partition.isr_nodes = {0, 1, 2};
+  kafka::MetadataResponse metadata;
+  metadata.topics.assign(topics, topic);
+  kafka::client::ClusterClientOptions options;
+  ChargeResponses(&shares, "shop/main", options);
+  kafka::client::RawResponse raw;
+  raw.bytes = std::make_unique<const std::string>(kafka::EncodeToBytes(metadata, kVersion));
+  raw.body = *raw.bytes;
+  raw.version = kVersion;
+  raw.max_decoded_bytes = options.connection.gate->MaxDecodedBytes();
+  raw.admit_decoded = std::bind_front(&kafka::client::ResponseGate::AdmitDecoded, options.connection.gate,
+                                      env::Endpoint{"a", 9092}, kafka::ApiKey::kMetadata, raw.body.size());
+  return kafka::client::DecodeResponse<kafka::MetadataResponse>(std::move(raw)).status();
+}
+
+TEST_F(KafkaClientsTest, TheMetadataOf50000PartitionsTakesAQuarterOfTheDefaultShareAtMost) {
+  k8s::NamespaceShares shares(node_.env().clock, k8s::kDefaultMemoryLimit);
+  EXPECT_TRUE(DecodeChargedMetadata(shares, 1000).ok());
+  EXPECT_GT(shares.used_by("shop"), shares.share() / 8);
+  EXPECT_LT(shares.used_by("shop"), shares.share() / 4);
+}
+
+TEST_F(KafkaClientsTest, RefusesOnlyTheResponseThatIsTooLargeToDecode) {
+  k8s::NamespaceShares shares(node_.env().clock, 1 << 20);
+  EXPECT_TRUE(absl::IsResourceExhausted(DecodeChargedMetadata(shares, 20)));
+  EXPECT_EQ(shares.RefusingResponses().size(), 1U);
+  EXPECT_EQ(shares.WhyIgnored("shop"), "");
+  EXPECT_TRUE(DecodeChargedMetadata(shares, 1).ok());
 }
 
 TEST_F(KafkaClientsTest, DropsIdleClients) {

@@ -95,12 +95,15 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   const std::string name(sample.Label("topic"));
   if (name.empty() || (page.topics.size() >= BrokerPage::kMaxTopics && !page.topics.contains(name))) return;
   constexpr size_t kMapNodeBytes = 96;
-  if (!page.topics.contains(name)) page.estimated_bytes += 2 * sizeof(BrokerPage::Topic) + name.size();
-  if (!sample.Label("partition").empty()) page.estimated_bytes += kMapNodeBytes;
-  if (const size_t group = sample.Label("consumergroup").size(); group > 0)
+  if (!page.topics.contains(name)) page.estimated_bytes += name.size();
+  const size_t group = sample.Label("consumergroup").size();
+  if (group > 0 || sample.name == kGroupStartMetric || sample.name == kWithheldMetric)
     page.estimated_bytes += 3 * kMapNodeBytes + group + name.size();
   if (sample.name == kafka::kProducerAtRiskMetric) page.estimated_bytes += sample.Label("client_id").size();
+  const size_t slots = page.topics.capacity();
   BrokerPage::Topic& topic = page.topics[name];
+  page.estimated_bytes +=
+      (page.topics.capacity() - slots) * (sizeof(std::string) + sizeof(BrokerPage::Topic));
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
   if (sample.name == kRedeliveriesMetric) AddToCount(value, topic.redeliveries);
@@ -109,10 +112,13 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
 
   int32_t index = 0;
   if (!absl::SimpleAtoi(std::string(sample.Label("partition")), &index) || index < 0) return;
+  const size_t nodes = topic.partitions.size() + topic.uploaded_local_bytes.size();
   if (sample.name == kPartitionBytesInMetric) topic.partitions[index].bytes.in = value;
   if (sample.name == kPartitionBytesOutMetric) topic.partitions[index].bytes.out = value;
   if (sample.name == kPartitionKeysMetric) topic.partitions[index].keyless = value == 0;
   if (sample.name == kUploadedMetric) topic.uploaded_local_bytes[index] = ReportedBytes(value);
+  page.estimated_bytes +=
+      kMapNodeBytes * (topic.partitions.size() + topic.uploaded_local_bytes.size() - nodes);
   AddKeyOrderValue(sample, index, topic.key_order);
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
