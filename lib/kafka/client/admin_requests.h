@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -20,6 +21,10 @@ inline constexpr int32_t kControllerTimeoutMs = 20'000;
 inline std::string_view View(const std::optional<Text>& text) {
   return text ? text->view() : std::string_view();
 }
+
+// Copies the name of a topic from a response. Callers copy it again for each partition, so a forged name must not be
+// arbitrarily long. A truncated name still exceeds the limit of 249 characters, and so equals no real name.
+inline std::string CopyTopicName(std::string_view name) { return std::string(name.substr(0, 250)); }
 
 // Returns the status of a response, or of one of its entries, that has an error code and an error message.
 template <typename Entry>

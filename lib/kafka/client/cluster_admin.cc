@@ -134,8 +134,8 @@ env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassign
   std::vector<OngoingReassignment> ongoing;
   for (const auto& topic : response->message.topics) {
     for (const auto& partition : topic.partitions) {
-      ongoing.push_back({std::string(topic.name), partition.partition_index, Nodes(partition.adding_replicas),
-                         Nodes(partition.removing_replicas)});
+      ongoing.push_back({CopyTopicName(topic.name), partition.partition_index,
+                         Nodes(partition.adding_replicas), Nodes(partition.removing_replicas)});
     }
   }
   co_return ongoing;
@@ -226,7 +226,7 @@ env::Task<Status> ClusterAdmin::ElectLeaders(std::vector<std::pair<std::string, 
     first.Update(StatusFromKafka(response->message.error_code));
     for (const auto& topic : response->message.replica_election_results) {
       for (const auto& partition : topic.partition_result) {
-        (*results)[{std::string(topic.topic), partition.partition_id}] =
+        (*results)[{CopyTopicName(topic.topic), partition.partition_id}] =
             Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded);
       }
     }

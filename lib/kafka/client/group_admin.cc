@@ -147,7 +147,7 @@ StatusOr<std::vector<ShareOffset>> ResultOfGroup(
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       ShareOffset& offset = offsets.emplace_back(
-          ShareOffset{std::string(topic.topic_name), partition.partition_index, StatusOfEntry(partition)});
+          ShareOffset{CopyTopicName(topic.topic_name), partition.partition_index, StatusOfEntry(partition)});
       if (!offset.status.ok() || partition.start_offset < 0) continue;
       offset.start_offset = partition.start_offset;
       if (partition.lag >= 0) offset.lag = partition.lag;
@@ -163,7 +163,7 @@ StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != 0 || partition.committed_offset < 0) continue;
-      offsets.push_back({std::string(topic.name), partition.partition_index, partition.committed_offset});
+      offsets.push_back({CopyTopicName(topic.name), partition.partition_index, partition.committed_offset});
     }
   }
   return offsets;

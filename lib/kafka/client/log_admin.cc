@@ -55,7 +55,7 @@ LogDirDescription DescribeLogDir(NodeId broker,
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
       (partition.is_future_key ? dir.future_replicas : dir.replicas)
-          .push_back({std::string(topic.name), partition.partition_index, partition.partition_size});
+          .push_back({CopyTopicName(topic.name), partition.partition_index, partition.partition_size});
     }
   }
   return dir;

@@ -26,7 +26,7 @@ constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts top
 
 TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) {
   TopicDescription description;
-  description.name = std::string(View(topic.name));
+  description.name = CopyTopicName(View(topic.name));
   description.id = topic.topic_id;
   description.internal = topic.is_internal;
   description.partitions.reserve(topic.partitions.size());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/error_cause.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
@@ -167,7 +168,7 @@ env::Task<StatusOr<std::vector<PartitionProducer>>> DescribeProducers(
                                                        route, std::move(request.second)));
     for (const auto& topic : response.message.topics) {
       for (const auto& result : topic.partitions) {
-        const TopicPartition partition{std::string(topic.name), PartitionIndex(result.partition_index)};
+        const TopicPartition partition{CopyTopicName(topic.name), PartitionIndex(result.partition_index)};
         DOHLE_CO_RETURN_IF_ERROR(
             TransactionResult("read the producers of", ToString(partition), result.error_code));
         for (const auto& state : result.active_producers)
