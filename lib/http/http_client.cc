@@ -7,6 +7,8 @@
 #include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 #include "lib/env/deadline.h"
+#include "lib/env/sleep.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::http {
 namespace {
@@ -16,6 +18,20 @@ constexpr size_t kReadBytes = size_t{16} << 10;
 
 Status Incomplete() { return FailedPreconditionError("the response is incomplete"); }
 Status NoHttp() { return UnavailableError("the response is not valid HTTP"); }
+
+// Reads like ReadSome(). A fast server never lets a read block, so other work and the deadline need these pauses.
+env::Task<StatusOr<size_t>> ReadInTurn(env::Connection& connection, std::string& buffer,
+                                       const HttpGetOptions& options, env::TimeSlice& slice) {
+  if (slice.IsOver()) co_await slice.Pause();
+  const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
+  while (got.ok() && options.pause) {
+    if (connection.closed()) co_return UnavailableError("the connection was closed");
+    const absl::Duration pause = options.pause();
+    if (pause <= absl::ZeroDuration()) break;
+    co_await env::Sleep(pause);
+  }
+  co_return got;
+}
 
 std::optional<std::string_view> FieldOf(std::string_view head, std::string_view name) {
   while (!head.empty()) {
@@ -95,6 +111,7 @@ env::Task<StatusOr<HttpClientResponse>> PassBody(env::Connection& connection, He
   if (head.length.value_or(0) > options.max_body_bytes) co_return TooLarge(options.max_body_bytes);
   std::string_view piece = std::string_view(received).substr(head.size);
   std::string buffer(kReadBytes, '\0');
+  env::TimeSlice slice;
   for (size_t bytes = 0;;) {
     if (head.length) piece = piece.substr(0, *head.length - bytes);
     bytes += piece.size();
@@ -102,7 +119,7 @@ env::Task<StatusOr<HttpClientResponse>> PassBody(env::Connection& connection, He
     options.on_body(piece);
     if (options.admit) DOHLE_CO_RETURN_IF_ERROR(options.admit(0));
     if (head.length && bytes == *head.length) co_return response;
-    const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
+    const StatusOr<size_t> got = co_await ReadInTurn(connection, buffer, options, slice);
     if (!got.ok()) co_return got.status();
     if (*got == 0 && !head.length) co_return response;
     if (*got == 0) co_return UnavailableError("the response was truncated");
@@ -114,8 +131,9 @@ env::Task<StatusOr<HttpClientResponse>> ReadHttpResponse(env::Connection& connec
                                                          const HttpGetOptions& options) {
   std::string received;
   std::string buffer(kReadBytes, '\0');
+  env::TimeSlice slice;
   for (;;) {
-    const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
+    const StatusOr<size_t> got = co_await ReadInTurn(connection, buffer, options, slice);
     if (!got.ok()) co_return got.status();
     received.append(buffer, 0, *got);
     if (received.size() > options.max_body_bytes + kMaxHeadBytes) co_return TooLarge(options.max_body_bytes);

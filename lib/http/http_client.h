@@ -28,6 +28,9 @@ struct HttpGetOptions {
   // If set, this function is called after each read with the number of bytes that are buffered. An error ends the
   // request.
   std::function<Status(size_t buffered_bytes)> admit;
+  // If set, this function returns how long the bytes of a read must wait before it is called again, or zero if they
+  // may be processed now. The timeout includes that wait.
+  std::function<absl::Duration()> pause = nullptr;
 };
 
 struct HttpClientResponse {

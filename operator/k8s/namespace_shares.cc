@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/executor.h"
 #include "lib/env/limited_log.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/object_filter.h"
@@ -18,7 +19,8 @@ constexpr size_t kBytesPerObject = 2 << 10, kBytesPerCluster = 512 << 10;
 constexpr size_t kSmallNamespaceBytes = size_t{4} << 20;
 constexpr size_t kLargeResponseBytes = size_t{1} << 20;
 constexpr double kParsedBytesPerSecond = 32 << 20;
-constexpr absl::Duration kParsingBurst = absl::Seconds(2);
+constexpr double kResponseTimeShare = 0.5;
+constexpr absl::Duration kWorkBurst = absl::Seconds(2);
 constexpr absl::Duration kResponseWindow = absl::Minutes(1);
 
 std::string NamespaceOfOwner(const std::string& owner) { return owner.substr(0, owner.find('/')); }
@@ -107,15 +109,42 @@ std::vector<std::string> NamespaceShares::RefusingResponses() const {
   return namespaces;
 }
 
-absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t bytes) {
+absl::Duration NamespaceShares::Spend(const std::string& ns, Activity activity, absl::Duration work) {
   if (memory_limit_ == SIZE_MAX) return absl::ZeroDuration();
   const env::MonotonicTime now = clock_.Now();
-  const std::pair<std::string, bool> key(ns, listing);
+  const std::pair<std::string, Activity> key(ns, activity);
   if (!busy_until_.contains(key))
     std::erase_if(busy_until_, [&](const auto& entry) { return entry.second <= now; });
   env::MonotonicTime& until = busy_until_[key];
-  until = std::max(until, now) + absl::Seconds(static_cast<double>(bytes) / kParsedBytesPerSecond);
-  return std::max(until - now - kParsingBurst, absl::ZeroDuration());
+  until = std::max(until, now) + work;
+  return std::max(until - now - kWorkBurst, absl::ZeroDuration());
+}
+
+absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t bytes) {
+  return Spend(ns, listing ? Activity::kList : Activity::kWatch,
+               absl::Seconds(static_cast<double>(bytes) / kParsedBytesPerSecond));
+}
+
+// The size of a response says little about the work that it causes, so the time is measured.
+absl::Duration NamespaceShares::PaceResponse(const std::string& owner) {
+  env::Executor* const executor = env::Executor::Current();
+  const absl::Duration busy_time = executor->BusyTime();
+  if (memory_limit_ == SIZE_MAX || busy_time == absl::ZeroDuration()) return absl::ZeroDuration();
+  const bool end_is_posted = !responding_.empty();
+  EndResponse(busy_time);
+  std::string ns = NamespaceOfOwner(owner);
+  const absl::Duration pause = Spend(ns, Activity::kResponses, absl::ZeroDuration());
+  if (pause > absl::ZeroDuration()) return pause;
+  responding_ = std::move(ns);
+  responding_since_ = busy_time;
+  if (!end_is_posted) executor->Post([this, executor] { EndResponse(executor->BusyTime()); });
+  return absl::ZeroDuration();
+}
+
+void NamespaceShares::EndResponse(absl::Duration busy_time) {
+  if (responding_.empty()) return;
+  Spend(std::exchange(responding_, ""), Activity::kResponses,
+        (busy_time - responding_since_) / kResponseTimeShare);
 }
 
 void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, Reason reason) {

@@ -64,6 +64,11 @@ class NamespaceShares {
   // Lists have an allowance of their own, so that a large list does not make the watches look too busy.
   absl::Duration Pace(const std::string& ns, bool listing, size_t bytes);
 
+  // Returns how long the caller must pause before it asks again, or zero if it may process a response for `owner`
+  // now. In that case, the namespace is charged for the processor time until the executor has run the work that is
+  // ready. The responses of a namespace get half of the executor's time at most. Call it on the executor.
+  absl::Duration PaceResponse(const std::string& owner);
+
   // Records that the cache of the kind `plural` lacks an object or a change in `ns`. If the kind is already ignored
   // there for the same cause, the first reason is kept.
   void Ignore(const std::string& ns, std::string_view plural, Reason reason);
@@ -91,14 +96,23 @@ class NamespaceShares {
     size_t sum = 0;
     env::MonotonicTime reset_at, refused_until;
   };
+  // Each activity of a namespace has its own allowance of time.
+  enum class Activity { kWatch, kList, kResponses };
+
   Status ShareError(const std::string& ns) const;
+  // Adds `work` to the time that `ns` has used, and returns how long the activity must pause.
+  absl::Duration Spend(const std::string& ns, Activity activity, absl::Duration work);
+  // Charges the response in progress, if there is one. `busy_time` is the present value of Executor::BusyTime().
+  void EndResponse(absl::Duration busy_time);
 
   const env::Clock& clock_;
   const size_t memory_limit_;
   const Handler on_change_;
   ClientBudget budget_;
   std::map<std::string, Owner> owners_;
-  std::map<std::pair<std::string, bool>, env::MonotonicTime> busy_until_;
+  std::map<std::pair<std::string, Activity>, env::MonotonicTime> busy_until_;
+  std::string responding_;           // The namespace whose response is being processed, or "".
+  absl::Duration responding_since_;  // The value of Executor::BusyTime() when that processing began.
   std::map<std::string, Reasons> ignored_;
 };
 

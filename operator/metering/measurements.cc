@@ -1,6 +1,7 @@
 #include "operator/metering/measurements.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -176,6 +177,8 @@ env::Task<void> Measurements::FetchPage(std::string key, size_t index, env::Endp
     const size_t bytes = 2 * page->estimated_bytes + 8 * buffered_bytes;
     return options_.shares == nullptr ? OkStatus() : options_.shares->ChargeResponse(key, source, bytes);
   };
+  if (options_.shares != nullptr)
+    options.pause = std::bind_front(&k8s::NamespaceShares::PaceResponse, options_.shares, key);
   // The broker reads its counters when the request arrives, however long the page then takes to transfer.
   const env::MonotonicTime requested = options_.env.clock.Now();
   const StatusOr<http::HttpClientResponse> response =

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "lib/env/one_shot.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/endian.h"
 #include "lib/kafka/messages/request_header.h"
 #include "lib/kafka/messages/response_header.h"
@@ -113,6 +114,10 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   response.version = version;
   response.bytes = std::make_unique<const std::string>(std::move(**received));
   if (const std::shared_ptr<ResponseGate>& gate = state->options.gate; gate != nullptr) {
+    for (absl::Duration pause = gate->Pause(); pause > absl::ZeroDuration(); pause = gate->Pause()) {
+      co_await env::Sleep(pause);
+      if (!state->failure.ok()) co_return state->failure;
+    }
     response.max_decoded_bytes = gate->MaxDecodedBytes();
     response.admit_decoded = std::bind_front(&ResponseGate::AdmitDecoded, gate, state->endpoint,
                                              request.key(), response.bytes->size());

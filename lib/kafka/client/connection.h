@@ -34,6 +34,9 @@ class ResponseGate {
   virtual ~ResponseGate() = default;
   // Is called before the memory for a response is allocated. An error closes the connection.
   virtual Status AdmitFrame(const env::Endpoint& peer, ApiKey key, size_t bytes) = 0;
+  // Returns how long a response that has arrived must wait before the gate is asked again, or zero if the caller may
+  // have it now. The request timeout does not include that wait.
+  virtual absl::Duration Pause() = 0;
   // Returns the DecodeLimit for one response.
   virtual size_t MaxDecodedBytes() const = 0;
   // Is called when the response has been decoded within `limit`, or has exceeded it. An error fails the call.

@@ -23,6 +23,7 @@ class ResponseCharger final : public kafka::client::ResponseGate {
   Status AdmitFrame(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) override {
     return Charge(peer, key, bytes);
   }
+  absl::Duration Pause() override { return shares_.PaceResponse(owner_); }
   // The operator decodes one response at a time, and frees it at once if it is refused.
   size_t MaxDecodedBytes() const override { return shares_.share() / 4; }
   Status AdmitDecoded(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes,
