@@ -4,6 +4,7 @@
 #include <malloc.h>
 
 #include <cstdio>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/posix/private_files.h"
+#include "lib/env/posix/socket.h"
 #include "lib/env/posix/standard_streams.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
@@ -33,6 +35,7 @@
 #include "operator/local_mode/local_advice.h"
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
+#include "operator/reconcile/kafka/lookup_turns.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/version.h"
 
@@ -112,12 +115,13 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   return options;
 }
 
-int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
+int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command, reconcile::LookupTurns& lookups) {
   env::Env& env = posix.env();
   const auto access = Access(env.file_system, command);
   if (!access.ok()) return Fail(access.status());
   auto options = OptionsOnKubernetes(env, command, *access);
   if (!options.ok()) return Fail(options.status());
+  options->lookups = &lookups;
   auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
@@ -134,6 +138,7 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
   posix.WaitForTermination();
   log::Info("operator", "Stopping the operator.");
   env::RunAndWait(*env.executors[0], dohle.Stop());
+  lookups.Forget();
   // This thread may destroy the client only after the client's executor has stopped.
   posix.Stop();
   return 0;
@@ -347,12 +352,18 @@ int Main(int argc, char** argv) {
   SetUpLog(*command);
   // The stored objects hold Secrets, and another file holds the token that gives access to them.
   if (command->local_directory) env::CreateFilesPrivately();
+  const auto lookups = std::make_shared<reconcile::LookupTurns>();
+  const auto resolve = [lookups](const env::Endpoint& endpoint) {
+    auto addresses = env::Resolve(endpoint);
+    lookups->Finished(endpoint);
+    return addresses;
+  };
   // The whole operator runs on one executor, so one event loop is enough.
-  env::PosixEnv posix({.event_loops = 1, .io_threads = 2});
+  env::PosixEnv posix({.event_loops = 1, .io_threads = 2, .resolve = resolve});
   if (command->action == OperatorCommand::Action::kRemoveFinalizers) return RemoveFinalizers(posix, *command);
   if (command->action == OperatorCommand::Action::kCheck) return Check(posix, *command);
   return command->local_directory ? ServeLocally(posix, *command, argv[0])
-                                  : ServeOnKubernetes(posix, *command);
+                                  : ServeOnKubernetes(posix, *command, *lookups);
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/namespace_shares.h"
+#include "operator/reconcile/kafka/lookup_turns.h"
 #include "operator/resources/options.h"
 #include "operator/runtime/election.h"
 
@@ -43,6 +44,8 @@ class Operator {
     std::string own_ns = "dohle-system";
     // The memory that the namespaces share, in bytes (see k8s/namespace_shares.h).
     size_t memory_limit = k8s::kDefaultMemoryLimit;
+    // If it is set, it divides the lookups of names among the namespaces. It must outlive the operator.
+    reconcile::LookupTurns* lookups = nullptr;
   };
 
   // `env` and `client` must outlive this object.

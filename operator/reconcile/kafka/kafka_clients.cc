@@ -67,16 +67,21 @@ class ResponseCharger final : public kafka::client::ResponseGate {
 
 StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport, env::BlockingPool& pool,
                                                        env::Executor& executor, const KafkaAddress& address,
-                                                       kafka::client::ClusterClientOptions options) {
+                                                       kafka::client::ClusterClientOptions options,
+                                                       LookupTurns* lookups) {
   DOHLE_ASSIGN_OR_RETURN(std::vector<env::Endpoint> endpoints,
                          kafka::client::ParseBootstrapServers(address.bootstrap));
-  std::unique_ptr<env::Transport> secure;
+  std::unique_ptr<env::Transport> limited, secure;
+  if (lookups != nullptr)
+    limited = lookups->TransportOf(transport, address.owner.substr(0, address.owner.find('/')));
+  env::Transport& plain = limited != nullptr ? *limited : transport;
   if (address.security != nullptr) {
-    DOHLE_ASSIGN_OR_RETURN(
-        secure, MakeSecureTransport(transport, pool, *address.security, options.connection.client_id));
+    DOHLE_ASSIGN_OR_RETURN(secure,
+                           MakeSecureTransport(plain, pool, *address.security, options.connection.client_id));
   }
-  auto client = std::make_shared<KafkaClient>(secure != nullptr ? *secure : transport, executor,
+  auto client = std::make_shared<KafkaClient>(secure != nullptr ? *secure : plain, executor,
                                               std::move(endpoints), std::move(options));
+  client->namespace_transport = std::move(limited);
   client->secure_transport = std::move(secure);
   return client;
 }
@@ -103,8 +108,9 @@ StatusOr<std::shared_ptr<KafkaClient>> KafkaClients::Get(const KafkaAddress& add
   ChargeResponses(shares_, address.owner, options);
   // The observer tries one broker after the other. Each attempt could otherwise wait for the same frozen broker.
   options.prefer_bootstrap = true;
-  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<KafkaClient> client,
-                         MakeKafkaClient(transport_, pool_, executor_, address, std::move(options)));
+  DOHLE_ASSIGN_OR_RETURN(
+      std::shared_ptr<KafkaClient> client,
+      MakeKafkaClient(transport_, pool_, executor_, address, std::move(options), lookups_));
   clusters_.emplace(address.bootstrap, CacheEntry{address, client, now});
   return client;
 }

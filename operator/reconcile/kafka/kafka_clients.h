@@ -17,6 +17,7 @@
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/k8s/namespace_shares.h"
 #include "operator/reconcile/kafka/kafka_address.h"
+#include "operator/reconcile/kafka/lookup_turns.h"
 
 namespace dohle::reconcile {
 
@@ -28,6 +29,7 @@ struct KafkaClient {
       : client(transport, executor, std::move(bootstrap), std::move(options)),
         admin(client),
         cluster_admin(client) {}
+  std::unique_ptr<env::Transport> namespace_transport;  // It is null if the lookups of names are not limited.
   // The TLS and SASL layers that `client` connects through. It is null for plaintext.
   std::unique_ptr<env::Transport> secure_transport;
   kafka::client::ClusterClient client;
@@ -37,10 +39,11 @@ struct KafkaClient {
 
 // Creates a client that no cache shares. It connects on its first request. `transport`, `pool` and `executor`
 // must outlive it. Returns kInvalidArgument if the bootstrap string is malformed or the credentials are
-// unusable.
+// unusable. If `lookups` is set, it limits the lookups of names for the namespace of `address.owner`.
 StatusOr<std::shared_ptr<KafkaClient>> MakeKafkaClient(env::Transport& transport, env::BlockingPool& pool,
                                                        env::Executor& executor, const KafkaAddress& address,
-                                                       kafka::client::ClusterClientOptions options);
+                                                       kafka::client::ClusterClientOptions options,
+                                                       LookupTurns* lookups = nullptr);
 
 // Makes `options` charge all responses to `owner`. It does nothing if `shares` is null.
 void ChargeResponses(k8s::NamespaceShares* shares, std::string owner,
@@ -50,8 +53,8 @@ class KafkaClients {
  public:
   // The arguments must outlive this object and the clients that it returns. TLS handshakes run on `pool`.
   KafkaClients(env::Transport& transport, env::BlockingPool& pool, env::Executor& executor,
-               k8s::NamespaceShares* shares = nullptr)
-      : transport_(transport), pool_(pool), executor_(executor), shares_(shares) {}
+               k8s::NamespaceShares* shares = nullptr, LookupTurns* lookups = nullptr)
+      : transport_(transport), pool_(pool), executor_(executor), shares_(shares), lookups_(lookups) {}
   ~KafkaClients() { Close(); }
 
   // Returns the client for `address`, or the error of MakeKafkaClient().
@@ -65,6 +68,7 @@ class KafkaClients {
   env::BlockingPool& pool_;
   env::Executor& executor_;
   k8s::NamespaceShares* const shares_;
+  LookupTurns* const lookups_;
   struct CacheEntry {
     KafkaAddress address;
     std::shared_ptr<KafkaClient> client;

@@ -12,6 +12,7 @@
 #include "lib/kafka/client/topic_readers.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/namespace_shares.h"
+#include "operator/reconcile/kafka/lookup_turns.h"
 #include "operator/reconcile/topic/deletion_store.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_record.h"
@@ -51,8 +52,9 @@ struct TopicInputs {
   // If it is set, the responses of the brokers are charged to `owner`.
   k8s::NamespaceShares* shares = nullptr;
   std::string owner;
-  k8s::Selector rivals;       // Selects at least the Topics that can refer to the same Kafka cluster.
-  bool review_growth = true;  // See OperatorRules::review_growth.
+  LookupTurns* lookups = nullptr;  // It is optional.
+  k8s::Selector rivals;            // Selects at least the Topics that can refer to the same Kafka cluster.
+  bool review_growth = true;       // See OperatorRules::review_growth.
 };
 
 // A Topic that this pass examines.

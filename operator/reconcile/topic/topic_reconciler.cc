@@ -115,7 +115,9 @@ void TopicReconciler::UseCluster(const TopicInputs& inputs) {
   options.connection.client_id = "dohle-operator";
   options.connection.request_timeout = absl::Seconds(30);
   ChargeResponses(inputs.shares, inputs.owner, options);
-  const auto client = MakeKafkaClient(transport_, pool_, executor_, address_, std::move(options));
+  const KafkaAddress owned{address.bootstrap, address.security, "", inputs.owner};
+  const auto client =
+      MakeKafkaClient(transport_, pool_, executor_, owned, std::move(options), inputs.lookups);
   unusable_ = client.status();
   if (client.ok()) kafka_ = *client;
 }
