@@ -150,7 +150,11 @@ void NamespaceShares::EndResponse(absl::Duration busy_time) {
 void NamespaceShares::Ignore(const std::string& ns, std::string_view plural, Reason reason) {
   const auto [entry, added] = ignored_[ns].emplace(plural, reason);
   if (!added && entry->second.cause == reason.cause) return;
-  log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, reason.text);
+  if (reason.cause == Cause::kListing) {
+    log::LimitedInfo("operator", "The namespace {} is not managed yet, because {}.", ns, reason.text);
+  } else {
+    log::LimitedWarning("operator", "The namespace {} is not managed, because {}.", ns, reason.text);
+  }
   entry->second = std::move(reason);
   if (on_change_) on_change_(ns);
 }
@@ -178,6 +182,15 @@ void NamespaceShares::Observe(const std::string& ns, std::string_view plural) {
 bool NamespaceShares::Ignores(const std::string& ns, std::string_view plural) const {
   const auto found = ignored_.find(ns);
   return found != ignored_.end() && found->second.contains(plural);
+}
+
+bool NamespaceShares::IsListing(const std::string& ns) const {
+  const auto found = ignored_.find(ns);
+  if (found == ignored_.end()) return false;
+  for (const auto& entry : found->second) {
+    if (entry.second.cause != Cause::kListing) return false;
+  }
+  return true;
 }
 
 std::string NamespaceShares::WhyIgnored(const std::string& ns) const {

@@ -35,6 +35,7 @@ class NamespaceShares {
   enum class Cause {
     kExceeded,   // The namespace has exceeded one of its limits.
     kForbidden,  // The operator lacks a permission.
+    kListing,    // The first list is still in progress, and the other namespaces no longer wait for it.
   };
   struct Reason {
     Cause cause;
@@ -79,6 +80,8 @@ class NamespaceShares {
   bool Ignores(const std::string& ns, std::string_view plural) const;
   // Returns the sentences that explain why `ns` cannot be observed, or "" if all its caches are complete.
   std::string WhyIgnored(const std::string& ns) const;
+  // Returns true if `ns` is ignored only because lists are in progress. Its statuses should then stay as they are.
+  bool IsListing(const std::string& ns) const;
   // Returns the ignored kinds of each namespace, with the reasons.
   using Reasons = std::map<std::string, Reason, std::less<>>;
   const std::map<std::string, Reasons>& ignored() const { return ignored_; }

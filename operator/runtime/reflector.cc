@@ -22,6 +22,24 @@ constexpr absl::Duration kMissingKindPoll = absl::Seconds(2);
 constexpr absl::Duration kRelistAfterChange = absl::Seconds(5), kRelistInterval = absl::Seconds(30);
 constexpr absl::Duration kMaxRelistPause = absl::Minutes(2);
 
+constexpr absl::Duration kSlowPage = absl::Seconds(1);
+
+// The result of the first of several requests for the next page.
+struct PageRace {
+  StatusOr<k8s::ListPage> page;
+  k8s::ListOptions next;
+  env::StopSignal decided;
+};
+
+env::Task<void> RaceForPage(k8s::Client* client, k8s::Resource resource, k8s::ListOptions options,
+                            std::shared_ptr<PageRace> race) {
+  StatusOr<k8s::ListPage> page = co_await k8s::ListNext(client, resource, &options);
+  if (race->decided.stopped()) co_return;
+  race->page = std::move(page);
+  race->next = std::move(options);
+  race->decided.Stop();
+}
+
 env::MonotonicTime ReflectorTime() { return env::Executor::Current()->clock().Now(); }
 
 }  // namespace
@@ -132,31 +150,55 @@ void Reflector::EndList(Stream& stream) {
   }
 }
 
+env::Task<StatusOr<k8s::ListPage>> Reflector::NextPage(const Stream* stream, k8s::ListOptions* options) {
+  // The API server can need longer than the timeout to encode a page of large objects, and would do so every time.
+  // The common stream cannot wait for that timeout. It keeps the slow request, because the server may just be busy.
+  std::shared_ptr<PageRace> race = std::make_shared<PageRace>();
+  for (k8s::ListOptions attempt = *options;; attempt.limit = std::max(attempt.limit / 8, 1)) {
+    env::Spawn(*env::Executor::Current(), RaceForPage(&client_, scope_.resource, attempt, race));
+    const absl::Duration patience =
+        stream->ns.empty() && attempt.limit > 1 ? kSlowPage : absl::InfiniteDuration();
+    const bool decided = co_await race->decided.SleepFor(patience);
+    if (!decided) continue;
+    if (!absl::IsDeadlineExceeded(race->page.status()) || attempt.limit == 1 || stop_->stopped()) break;
+    race = std::make_shared<PageRace>();
+  }
+  *options = std::move(race->next);
+  co_return std::move(race->page);
+}
+
 env::Task<Status> Reflector::List(Stream* stream) {
   k8s::ListOptions options{.ns = stream->ns};
   BeginList(*stream);
   std::string version;
+  std::map<std::string, absl::Duration>
+      spent;  // The time that each namespace has taken in the common stream.
   do {
     options.selector = SelectorOf(*stream);
-    int limit = options.limit;
-    StatusOr<k8s::ListPage> listed = co_await k8s::ListNext(&client_, scope_.resource, &options);
-    // The API server can need longer than the timeout to encode a page of large objects, and would do so every time.
-    while (absl::IsDeadlineExceeded(listed.status()) && limit > 1 && !stop_->stopped()) {
-      options.limit = limit = std::max(limit / 8, 1);
-      listed = co_await k8s::ListNext(&client_, scope_.resource, &options);
-    }
-    DOHLE_CO_ASSIGN_OR_RETURN(k8s::ListPage page, std::move(listed));
+    const env::MonotonicTime began = ReflectorTime();
+    DOHLE_CO_ASSIGN_OR_RETURN(k8s::ListPage page, co_await NextPage(stream, &options));
     absl::Duration pause;
+    std::map<std::string, double> bytes_by_ns;
+    double page_bytes = 0;
     for (const k8s::Json& object : page.items) {
       const k8s::ObjectName name = k8s::NameOf(object);
       if (!Covers(*stream, name.ns)) continue;
       Upsert(name, object);
       if (scope_.shares == nullptr || name.ns.empty()) continue;
-      // The share limits what the common stream can list, apart from the managed fields, which are not cached.
-      const absl::Duration due = scope_.shares->Pace(name.ns, /*listing=*/true, k8s::ParsedBytes(object));
-      if (!stream->ns.empty()) pause = due;
-      if ((stream->ns.empty() || !synced_) && due > kRelistAfterChange)
-        Ignore(name.ns, fmt::format("its {} take long to list", scope_.resource.plural));
+      const size_t bytes = k8s::ParsedBytes(object);
+      if (!stream->ns.empty()) {
+        pause = scope_.shares->Pace(name.ns, /*listing=*/true, bytes);
+      } else if (!options.continue_token.empty()) {
+        bytes_by_ns[name.ns] += static_cast<double>(bytes);
+        page_bytes += static_cast<double>(bytes);
+      }
+    }
+    const absl::Duration took = ReflectorTime() - began;
+    for (const auto& [ns, bytes] : bytes_by_ns) {
+      spent[ns] += took * (bytes / page_bytes);
+      if (spent[ns] < kListPatience || streams_.contains(ns)) continue;
+      Separate(ns);
+      if (!synced_) ReportListing(ns);
     }
     version = page.resource_version;
     page = k8s::ListPage();
@@ -240,16 +282,35 @@ void Reflector::Upsert(const k8s::ObjectName& name, const k8s::Json& object) {
   }
 }
 
-void Reflector::Ignore(const std::string& ns, std::string reason, k8s::NamespaceShares::Cause cause) {
-  if (scope_.shares == nullptr || ns.empty())
-    return log::LimitedWarning("operator", "In the namespace {}, {}.", ns, reason);
+Reflector::Stream& Reflector::Separate(const std::string& ns) {
   const auto [entry, is_new] = streams_.try_emplace(ns);
   Stream& stream = entry->second;
   stream.ns = ns;
+  if (is_new) env::Spawn(*env::Executor::Current(), Follow(&stream));
+  return stream;
+}
+
+void Reflector::ListInBackground() {
+  if (synced_ || scope_.shares == nullptr) return;
+  DOHLE_CHECK(!scope_.ns.empty());
+  ReportListing(scope_.ns);
+  synced_ = true;
+}
+
+void Reflector::ReportListing(const std::string& ns) {
+  const std::string_view plural = scope_.resource.plural;
+  scope_.shares->Ignore(
+      ns, plural,
+      {k8s::NamespaceShares::Cause::kListing, fmt::format("its {} are still being listed", plural)});
+}
+
+void Reflector::Ignore(const std::string& ns, std::string reason, k8s::NamespaceShares::Cause cause) {
+  if (scope_.shares == nullptr || ns.empty())
+    return log::LimitedWarning("operator", "In the namespace {}, {}.", ns, reason);
+  Stream& stream = Separate(ns);
   if (!stream.relist_at) stream.relist_at = ReflectorTime() + kRelistAfterChange;
   scope_.shares->Ignore(ns, scope_.resource.plural, {cause, std::move(reason)});
   if (ns == scope_.ns) synced_ = true;  // The other namespaces of the operator must not wait for this one.
-  if (is_new) env::Spawn(*env::Executor::Current(), Follow(&stream));
 }
 
 }  // namespace dohle::runtime

@@ -4,7 +4,8 @@
 // All namespaces begin in one stream. If an object of a namespace cannot be cached, or its objects change too fast,
 // the reflector reports the namespace as ignored and moves it to a stream of its own. That stream is paced, and is
 // listed again until all its objects fit. The other namespaces thus never wait behind it. The sink keeps the last
-// version of an object that it has accepted, and it still learns of deletions.
+// version of an object that it has accepted, and it still learns of deletions. A namespace whose objects take long to
+// list also gets a stream of its own, which lists them in the background.
 //
 // Failed requests are retried with back-off. A watch that is silent for longer than kWatchIdleTimeout is
 // reopened. The class is not thread-safe and must be used on one executor.
@@ -37,6 +38,9 @@ class ReflectorSink {
 // API servers send a bookmark about once a minute, so a watch that is silent for longer may be dead.
 inline constexpr absl::Duration kWatchIdleTimeout = absl::Seconds(90);
 
+// The time for which a list of one namespace may keep the others waiting.
+inline constexpr absl::Duration kListPatience = absl::Seconds(2);
+
 class Reflector {
  public:
   struct Scope {
@@ -60,6 +64,8 @@ class Reflector {
 
   // Returns true once a complete list has been delivered to the sink, apart from the ignored namespaces.
   bool synced() const { return synced_; }
+  // Makes synced() true for a reflector of one namespace, which counts as ignored until its first list is complete.
+  void ListInBackground();
 
  private:
   // A list and the watches that follow it.
@@ -78,6 +84,11 @@ class Reflector {
 
   env::Task<void> Follow(Stream* stream);
   env::Task<Status> List(Stream* stream);
+  // Does the same as k8s::ListNext(), but requests smaller pages if the API server is slow.
+  env::Task<StatusOr<k8s::ListPage>> NextPage(const Stream* stream, k8s::ListOptions* options);
+  // Returns the stream that covers only `ns`, and starts it if there is none.
+  Stream& Separate(const std::string& ns);
+  void ReportListing(const std::string& ns);
   // Delivers events until the watch ends. OK means that a new watch can resume from the resource version.
   env::Task<Status> FollowWatch(Stream* stream);
   // Delivers one event, and returns how long the stream must pause.

@@ -20,6 +20,9 @@ class ReflectorGroup {
   bool synced() const;
 
  private:
+  // Lets the slow namespaces continue in the background once another one shows that the API server works.
+  env::Task<void> LimitStart(env::StopSignal* stop);
+
   std::vector<std::unique_ptr<Reflector>> reflectors_;
 };
 

@@ -50,6 +50,21 @@ class SlowListClient : public FaultyClient {
   }
 };
 
+// Takes 200 ms for each object of the namespace "slow" on a page.
+class SlowNamespaceClient : public FaultyClient {
+ public:
+  using FaultyClient::FaultyClient;
+  env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions options) override {
+    StatusOr<k8s::ListPage> page = co_await FaultyClient::List(resource, options);
+    absl::Duration delay;
+    for (const Json& item : page->items) {
+      if (k8s::NameOf(item).ns == "slow") delay += absl::Milliseconds(200);
+    }
+    co_await env::Sleep(delay);
+    co_return page;
+  }
+};
+
 class RuntimeTest : public ApiFixture, public testing::TestWithParam<uint64_t> {
  protected:
   RuntimeTest() : ApiFixture(GetParam()) {}
@@ -120,6 +135,30 @@ TEST_P(RuntimeTest, AListThatTimesOutIsRepeatedWithSmallerPages) {
   Do(informer.Run(stop_));
   world_.RunFor(absl::Seconds(61));
   EXPECT_TRUE(informer.synced());
+}
+
+TEST_P(RuntimeTest, ANamespaceThatIsSlowToListDelaysNoOther) {
+  for (int i = 0; i < 100; ++i)
+    Do(Apply(k8s::kConfigMaps, k8s::NewObject(k8s::kConfigMaps, {"slow", "x" + std::to_string(i)})));
+  Do(Apply(k8s::kConfigMaps, k8s::NewObject(k8s::kConfigMaps, {"victim", "x"})));
+  world_.RunFor(absl::Seconds(1));
+  SlowNamespaceClient client(*store_, node_.env().random);
+  k8s::NamespaceShares all(node_.env().clock, SIZE_MAX), selected(node_.env().clock, SIZE_MAX);
+  runtime::Informer<ConfigMap> of_all(client, node_.env().random,
+                                      {.resource = k8s::kConfigMaps, .shares = &all}, &ReadConfigMap);
+  runtime::Informer<ConfigMap> of_selected(
+      client, node_.env().random,
+      {.resource = k8s::kConfigMaps, .shares = &selected, .namespaces = {"slow", "victim"}}, &ReadConfigMap);
+  Do(of_all.Run(stop_));
+  Do(of_selected.Run(stop_));
+  world_.RunFor(absl::Seconds(4));
+  EXPECT_TRUE(of_all.synced() && of_selected.synced());
+  EXPECT_TRUE(all.IsListing("slow") && selected.IsListing("slow"));
+  EXPECT_EQ(all.WhyIgnored("victim") + selected.WhyIgnored("victim"), "");
+  EXPECT_EQ(of_all.CountIn("victim") + of_selected.CountIn("victim"), 2U);
+  world_.RunFor(absl::Seconds(30));
+  EXPECT_EQ(all.WhyIgnored("slow") + selected.WhyIgnored("slow"), "");
+  EXPECT_EQ(of_all.CountIn("slow") + of_selected.CountIn("slow"), 200U);
 }
 
 TEST_P(RuntimeTest, AForbiddenNamespaceIsIgnoredAndDelaysNoOther) {

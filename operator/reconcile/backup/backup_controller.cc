@@ -105,6 +105,7 @@ void BackupController::ClusterChanged(const k8s::ObjectName& cluster) {
 }
 
 env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name) {
+  if (context_.IsListing(name.ns)) co_return kBackupBatchDelay;
   const LocatedCluster located = dependencies_.locate(name);
   const ClusterResource* cluster = located.resource.get();
   if (cluster == nullptr || cluster->meta.deleting() || !WantsBackup(*cluster) || !context_.is_leader()) {

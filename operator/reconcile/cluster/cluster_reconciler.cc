@@ -94,6 +94,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     credentials_.Set(name, nullptr);
   }
   if (std::string why = context_.WhyIgnored(name.ns); !why.empty()) {
+    if (context_.IsListing(name.ns)) co_return std::optional(kClusterPoll);
     if (cluster != nullptr) {
       const Status reported = co_await ReportIgnored(cluster, std::move(why));
       if (!reported.ok() && !absl::IsCancelled(reported)) co_return reported;

@@ -53,6 +53,8 @@ struct ControllerContext {
   std::string WhyIgnored(const std::string& name) const {
     return shares == nullptr ? "" : shares->WhyIgnored(name);
   }
+  // Returns true if the namespace `name` only waits for its first lists. A pass should then wait and report nothing.
+  bool IsListing(const std::string& name) const { return shares != nullptr && shares->IsListing(name); }
 };
 
 // The state of a Cluster for the resources that refer to it. Certificates are renewed and brokers move, so

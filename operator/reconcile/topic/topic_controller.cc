@@ -187,6 +187,11 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker, en
     if (worker->external != nullptr) co_await worker->external->Refresh();
     co_await LoadDeletions();
     if (stopped_) break;
+    if (context_.IsListing(worker->cluster.ns)) {
+      const auto listed = worker->wake;
+      co_await listed->WaitFor(kTopicRetryInterval);
+      continue;
+    }
     TopicInputs inputs = InputsOf(key, *worker);
     const absl::Duration requeue_after = co_await worker->reconciler->RunOnce(std::move(inputs));
     if (context_.observer) context_.observer("topic", OkStatus(), context_.executor.clock().Now() - began);

@@ -94,7 +94,7 @@ std::shared_ptr<UserReconciler> UserController::ReconcilerOf(const k8s::ObjectNa
 env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster) {
   if (!CanAct()) co_return std::nullopt;
   // An incomplete list would make the missing Users look deleted.
-  if (!users_.synced()) co_return kClusterChangeDelay;
+  if (!users_.synced() || context_.IsListing(cluster.ns)) co_return kClusterChangeDelay;
   const std::shared_ptr<UserReconciler> reconciler = ReconcilerOf(cluster);
   std::vector<UserRef> users;
   for (const auto& [name, user] : users_.Under(ToString(cluster))) users.push_back(user);
