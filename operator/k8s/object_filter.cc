@@ -16,6 +16,9 @@ constexpr size_t kMaxIdentityBytes = 1024;
 constexpr size_t kContainerBytes = 64, kMemberBytes = 96, kStringBytes = 64;
 constexpr size_t kElementBytes = 32;  // A vector may have twice the capacity that it needs.
 
+// Removes the leading comma from a list of JSON members or elements.
+std::string_view WithoutFirstComma(std::string_view list) { return list.substr(list.empty() ? 0 : 1); }
+
 }  // namespace
 
 size_t ParsedBytes(const Json& value) {
@@ -87,7 +90,7 @@ void ObjectFilter::ScanSymbol(char symbol) {
   }
   size_t bytes = 0;
   if (symbol == '{' || symbol == '[') {
-    if (++depth_ == outer_depth_ + 2) object_.in_metadata = symbol == '{' && object_.key == "metadata";
+    if (++depth_ == outer_depth_ + 2) object_.section = symbol == '{' ? object_.key : "";
     if (in_object_ && depth_ > kMaxJsonNesting) object_.too_deep = true;
     after_colon_ = false;
     bytes = kContainerBytes + kElementBytes;
@@ -111,11 +114,17 @@ void ObjectFilter::OnString() {
   const std::string& key = object_.key;
   if (!after_colon_) {
     object_.key = string_;
-  } else if (object_.in_metadata && depth_ == outer_depth_ + 2 &&
-             object_.identity.size() < kMaxIdentityBytes &&
-             (key == "name" || key == "namespace" || key == "uid" || key == "resourceVersion")) {
-    object_.identity += fmt::format(R"(,"{}":"{}")", key, string_);
+    return;
   }
+  if (depth_ != outer_depth_ + 2) return;
+  std::string* kept = nullptr;
+  if (object_.section == "metadata" &&
+      (key == "name" || key == "namespace" || key == "uid" || key == "resourceVersion"))
+    kept = &object_.metadata;
+  if (object_.section == "spec" && key == "topicName") kept = &object_.spec;
+  if (object_.section == "status" && key == "clusterId") kept = &object_.status;
+  if (kept != nullptr && kept->size() < kMaxIdentityBytes)
+    *kept += fmt::format(R"(,"{}":"{}")", key, string_);
 }
 
 void ObjectFilter::EndObject(std::string& out) {
@@ -124,8 +133,9 @@ void ObjectFilter::EndObject(std::string& out) {
         object_.too_deep
             ? fmt::format("it is nested deeper than {} levels", kMaxJsonNesting - outer_depth_)
             : fmt::format("it would take more than {} MiB of memory", kMaxParsedObjectBytes >> 20);
-    object_.text = fmt::format(R"({{"{}":"{}","metadata":{{{}}}}})", kPlaceholderKey, reason,
-                               object_.identity.empty() ? "" : object_.identity.substr(1));
+    object_.text = fmt::format(R"({{"{}":"{}","metadata":{{{}}},"spec":{{{}}},"status":{{{}}}}})",
+                               kPlaceholderKey, reason, WithoutFirstComma(object_.metadata),
+                               WithoutFirstComma(object_.spec), WithoutFirstComma(object_.status));
     object_.bytes = object_.text.size();
   }
   out += object_.text;

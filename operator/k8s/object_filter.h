@@ -4,8 +4,9 @@
 // parsed form takes up to 80 bytes for the three bytes "{},". The filter estimates that memory from the text, and
 // replaces an oversized object with a placeholder. The other objects of a list or a watch are thus still delivered.
 //
-// A placeholder has only the name, the namespace, the uid and the resource version. CheckNotPlaceholder() and
-// ReadMeta() fail for it, so that no caller mistakes it for an object without a spec.
+// A placeholder has only the name, the namespace, the uid and the resource version, and the fields that identify the
+// topic of a Topic: spec.topicName and status.clusterId. CheckNotPlaceholder() and ReadMeta() fail for it, so that no
+// caller mistakes it for an object without a spec.
 //
 // The classes do no I/O and are not thread-safe.
 #pragma once
@@ -48,9 +49,10 @@ class ObjectFilter {
     std::string text;  // It is empty once the object is known to be oversized.
     size_t bytes = 0;
     bool too_deep = false;
-    bool in_metadata = false;
-    std::string key;       // The latest key on the first two levels.
-    std::string identity;  // The members of the placeholder's metadata, each with a leading comma.
+    std::string key;      // The latest key on the first two levels.
+    std::string section;  // The key of the latest member of the object that is an object itself.
+    // The members of the placeholder's three sections, each with a leading comma.
+    std::string metadata, spec, status;
   };
 
   bool oversized() const { return object_.too_deep || object_.bytes > kMaxParsedObjectBytes; }

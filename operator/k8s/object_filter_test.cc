@@ -55,6 +55,15 @@ TEST(ObjectFilterTest, ReplacesOnlyTheExpensiveObjectsOfAList) {
   }
 }
 
+TEST(ObjectFilterTest, APlaceholderIdentifiesTheTopicOfATopic) {
+  const std::string text = R"({"spec":{"config":{"topicName":"decoy","v":)" + ArrayOfCopies("{}", 40'000) +
+                           R"(},"topicName":"orders"},"status":{"clusterId":"one"}})";
+  const Json placeholder = ReadJson(Filtered(ObjectFilter::Layout::kObject, text, 4099));
+  EXPECT_FALSE(CheckNotPlaceholder(placeholder).ok());
+  EXPECT_EQ(FindString(placeholder, "spec.topicName"), "orders");
+  EXPECT_EQ(FindString(placeholder, "status.clusterId"), "one");
+}
+
 TEST(ObjectFilterTest, BothEstimatesCoverTheAllocatedMemory) {
   for (const char* element : {"{}", "[]", "0", R"("")", R"({"a":{"b":""}})", R"("a text of some length")"}) {
     const std::string text = ObjectWithData(ArrayOfCopies(element, 4100));

@@ -45,10 +45,11 @@ class Informer : private ReflectorSink {
   // Sets the function for the only index. Call it before Run().
   void SetIndex(Index index) { index_ = std::move(index); }
 
-  // These three methods forward to the reflectors. See reflector_group.h.
+  // These four methods forward to the reflectors. See reflector_group.h.
   env::Task<void> Run(env::StopSignal& stop) { return reflector_.Run(stop); }
   void Interrupt() { reflector_.Interrupt(); }
   bool synced() const { return reflector_.synced(); }
+  bool HasListed(const std::string& ns) const { return reflector_.HasListed(ns); }
 
   // Returns the cached object, or null if there is none.
   Ref Get(const k8s::ObjectName& name) const {

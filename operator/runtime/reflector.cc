@@ -143,6 +143,8 @@ void Reflector::EndList(Stream& stream) {
     it = gone ? delivered_.erase(it) : std::next(it);
   }
   if (stream.ns == scope_.ns) synced_ = true;
+  stream.listed = true;
+  if (scope_.on_listed && !stream.ns.empty()) scope_.on_listed(stream.ns);
   if (stream.relist_at) {
     stream.relist_at = ReflectorTime() + kRelistInterval;
   } else if (scope_.shares != nullptr) {
@@ -272,6 +274,7 @@ void Reflector::Upsert(const k8s::ObjectName& name, const k8s::Json& object) {
     known.uid_hash = uid_hash;
     return;
   }
+  if (scope_.on_ignored) scope_.on_ignored(object);
   // The namespace must count as ignored before the sink learns that a predecessor of the object was deleted.
   Ignore(name.ns, fmt::format("the {} {} is ignored: {}", scope_.resource.kind, name.name, Message(status)));
   if (is_new || known.uid_hash != uid_hash) {
@@ -286,8 +289,17 @@ Reflector::Stream& Reflector::Separate(const std::string& ns) {
   const auto [entry, is_new] = streams_.try_emplace(ns);
   Stream& stream = entry->second;
   stream.ns = ns;
-  if (is_new) env::Spawn(*env::Executor::Current(), Follow(&stream));
+  if (!is_new) return stream;
+  stream.listed = streams_.at(scope_.ns).listed;
+  env::Spawn(*env::Executor::Current(), Follow(&stream));
   return stream;
+}
+
+bool Reflector::HasListed(const std::string& ns) const {
+  for (const auto& entry : streams_) {
+    if (Covers(entry.second, ns)) return entry.second.listed;
+  }
+  return false;
 }
 
 void Reflector::ListInBackground() {

@@ -11,6 +11,7 @@
 // reopened. The class is not thread-safe and must be used on one executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -52,6 +53,10 @@ class Reflector {
     // The distinct namespaces of a ReflectorGroup. If there are several, one that is forbidden counts as
     // ignored, because a deleted namespace takes the operator's Role with it and must not stop the others.
     std::vector<std::string> namespaces = {};
+    // If it is set, it receives each object that is not cached, at least once in every list. It may be a placeholder.
+    std::function<void(const k8s::Json& object)> on_ignored = nullptr;
+    // If it is set, it is called after each list of a namespace that has a stream of its own.
+    std::function<void(const std::string& ns)> on_listed = nullptr;
   };
   // `client`, `random`, `scope.shares` and `sink` must outlive the reflector.
   Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink);
@@ -64,6 +69,8 @@ class Reflector {
 
   // Returns true once a complete list has been delivered to the sink, apart from the ignored namespaces.
   bool synced() const { return synced_; }
+  // Returns true if a list of `ns` has been completed. Each of its objects has then been cached or ignored.
+  bool HasListed(const std::string& ns) const;
   // Makes synced() true for a reflector of one namespace, which counts as ignored until its first list is complete.
   void ListInBackground();
 
@@ -74,6 +81,7 @@ class Reflector {
     std::string resource_version;  // Empty if a list is needed.
     std::unique_ptr<k8s::Watch> watch;
     std::optional<env::MonotonicTime> relist_at;  // It is set while the sink lacks something of this stream.
+    bool listed = false;  // True if this stream, or the common one before it, has completed a list.
   };
   // An object that the sink has accepted.
   struct Delivered {

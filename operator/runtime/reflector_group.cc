@@ -34,6 +34,13 @@ void ReflectorGroup::Interrupt() {
   for (const std::unique_ptr<Reflector>& reflector : reflectors_) reflector->Interrupt();
 }
 
+bool ReflectorGroup::HasListed(const std::string& ns) const {
+  for (const std::unique_ptr<Reflector>& reflector : reflectors_) {
+    if (reflector->HasListed(ns)) return true;
+  }
+  return false;
+}
+
 bool ReflectorGroup::synced() const {
   for (const std::unique_ptr<Reflector>& reflector : reflectors_) {
     if (!reflector->synced()) return false;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "operator/runtime/reflector.h"
@@ -14,10 +15,11 @@ class ReflectorGroup {
   // Creates a reflector for each of `scope.namespaces`, or one for `scope.ns` if that list is empty.
   ReflectorGroup(k8s::Client& client, env::Random& random, Reflector::Scope scope, ReflectorSink& sink);
 
-  // These three methods apply to all reflectors. See reflector.h.
+  // These four methods apply to all reflectors. See reflector.h.
   env::Task<void> Run(env::StopSignal& stop);
   void Interrupt();
   bool synced() const;
+  bool HasListed(const std::string& ns) const;
 
  private:
   // Lets the slow namespaces continue in the background once another one shows that the API server works.

@@ -6,7 +6,7 @@ dohle_library(reconcile_topic_config
 # Reconciles Topics through the Kafka protocol, and measures their throughput and consumer lag.
 dohle_library(reconcile_topic
   SRCS consumer_lag.cc external_cluster.cc growth_fallback.cc growth_plan.cc
-       growth_review.cc key_order_plan.cc partition_growth.cc
+       growth_review.cc ignored_topics.cc key_order_plan.cc partition_growth.cc
        deletion_checks.cc deletion_store.cc deletion_sweeper.cc pending_deletion.cc
        topic_actions.cc topic_brokers.cc topic_controller.cc topic_decision.cc topic_deletion.cc
        topic_observer.cc topic_owners.cc topic_plan.cc topic_reassigner.cc topic_reconciler.cc
@@ -17,7 +17,7 @@ dohle_library(reconcile_topic
 
 dohle_test(reconcile_topic_test
   SRCS ../common/resync_interval_test.cc consumer_lag_test.cc external_cluster_test.cc
-       growth_plan_test.cc key_order_plan_test.cc topic_actions_test.cc
+       growth_plan_test.cc ignored_topics_test.cc key_order_plan_test.cc topic_actions_test.cc
        pending_deletion_test.cc
        topic_config_test.cc topic_observer_test.cc topic_owners_test.cc topic_plan_test.cc topic_reassigner_test.cc
        topic_reconciler_test.cc topic_record_test.cc topic_replication_test.cc topic_throttle_test.cc

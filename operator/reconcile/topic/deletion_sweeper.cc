@@ -89,6 +89,11 @@ env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions*
   store->Invalidate();
   DOHLE_CO_RETURN_IF_ERROR(co_await store->Load());
   std::erase_if(*due, [&](const PendingDeletionRef& deletion) {
+    const std::string rival = inputs->ignored_rival ? inputs->ignored_rival(deletion->topic.KafkaName()) : "";
+    if (!rival.empty()) {
+      Postpone(*deletion, fmt::format("an ignored Topic in the namespace {} may refer to it.", rival));
+      return true;
+    }
     const PendingDeletionRef stored = store->Find(deletion->topic, deletion->topic_id());
     return stored == nullptr || stored->delete_after_ms != deletion->delete_after_ms;
   });

@@ -68,13 +68,14 @@ std::string KafkaKey(const TopicResource& topic) {
 TopicController::TopicController(ControllerContext context, Dependencies dependencies)
     : context_(std::move(context)),
       dependencies_(std::move(dependencies)),
-      topics_(context_.client, context_.env.random, context_.ScopeOf(k8s::kTopics), &ReadTopicResource),
+      topics_(context_.client, context_.env.random, TopicScope(), &ReadTopicResource),
       deletions_(context_.client, dependencies_.own_ns, context_.namespaces,
                  [this] { OnDeletionsChanged(); }) {
   topics_.SetIndex(&KafkaKey);
-  owners_.SetIgnoredRivals([this](const TopicResource& topic) {
+  owners_.SetIgnoredRivals([this](const TopicResource& topic, const std::string& cluster_id) {
     return std::ranges::any_of(NamespacesWithIgnoredTopics(), [&](const std::string& ns) {
-      return MayShareCluster(topic.spec.cluster.has_value(), ns);
+      return MayShareCluster(topic.spec.cluster.has_value(), ns) &&
+             (!topics_.HasListed(ns) || ignored_.MayOwn(ns, topic.KafkaName(), cluster_id));
     });
   });
   topics_.AddHandler([this](const auto& before, const auto& after) {
@@ -89,6 +90,13 @@ TopicController::TopicController(ControllerContext context, Dependencies depende
       Wake(KafkaKey(*before));
     }
   });
+}
+
+runtime::Reflector::Scope TopicController::TopicScope() {
+  runtime::Reflector::Scope scope = context_.ScopeOf(k8s::kTopics);
+  scope.on_ignored = std::bind_front(&IgnoredTopics::Add, &ignored_);
+  scope.on_listed = std::bind_front(&IgnoredTopics::OnListed, &ignored_);
+  return scope;
 }
 
 void TopicController::Watch(env::StopSignal& stop) { env::Spawn(context_.executor, topics_.Run(stop)); }
@@ -210,10 +218,18 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
   TopicInputs inputs;
   for (const auto& [name, topic] : topics_.Under(key)) inputs.topics.push_back(topic);
   inputs.total_topics = topics_.CountIn(worker.cluster.ns);
+  std::vector<std::string> excluded;
   for (const std::string& ns : NamespacesWithIgnoredTopics()) {
-    if (ns != worker.cluster.ns && !MayShareCluster(worker.external == nullptr, ns))
-      k8s::ExcludeNamespace(inputs.rivals, ns);
+    if (ns == worker.cluster.ns) continue;
+    k8s::ExcludeNamespace(inputs.rivals, ns);
+    if (MayShareCluster(worker.external == nullptr, ns)) excluded.push_back(ns);
   }
+  inputs.ignored_rival = [this, excluded](const std::string& topic) {
+    for (const std::string& ns : excluded) {
+      if (!topics_.HasListed(ns) || ignored_.MayName(ns, topic)) return ns;
+    }
+    return std::string();
+  };
   inputs.exists = [this](const k8s::ObjectName& name, const std::string& uid) {
     const TopicRef topic = topics_.Get(name);
     return topic != nullptr && topic->meta.uid == uid;

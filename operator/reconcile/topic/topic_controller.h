@@ -17,6 +17,7 @@
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/topic/external_cluster.h"
+#include "operator/reconcile/topic/ignored_topics.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/informer.h"
@@ -82,6 +83,7 @@ class TopicController : public ResourceController {
   std::map<std::string, KafkaAddress> ExternalAddresses() const;
 
  private:
+  runtime::Reflector::Scope TopicScope();
   void Wake(const std::string& key);
   env::Task<void> Loop(std::string key, ClusterWorker* worker, env::RunningTasks::Hold);
   TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker);
@@ -98,6 +100,7 @@ class TopicController : public ResourceController {
 
   const ControllerContext context_;
   const Dependencies dependencies_;
+  IgnoredTopics ignored_;
   runtime::Informer<TopicResource> topics_;
   TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
   DeletionStore deletions_;

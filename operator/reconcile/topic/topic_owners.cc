@@ -40,7 +40,7 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
   const TopicResource* owner = claimant->resource.get();
   Evidence strongest = EvidenceOf(*claimant, resource, cluster_id, topic_id);
   const bool adopts = !topic_id.empty() && strongest > Evidence::kReservation;
-  if (adopts && has_ignored_rivals_ && has_ignored_rivals_(resource)) return std::nullopt;
+  if (adopts && has_ignored_rivals_ && has_ignored_rivals_(resource, cluster_id)) return std::nullopt;
   std::optional<k8s::ObjectName> successor;
   for (const auto& [name, entry] : by_topic_name_[resource.KafkaName()]) {
     const TopicResource& other = *entry.resource;

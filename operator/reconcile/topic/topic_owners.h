@@ -33,10 +33,9 @@ class TopicOwners {
   // existing Topics must have been recorded before the first call of Claim().
   void Update(const TopicRef& before, const TopicRef& after);
 
-  // Sets a function that returns true if Topics which Update() has not recorded may compete with a Topic.
-  void SetIgnoredRivals(std::function<bool(const TopicResource&)> exist) {
-    has_ignored_rivals_ = std::move(exist);
-  }
+  // Returns true if a Topic which Update() has not recorded may own the topic of a Topic in the given cluster.
+  using RivalCheck = std::function<bool(const TopicResource& topic, const std::string& cluster_id)>;
+  void SetIgnoredRivals(RivalCheck exist) { has_ignored_rivals_ = std::move(exist); }
 
   // Claims the Kafka topic of `resource`, whose address leads to the cluster `cluster_id`. `topic_id` is the
   // id of the existing topic, or empty if there is none. If no other Topic owns the topic, it is reserved for
@@ -74,7 +73,7 @@ class TopicOwners {
   Entry* Find(const TopicResource& resource);
 
   StringMap<std::map<k8s::ObjectName, Entry>> by_topic_name_;
-  std::function<bool(const TopicResource&)> has_ignored_rivals_;
+  RivalCheck has_ignored_rivals_;
 };
 
 }  // namespace dohle::reconcile

@@ -53,8 +53,11 @@ struct TopicInputs {
   k8s::NamespaceShares* shares = nullptr;
   std::string owner;
   LookupTurns* lookups = nullptr;  // It is optional.
-  k8s::Selector rivals;            // Selects at least the Topics that can refer to the same Kafka cluster.
-  bool review_growth = true;       // See OperatorRules::review_growth.
+  // Selects the Topics that can refer to the same Kafka cluster, except in the namespaces whose Topics are ignored.
+  k8s::Selector rivals;
+  // Returns such a namespace if one of its Topics may refer to the topic, and otherwise "".
+  std::function<std::string(const std::string& topic)> ignored_rival;
+  bool review_growth = true;  // See OperatorRules::review_growth.
 };
 
 // A Topic that this pass examines.
