@@ -236,7 +236,7 @@ struct ClusterSpec {
 struct BrokerStatus {
   int32_t id = 0;
   std::string pod, node, version;
-  bool ready = false;
+  Observed<bool> ready;
   // The number of partitions that the broker leads, the number of its replicas, and their total size.
   Observed<int64_t> leaders, replicas, bytes;
   std::string rack = {};  // It is empty if the broker has no rack, or if the rack is unknown.
@@ -246,7 +246,7 @@ struct BrokerStatus {
 struct ControllerStatus {
   int32_t id = 0;
   std::string pod, node, version;
-  bool ready = false;
+  Observed<bool> ready;
   // True if the controller is a voter in the metadata quorum.
   Observed<bool> votes;
   Observed<bool> active;  // True if the controller is the leader of the quorum.
@@ -309,7 +309,8 @@ struct ZoneStatus {
   std::string name;
   // The ids of its brokers and controllers. They keep a broker in its zone while it has no claim.
   std::vector<int32_t> nodes;
-  int32_t brokers = 0, ready_brokers = 0;
+  int32_t brokers = 0;
+  Observed<int64_t> ready_brokers;
   // True if all partitions would accept writes with acks=all, and if the metadata quorum would keep a majority.
   Observed<bool> partitions_survive, quorum_survives;
   Observed<bool> survives_loss;  // It is false if either of the two is false, and true if both are true.
@@ -370,10 +371,10 @@ struct ClusterStatus {
   int64_t observed_generation = 0;
   ClusterPhase phase = ClusterPhase::kUnset;
   std::vector<Condition> conditions;
-  // The number of brokers that have a Pod, and the number of brokers that serve clients.
-  int32_t replicas = 0, ready_replicas = 0;
-  std::string brokers_summary;  // The ready and the desired brokers, such as "2/3".
-  int64_t heartbeat_ms = 0;     // The Unix time at which the status was written, or 0 if unknown.
+  int32_t replicas = 0;              // The number of brokers that had a Pod when they were last observed.
+  Observed<int64_t> ready_replicas;  // The number of brokers that serve clients.
+  std::string brokers_summary;       // The ready and the desired brokers, such as "2/3".
+  int64_t heartbeat_ms = 0;          // The Unix time at which the status was written, or 0 if unknown.
   std::optional<ProgressStatus> progress;
   std::string selector;  // The label selector of the broker Pods, for the scale subresource.
   std::string cluster_id;

@@ -18,7 +18,8 @@ void DescribeController(FieldVisitor& v, ControllerStatus& c) {
   v.Scalar({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
   v.Scalar({.name = "rack", .doc = "The controller's zone. It is absent while it is unknown."}, c.rack);
   v.Scalar({.name = "version", .doc = "The version of the controller."}, c.version);
-  v.Scalar({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
+  v.Scalar({.name = "ready", .doc = "True if the controller is ready. It is absent while it is unknown."},
+           c.ready);
   v.Scalar({.name = "votes",
             .doc = "True if the controller votes in the metadata quorum. It is absent while it is unknown."},
            c.votes);
@@ -34,7 +35,8 @@ void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
   v.Scalar({.name = "rack", .doc = "The broker's zone (`broker.rack`). It is absent while it is unknown."},
            b.rack);
   v.Scalar({.name = "version", .doc = "The version of the broker."}, b.version);
-  v.Scalar({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
+  v.Scalar({.name = "ready", .doc = "True if the broker serves clients. It is absent while it is unknown."},
+           b.ready);
   v.Scalar({.name = "leaders",
             .doc = "The number of partitions that the broker leads. It is absent while it is unknown."},
            b.leaders);
@@ -127,7 +129,11 @@ void DescribeZone(FieldVisitor& v, ZoneStatus& zone) {
   v.ListOf({.name = "nodes", .doc = "The brokers and dedicated controllers in the zone."}, zone.nodes,
            DescribeNodeId);
   v.Scalar({.name = "brokers", .doc = "The number of brokers in the zone."}, zone.brokers);
-  v.Scalar({.name = "readyBrokers", .doc = "The number of those that serve clients."}, zone.ready_brokers);
+  v.Scalar({.name = "readyBrokers",
+            .doc = "The number of those that serve clients. It is absent while it is unknown.",
+            .minimum = 0,
+            .maximum = INT32_MAX},
+           zone.ready_brokers);
   v.Scalar(
       {.name = "partitionsSurvive",
        .doc = "True if all partitions would accept writes with `acks=all` without the zone. It is absent "
@@ -189,7 +195,11 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.EnumChoice({.name = "phase", .doc = "Summarises the conditions in one word."}, kPhases, s.phase);
   DescribeConditions(v, s.conditions);
   v.Scalar({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
-  v.Scalar({.name = "readyReplicas", .doc = "The number of brokers that serve clients."}, s.ready_replicas);
+  v.Scalar({.name = "readyReplicas",
+            .doc = "The number of brokers that serve clients. It is absent while it is unknown.",
+            .minimum = 0,
+            .maximum = INT32_MAX},
+           s.ready_replicas);
   DescribeProgress(v, s);
   v.Scalar({.name = "selector", .doc = "The label selector of the broker Pods, for the scale subresource."},
            s.selector);

@@ -259,10 +259,11 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   status.phase = api::ClusterPhase::kUpdating;
   SetCondition(status.conditions, {"Ready", "True", "Serves", "all is well", 7}, 1'700'000'000'000);
   status.replicas = 1;
+  status.ready_replicas = Observed<int64_t>(0);
   status.selector = "a=b";
   status.cluster_id = "id";
-  status.brokers = {{0, "p", "n", "0.1.0", true, Observed<int64_t>(0), Observed<int64_t>(4), {}}};
-  status.controllers = {{1000, "p", "n", "0.1.0", true, Observed(true), Observed(false)}};
+  status.brokers = {{0, "p", "n", "0.1.0", Observed(true), Observed<int64_t>(0), Observed<int64_t>(4), {}}};
+  status.controllers = {{1000, "p", "n", "0.1.0", Observed(true), Observed(true), Observed(false)}};
   status.listeners = {{"internal", "internal", "c-bootstrap.ns.svc:9092"}};
   status.plan.resize(60, {"CreatePod", "Pod/p", "there is none", ""});
   const Json json = EncodeStatus(status);
@@ -274,7 +275,7 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   const ClusterStatus again = DecodeClusterStatus({{"status", json}});
   EXPECT_EQ(EncodeStatus(again), json);
   EXPECT_EQ(again.conditions[0].last_transition_time_ms, 1'700'000'000'000);
-  EXPECT_TRUE(again.brokers[0].ready);
+  EXPECT_EQ(again.brokers[0].ready, Observed(true));
   EXPECT_EQ(again.controllers[0].active, Observed(false));
   EXPECT_EQ(json["brokers"][0]["leaders"], 0);
   EXPECT_FALSE(json["brokers"][0].contains("bytes") || json.contains("offlinePartitions"));

@@ -80,7 +80,7 @@ std::string Shortened(std::string_view text, size_t columns) {
 // `replicas` counts only the brokers that have a Pod, so it would hide the missing ones.
 std::string BrokersCell(const api::ClusterStatus& status) {
   if (!status.brokers_summary.empty()) return status.brokers_summary;
-  return fmt::format("{}/{}", status.ready_replicas, status.replicas);
+  return fmt::format("{}/{}", status.ready_replicas.Text(CountCell), status.replicas);
 }
 
 std::string ClusterLines(const TableInput& input) {

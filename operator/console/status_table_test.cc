@@ -26,7 +26,7 @@ api::ClusterStatus Cluster() {
   api::ClusterStatus cluster;
   cluster.phase = api::ClusterPhase::kReady;
   cluster.replicas = 1;
-  cluster.ready_replicas = 1;
+  cluster.ready_replicas = api::Observed<int64_t>(1);
   cluster.brokers.resize(1);
   cluster.brokers[0].leaders = api::Observed<int64_t>(9);
   cluster.brokers[0].bytes = api::Observed<int64_t>(1536);

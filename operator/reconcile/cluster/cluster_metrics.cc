@@ -62,20 +62,27 @@ void CollectCertificates(const std::map<k8s::ObjectName, api::ClusterStatus>& st
 
 void CollectZones(const std::map<k8s::ObjectName, api::ClusterStatus>& statuses, runtime::MetricSink& sink) {
   const auto gauge = [&](std::string_view metric, std::string_view help,
-                         int32_t (*read)(const api::ZoneStatus&)) {
+                         api::Observed<int64_t> (*read)(const api::ZoneStatus&)) {
     sink.Gauge(metric, help);
     for (const auto& [name, status] : statuses) {
-      for (const api::ZoneStatus& zone : status.fault_tolerance.zones)
-        sink.Sample(SeriesOf(name, {{"zone", zone.name}}), read(zone));
+      for (const api::ZoneStatus& zone : status.fault_tolerance.zones) {
+        const api::Observed<int64_t> value = read(zone);
+        if (value.known())
+          sink.Sample(SeriesOf(name, {{"zone", zone.name}}), static_cast<double>(*value.get()));
+      }
     }
   };
   using Z = const api::ZoneStatus&;
-  gauge("dohle_cluster_zone_brokers", "The number of brokers in the zone.", [](Z z) { return z.brokers; });
+  gauge("dohle_cluster_zone_brokers", "The number of brokers in the zone.",
+        [](Z z) { return api::Observed<int64_t>(z.brokers); });
   gauge("dohle_cluster_zone_brokers_ready", "The number of ready brokers in the zone.",
         [](Z z) { return z.ready_brokers; });
   gauge("dohle_cluster_zone_loss_survivable",
         "1 if the Cluster would survive the loss of the zone, 0 if it would not, and -1 if that is unknown.",
-        [](Z z) { return z.survives_loss.known() ? static_cast<int32_t>(*z.survives_loss.get()) : -1; });
+        [](Z z) {
+          return api::Observed<int64_t>(z.survives_loss.known() ? static_cast<int32_t>(*z.survives_loss.get())
+                                                                : -1);
+        });
 }
 
 }  // namespace
@@ -104,7 +111,7 @@ void CollectClusterState(const runtime::Informer<ClusterResource>& clusters,
         "The number of topics that the failure of one broker would make unavailable.",
         [](const api::ClusterStatus& s) { return s.fault_tolerance.topics_at_risk; });
   gauge("dohle_cluster_brokers_ready", "The number of ready brokers.",
-        [](const api::ClusterStatus& s) { return api::Observed<int64_t>(s.ready_replicas); });
+        [](const api::ClusterStatus& s) { return s.ready_replicas; });
   sink.Gauge(
       "dohle_cluster_plan_steps",
       "The number of pending plan steps, excluding those that wait for a scheduled time or an approval.");

@@ -131,7 +131,8 @@ void ForgetUnusedVolumes(const ClusterResource& cluster, const Nodes& records, J
 bool ControllersNeverStarted(const ClusterResource& cluster, const std::optional<resources::Quorum>& quorum) {
   const auto& controllers = cluster.status.controllers;
   return quorum && !quorum->dedicated && !controllers.empty() &&
-         std::ranges::none_of(controllers, &api::ControllerStatus::ready);
+         std::ranges::count(controllers, api::Observed(false), &api::ControllerStatus::ready) ==
+             std::ssize(controllers);
 }
 
 void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& nodes, Json* settings) {

@@ -45,9 +45,10 @@ double CoresOf(const api::RawJson& resources) {
 std::string ScaleInBlocker(const ClusterResource& cluster) {
   const api::ClusterStatus& status = cluster.status;
   if (status.observed_generation != cluster.meta.generation) return "the Cluster's spec has just changed";
-  if (status.ready_replicas < cluster.spec.brokers) {
-    return fmt::format("only {} of {} brokers are ready", status.ready_replicas, cluster.spec.brokers);
-  }
+  const int64_t* ready = status.ready_replicas.get();
+  if (ready == nullptr) return "the number of ready brokers is unknown";
+  if (*ready < cluster.spec.brokers)
+    return fmt::format("only {} of {} brokers are ready", *ready, cluster.spec.brokers);
   const int64_t* offline = status.offline_partitions.get();
   const int64_t* lagging = status.under_replicated_partitions.get();
   if (offline == nullptr || lagging == nullptr) return "the state of the partitions is unknown";

@@ -200,6 +200,7 @@ std::vector<api::ZoneStatus> ZoneStatuses(const ClusterObservation& s) {
   std::map<std::string, api::ZoneStatus> by_name;
   for (const std::string& name : s.cluster->spec.zones) by_name[name];
   std::map<int32_t, std::string> zone_of;
+  std::map<std::string, int64_t> ready_in;
   for (const resources::Member& member : s.membership.members) {
     if (member.zone.empty() || member.removal == resources::Removal::kDone) continue;
     zone_of[member.id] = member.zone;
@@ -207,11 +208,12 @@ std::vector<api::ZoneStatus> ZoneStatuses(const ClusterObservation& s) {
     zone.nodes.push_back(member.id);
     if (member.role() != Role::kBroker) continue;
     ++zone.brokers;
-    if (s.serves(s.membership.nodes[member.id].pod)) ++zone.ready_brokers;
+    if (s.serves(s.membership.nodes[member.id].pod)) ++ready_in[member.zone];
   }
   std::vector<api::ZoneStatus> zones;
   for (auto& [name, zone] : by_name) {
     zone.name = name;
+    zone.ready_brokers = api::Observed(ready_in[name]);
     if (!s.observe_status.ok()) zone.message = "The operator cannot observe the cluster.";
     // An invalid spec is decoded only in part.
     if (!name.empty()) zones.push_back(std::move(zone));
@@ -274,7 +276,7 @@ NodeStatus NodeStatusOf(const ClusterObservation& s, const PodState& pod) {
           .pod = pod.name,
           .node = pod.node,
           .version = version,
-          .ready = s.serves(pod),
+          .ready = api::Observed<bool>(s.serves(pod)),
           .rack = s.membership.nodes[pod.id.value()].zone};
 }
 
@@ -378,8 +380,8 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   }
   status.replicas = static_cast<int32_t>(
       std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));
-  status.ready_replicas = s.ready_brokers();
-  status.brokers_summary = fmt::format("{}/{}", status.ready_replicas, s.cluster->spec.brokers);
+  status.ready_replicas = api::Observed<int64_t>(s.ready_brokers());
+  status.brokers_summary = fmt::format("{}/{}", s.ready_brokers(), s.cluster->spec.brokers);
   // The selector matches only brokers, because a HorizontalPodAutoscaler scales by their load.
   const resources::Options any_options;  // The labels do not depend on the options.
   status.selector = resources::SelectorText({s.cluster->meta, s.cluster->spec, any_options});

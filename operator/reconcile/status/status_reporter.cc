@@ -36,10 +36,10 @@ std::map<NodeId, int64_t> FailedNodesIn(const api::ClusterStatus& status, const 
   if (std::ranges::count(kFailures, DegradedReason(status)) == 0) return failed;
   for (const PodState& pod : pods) failed[pod.id] = kFailedNodeSinceMs;
   for (const api::BrokerStatus& broker : status.brokers) {
-    if (broker.ready) failed.erase(NodeId(broker.id));
+    if (broker.ready == api::Observed(true)) failed.erase(NodeId(broker.id));
   }
   for (const api::ControllerStatus& controller : status.controllers) {
-    if (controller.ready) failed.erase(NodeId(controller.id));
+    if (controller.ready == api::Observed(true)) failed.erase(NodeId(controller.id));
   }
   return failed;
 }
@@ -179,13 +179,23 @@ api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster,
   }
   status.phase = api::ClusterPhase::kDegraded;
   status.offline_partitions = status.under_replicated_partitions = api::Observed<int64_t>();
+  status.ready_replicas = api::Observed<int64_t>();
+  status.brokers_summary = fmt::format("?/{}", cluster.spec.brokers);
+  for (api::BrokerStatus& broker : status.brokers) {
+    broker.ready = api::Observed<bool>();
+    broker.leaders = broker.replicas = broker.bytes = api::Observed<int64_t>();
+  }
+  for (api::ControllerStatus& controller : status.controllers)
+    controller.ready = controller.votes = controller.active = api::Observed<bool>();
   // The planner recalls the zones of the nodes from the status.
   status.fault_tolerance = {.zones = std::move(status.fault_tolerance.zones)};
   for (api::ZoneStatus& zone : status.fault_tolerance.zones) {
     zone.partitions_survive = zone.quorum_survives = zone.survives_loss = api::Observed<bool>();
+    zone.ready_brokers = api::Observed<int64_t>();
     zone.message = "The operator does not manage this namespace.";
   }
   status.plan.clear();
+  status.progress.reset();
   return status;
 }
 

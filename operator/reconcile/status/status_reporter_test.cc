@@ -277,7 +277,7 @@ TEST_F(StatusReporterTest, AFrozenBrokerIsReportedAtOnceAlthoughItsPodIsReady) {
   EXPECT_EQ(ReportAfter(1), "Degraded Ready=True Degraded=True");
   EXPECT_THAT(Condition("Degraded").message, ::testing::StartsWith("Broker 4 is offline."));
   EXPECT_EQ(Condition("Ready").message, "4 of 5 brokers are serving.");
-  EXPECT_FALSE(status_.brokers[4].ready);
+  EXPECT_EQ(status_.brokers[4].ready, api::Observed(false));
 }
 
 TEST_F(StatusReporterTest, ARestartedNodeCountsAsFailedUntilItServesButAPlannedRestartDoesNot) {
@@ -300,6 +300,15 @@ TEST_F(StatusReporterTest, ARestartedNodeCountsAsFailedUntilItServesButAPlannedR
   reporter_.StepDone(cluster_, DeleteStep(Intent::kRestart, pod, "RestartBroker", "a change"));
   pod.ready = false;
   EXPECT_EQ(degraded(), "False");
+}
+
+TEST_F(StatusReporterTest, AnIgnoredClusterHasNoCountsOfReadyBrokers) {
+  ReportAfter(1);
+  ASSERT_EQ(status_.ready_replicas, api::Observed<int64_t>(5));
+  status_ = reporter_.ReportIgnored(cluster_, "It is too large.");
+  EXPECT_FALSE(status_.ready_replicas.known());
+  EXPECT_TRUE(status_.brokers_summary.starts_with("?/"));
+  EXPECT_FALSE(status_.brokers.at(0).ready.known() || status_.brokers.at(0).leaders.known());
 }
 
 }  // namespace

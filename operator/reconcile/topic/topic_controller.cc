@@ -40,7 +40,8 @@ KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located)
     kafka.bootstrap = address->bootstrap;
     kafka.security = address->security;
     kafka.brokers = cluster->spec.brokers;
-    kafka.ready_brokers = cluster->status.ready_replicas;
+    if (const int64_t* ready = cluster->status.ready_replicas.get())
+      kafka.ready_brokers = static_cast<int32_t>(*ready);
     kafka.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
     kafka.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
   } else {
