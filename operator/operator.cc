@@ -11,6 +11,7 @@
 #include "operator/k8s/event_recorder.h"
 #include "operator/metering/autoscaler_metrics.h"
 #include "operator/metering/measurements.h"
+#include "operator/reconcile/adoption/oversized_objects.h"
 #include "operator/reconcile/backup/backup_controller.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/cluster_controller.h"
@@ -77,6 +78,7 @@ struct Operator::Parts {
         gated(client, metrics, [this] { return IsLeader(); }),
         recorder(gated, environment, {.reporting_instance = options.identity}),
         events(recorder, metrics),
+        oversized(gated, events),
         kafka(environment.transport, environment.blocking_pool, executor, &shares, options.lookups),
         control(kafka, environment.clock),
         copies(environment.clock),
@@ -87,7 +89,8 @@ struct Operator::Parts {
                 .namespaces = options.namespaces,
                 .is_leader = [this] { return IsLeader(); },
                 .observer = std::bind_front(&runtime::OperatorMetrics::Reconciled, &metrics),
-                .shares = &shares},
+                .shares = &shares,
+                .on_ignored = std::bind_front(&reconcile::OversizedObjects::OnIgnored, &oversized)},
         clusters(
             context,
             {.kafka = control,
@@ -260,6 +263,7 @@ struct Operator::Parts {
   runtime::GatedClient gated;
   k8s::EventRecorder recorder;
   RecordedEvents events;
+  reconcile::OversizedObjects oversized;
   reconcile::KafkaClients kafka;
   reconcile::KafkaAdminControl control;
   reconcile::CopyPermits copies;

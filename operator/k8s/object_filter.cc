@@ -77,7 +77,7 @@ size_t ObjectFilter::ScanString(std::string_view text) {
     in_string_ = escaped_ || data[length] != '"';
     escaped_ = !escaped_ && data[length] == '\\';
   }
-  if (!in_object_ || depth_ > outer_depth_ + 2) return length;
+  if (!in_object_ || (depth_ > outer_depth_ + 2 && !in_finalizers())) return length;
   if (string_.size() < kMaxIdentityBytes) string_.append(data, std::min(length, kMaxIdentityBytes));
   if (!in_string_) OnString();
   return length;
@@ -109,6 +109,10 @@ void ObjectFilter::ScanSymbol(char symbol) {
 }
 
 void ObjectFilter::OnString() {
+  if (in_finalizers()) {
+    if (object_.finalizers.size() < kMaxIdentityBytes) object_.finalizers += ",\"" + string_;
+    return;
+  }
   if (string_.size() >= kMaxIdentityBytes) string_ = "\"";
   string_.pop_back();  // The closing quote.
   const std::string& key = object_.key;
@@ -118,8 +122,8 @@ void ObjectFilter::OnString() {
   }
   if (depth_ != outer_depth_ + 2) return;
   std::string* kept = nullptr;
-  if (object_.section == "metadata" &&
-      (key == "name" || key == "namespace" || key == "uid" || key == "resourceVersion"))
+  if (object_.section == "metadata" && (key == "name" || key == "namespace" || key == "uid" ||
+                                        key == "resourceVersion" || key == "deletionTimestamp"))
     kept = &object_.metadata;
   if (object_.section == "spec" && key == "topicName") kept = &object_.spec;
   if (object_.section == "status" && key == "clusterId") kept = &object_.status;
@@ -133,6 +137,9 @@ void ObjectFilter::EndObject(std::string& out) {
         object_.too_deep
             ? fmt::format("it is nested deeper than {} levels", kMaxJsonNesting - outer_depth_)
             : fmt::format("it would take more than {} MiB of memory", kMaxParsedObjectBytes >> 20);
+    // A patch replaces the whole list, so an incomplete one would remove the finalizers of other programs.
+    if (object_.finalizers.size() < kMaxIdentityBytes && !object_.metadata.empty())
+      object_.metadata += fmt::format(R"(,"finalizers":[{}])", WithoutFirstComma(object_.finalizers));
     object_.text = fmt::format(R"({{"{}":"{}","metadata":{{{}}},"spec":{{{}}},"status":{{{}}}}})",
                                kPlaceholderKey, reason, WithoutFirstComma(object_.metadata),
                                WithoutFirstComma(object_.spec), WithoutFirstComma(object_.status));

@@ -4,9 +4,10 @@
 // parsed form takes up to 80 bytes for the three bytes "{},". The filter estimates that memory from the text, and
 // replaces an oversized object with a placeholder. The other objects of a list or a watch are thus still delivered.
 //
-// A placeholder has only the name, the namespace, the uid and the resource version, and the fields that identify the
-// topic of a Topic: spec.topicName and status.clusterId. CheckNotPlaceholder() and ReadMeta() fail for it, so that no
-// caller mistakes it for an object without a spec.
+// A placeholder has only the name, the namespace, the uid, the resource version and the deletion timestamp, and the
+// fields that identify the topic of a Topic: spec.topicName and status.clusterId. It also has the finalizers, unless
+// they take more than 1 KiB. CheckNotPlaceholder() and ReadMeta() fail for it, so that no caller mistakes it for an
+// object without a spec.
 //
 // The classes do no I/O and are not thread-safe.
 #pragma once
@@ -53,9 +54,13 @@ class ObjectFilter {
     std::string section;  // The key of the latest member of the object that is an object itself.
     // The members of the placeholder's three sections, each with a leading comma.
     std::string metadata, spec, status;
+    std::string finalizers;  // Each element has a leading comma.
   };
 
   bool oversized() const { return object_.too_deep || object_.bytes > kMaxParsedObjectBytes; }
+  bool in_finalizers() const {
+    return depth_ == outer_depth_ + 3 && object_.section == "metadata" && object_.key == "finalizers";
+  }
   // Returns the length of the part of the current string with which `text` begins.
   size_t ScanString(std::string_view text);
   void ScanSymbol(char symbol);

@@ -64,6 +64,18 @@ TEST(ObjectFilterTest, APlaceholderIdentifiesTheTopicOfATopic) {
   EXPECT_EQ(FindString(placeholder, "status.clusterId"), "one");
 }
 
+TEST(ObjectFilterTest, APlaceholderHasAllFinalizersOrNone) {
+  for (const int count : {2, 500}) {
+    const std::string text = R"({"metadata":{"deletionTimestamp":"now","finalizers":)" +
+                             ArrayOfCopies(R"("a/b")", count) + R"(,"labels":{"c":"d"},"name":"a"},"v":)" +
+                             ArrayOfCopies("{}", 40'000) + "}";
+    const Json placeholder = ReadJson(Filtered(ObjectFilter::Layout::kObject, text, 7));
+    EXPECT_EQ(FindString(placeholder, "metadata.deletionTimestamp"), "now");
+    EXPECT_EQ(WriteJson(FindList(placeholder, "metadata.finalizers")),
+              count == 2 ? R"(["a/b","a/b"])" : "[]");
+  }
+}
+
 TEST(ObjectFilterTest, BothEstimatesCoverTheAllocatedMemory) {
   for (const char* element : {"{}", "[]", "0", R"("")", R"({"a":{"b":""}})", R"("a text of some length")"}) {
     const std::string text = ObjectWithData(ArrayOfCopies(element, 4100));

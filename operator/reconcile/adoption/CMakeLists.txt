@@ -1,6 +1,6 @@
 # Lets a Cluster find its objects, its settings and its identity again after it was restored or created again.
 dohle_library(reconcile_adoption
-  SRCS adoption.cc cluster_deletion.cc restore_record.cc volume_identity.cc
+  SRCS adoption.cc cluster_deletion.cc oversized_objects.cc restore_record.cc volume_identity.cc
   DEPS reconcile_membership)
 
 dohle_test(reconcile_adoption_test

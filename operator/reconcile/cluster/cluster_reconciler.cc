@@ -96,7 +96,12 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (std::string why = context_.WhyIgnored(name.ns); !why.empty()) {
     if (context_.IsListing(name.ns)) co_return std::optional(kClusterPoll);
     if (cluster != nullptr) {
-      const Status reported = co_await ReportIgnored(cluster, std::move(why));
+      Status reported = co_await ReportIgnored(cluster, std::move(why));
+      // The deleted Clusters may be what fills the share. A claim that is not cached is kept.
+      if (cluster->meta.deleting()) {
+        const LiveObjects cached = live_(name);
+        reported = co_await FinalizeCluster(&context_.client, cluster.get(), &cached);
+      }
       if (!reported.ok() && !absl::IsCancelled(reported)) co_return reported;
     } else if (ObjectsOfKind(live_(name), k8s::kPersistentVolumeClaims).empty()) {
       co_return std::nullopt;  // There are no claims to release later.

@@ -35,11 +35,15 @@ struct ControllerContext {
   std::function<bool()> is_leader = [] { return true; };
   runtime::ReconcileObserver observer;     // It is optional.
   k8s::NamespaceShares* shares = nullptr;  // If it is null, no namespace is limited.
+  // If it is set, it receives the objects that the informers do not cache (see runtime::Reflector::Scope).
+  std::function<void(const k8s::Resource& kind, const k8s::Json& object)> on_ignored = nullptr;
 
   // Returns the scope for an informer of `resource`.
   runtime::Reflector::Scope ScopeOf(const k8s::Resource& resource, k8s::Selector selector = {}) const {
-    return {resource, "",        std::move(selector), /*may_be_missing=*/resource == k8s::kTopics,
-            shares,   namespaces};
+    runtime::Reflector::Scope scope{
+        resource, "", std::move(selector), /*may_be_missing=*/resource == k8s::kTopics, shares, namespaces};
+    if (on_ignored) scope.on_ignored = std::bind_front(on_ignored, resource);
+    return scope;
   }
   // Returns the value of http::HttpGetOptions::admit for a large page of a Pod of `cluster`, which is then decoded.
   std::function<Status(size_t)> AdmitPageOf(const k8s::ObjectName& cluster) const {

@@ -95,7 +95,10 @@ TopicController::TopicController(ControllerContext context, Dependencies depende
 
 runtime::Reflector::Scope TopicController::TopicScope() {
   runtime::Reflector::Scope scope = context_.ScopeOf(k8s::kTopics);
-  scope.on_ignored = std::bind_front(&IgnoredTopics::Add, &ignored_);
+  scope.on_ignored = [this, common = scope.on_ignored](const k8s::Json& topic) {
+    ignored_.Add(topic);
+    if (common) common(topic);
+  };
   scope.on_listed = std::bind_front(&IgnoredTopics::OnListed, &ignored_);
   return scope;
 }

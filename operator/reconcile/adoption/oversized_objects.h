@@ -1,0 +1,37 @@
+// Removes the operator's finalizer from deleted objects that are too large to be cached.
+//
+// The operator cannot read the deletion policy of such an object, so it keeps the topic of a Topic and the volumes of a
+// Cluster. The finalizer of a claim protects a volume, so it stays while the namespace has any Cluster.
+//
+// The class is not thread-safe and must be used on one executor.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "lib/env/task.h"
+#include "operator/k8s/client.h"
+#include "operator/k8s/object.h"
+#include "operator/reconcile/common/event_sink.h"
+
+namespace dohle::reconcile {
+
+class OversizedObjects {
+ public:
+  // The arguments must outlive this object, which must outlive the executor's tasks.
+  OversizedObjects(k8s::Client& client, EventSink& events) : client_(client), events_(events) {}
+
+  // Starts the removal if `object` is a placeholder (k8s/object_filter.h) that needs it. A failure is not retried, so
+  // call it for each list.
+  void OnIgnored(const k8s::Resource& kind, const k8s::Json& object);
+
+ private:
+  env::Task<void> Release(k8s::Resource kind, k8s::ObjectMeta meta);
+
+  k8s::Client& client_;
+  EventSink& events_;
+  std::map<std::string, size_t> releasing_;  // The number of removals in progress in each namespace.
+};
+
+}  // namespace dohle::reconcile
