@@ -193,13 +193,18 @@ bool NamespaceShares::IsListing(const std::string& ns) const {
   return true;
 }
 
-std::string NamespaceShares::WhyIgnored(const std::string& ns) const {
+std::string NamespaceShares::WhyIgnored(const std::string& ns,
+                                        const std::vector<std::string_view>& unused) const {
   const auto found = ignored_.find(ns);
   if (found == ignored_.end()) return "";
   DOHLE_CHECK(!found->second.empty());
-  return fmt::format(
-      "The operator does not manage this namespace, because {}. It resumes when the cause is removed.",
-      found->second.begin()->second.text);
+  for (const auto& [plural, reason] : found->second) {
+    if (std::ranges::find(unused, std::string_view(plural)) != unused.end()) continue;
+    return fmt::format(
+        "The operator does not manage this namespace, because {}. It resumes when the cause is removed.",
+        reason.text);
+  }
+  return "";
 }
 
 }  // namespace dohle::k8s

@@ -79,7 +79,8 @@ class NamespaceShares {
   void Observe(const std::string& ns, std::string_view plural);
   bool Ignores(const std::string& ns, std::string_view plural) const;
   // Returns the sentences that explain why `ns` cannot be observed, or "" if all its caches are complete.
-  std::string WhyIgnored(const std::string& ns) const;
+  // The kinds in `unused` do not count.
+  std::string WhyIgnored(const std::string& ns, const std::vector<std::string_view>& unused = {}) const;
   // Returns true if `ns` is ignored only because lists are in progress. Its statuses should then stay as they are.
   bool IsListing(const std::string& ns) const;
   // Returns the ignored kinds of each namespace, with the reasons.

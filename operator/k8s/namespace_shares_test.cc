@@ -54,6 +54,16 @@ TEST_F(NamespaceSharesTest, LargeResponsesLeaveRoomForNewObjects) {
   EXPECT_GT(Fill(kTopics, "a"), 10);
 }
 
+TEST_F(NamespaceSharesTest, AReasonCountsOnlyForTheReadersOfItsKind) {
+  using Cause = NamespaceShares::Cause;
+  shares_.Ignore("a", "topics", {Cause::kListing, "they are being listed"});
+  EXPECT_TRUE(shares_.IsListing("a"));
+  shares_.Ignore("a", "topics", {Cause::kExceeded, "one is too large"});
+  EXPECT_FALSE(shares_.IsListing("a"));
+  EXPECT_NE(shares_.WhyIgnored("a", {"users"}).find("one is too large"), std::string::npos);
+  EXPECT_EQ(shares_.WhyIgnored("a", {"topics"}), "");
+}
+
 TEST_F(NamespaceSharesTest, OnlyTheBusyStreamPauses) {
   EXPECT_EQ(shares_.Pace("a", false, 64 * kMiB), absl::ZeroDuration());
   EXPECT_EQ(shares_.Pace("a", false, 32 * kMiB), absl::Seconds(1));

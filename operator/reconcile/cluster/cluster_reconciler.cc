@@ -93,7 +93,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     states_.erase(name);
     credentials_.Set(name, nullptr);
   }
-  if (std::string why = context_.WhyIgnored(name.ns); !why.empty()) {
+  // Too many Topics or Users must not keep the operator from repairing a Cluster.
+  std::string why = context_.WhyIgnored(name.ns, {k8s::kTopics.plural, k8s::kUsers.plural});
+  if (!why.empty()) {
     if (context_.IsListing(name.ns)) co_return std::optional(kClusterPoll);
     if (cluster != nullptr) {
       Status reported = co_await ReportIgnored(cluster, std::move(why));

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/env/env.h"
@@ -53,9 +54,9 @@ struct ControllerContext {
     };
   }
   // Explains why the caches are incomplete for the namespace `name`, or returns "". A pass must check it before it
-  // reads them, because an ignored object looks absent there.
-  std::string WhyIgnored(const std::string& name) const {
-    return shares == nullptr ? "" : shares->WhyIgnored(name);
+  // reads them, because an ignored object looks absent there. `unused` lists the kinds that it does not read.
+  std::string WhyIgnored(const std::string& name, const std::vector<std::string_view>& unused = {}) const {
+    return shares == nullptr ? "" : shares->WhyIgnored(name, unused);
   }
   // Returns true if the namespace `name` only waits for its first lists. A pass should then wait and report nothing.
   bool IsListing(const std::string& name) const { return shares != nullptr && shares->IsListing(name); }

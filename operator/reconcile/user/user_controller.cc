@@ -112,6 +112,8 @@ env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster
 std::optional<int64_t> UserController::CountOutdated(const k8s::ObjectName& cluster,
                                                      const std::string& revision) const {
   if (!users_.synced()) return std::nullopt;
+  if (context_.shares != nullptr && context_.shares->Ignores(cluster.ns, k8s::kUsers.plural))
+    return std::nullopt;
   const UserTracker untouched;
   const auto found = reconcilers_.find(cluster);
   const UserTracker& tracker = found == reconcilers_.end() ? untouched : found->second->tracker();
