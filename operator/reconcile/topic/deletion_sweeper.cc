@@ -77,7 +77,16 @@ env::Task<Status> DeletionSweeper::Confirm(const TopicInputs* inputs, Deletions*
     });
   };
   const std::string own_ns = due->front()->ns();
+  // The Topics of the cluster wait for these lists, so they include no more namespaces than necessary.
+  std::vector<std::string> namespaces;
   for (const std::string& ns : store->watched()) {
+    if (inputs->reaching.empty() || inputs->reaching.contains(ns)) {
+      namespaces.push_back(ns);
+    } else if (ns.empty()) {
+      namespaces.assign(inputs->reaching.begin(), inputs->reaching.end());
+    }
+  }
+  for (const std::string& ns : namespaces) {
     const k8s::ListOptions options{.ns = ns, .selector = inputs->rivals};
     const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
     // The Topics of a forbidden namespace manage nothing, just like those of a namespace that is not watched.

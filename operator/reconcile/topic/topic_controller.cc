@@ -228,6 +228,10 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
     k8s::ExcludeNamespace(inputs.rivals, ns);
     if (MayShareCluster(worker.external == nullptr, ns)) excluded.push_back(ns);
   }
+  if (worker.external == nullptr && !dependencies_.bootstrap_servers_namespaces.contains("*")) {
+    inputs.reaching = dependencies_.bootstrap_servers_namespaces;
+    inputs.reaching.insert(worker.cluster.ns);
+  }
   inputs.ignored_rival = [this, excluded](const std::string& topic) {
     for (const std::string& ns : excluded) {
       if (!topics_.HasListed(ns) || ignored_.MayName(ns, topic)) return ns;

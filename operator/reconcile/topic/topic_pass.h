@@ -55,7 +55,9 @@ struct TopicInputs {
   LookupTurns* lookups = nullptr;  // It is optional.
   // Selects the Topics that can refer to the same Kafka cluster, except in the namespaces whose Topics are ignored.
   k8s::Selector rivals;
-  // Returns such a namespace if one of its Topics may refer to the topic, and otherwise "".
+  // If it is not empty, only Topics in these namespaces can reach the Kafka cluster.
+  std::set<std::string, std::less<>> reaching;
+  // Returns a namespace that `rivals` excludes if one of its Topics may refer to the topic, and otherwise "".
   std::function<std::string(const std::string& topic)> ignored_rival;
   bool review_growth = true;  // See OperatorRules::review_growth.
 };
