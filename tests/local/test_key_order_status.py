@@ -84,3 +84,50 @@ def test_key_order_status_follows_a_growth(world):
         lambda: steps <= {event["reason"] for event in world.objects("Event")}, "each step has an event"
     )
     equal(8, world.get("Topic", "orders")["status"]["partitions"], "the number of partitions")
+
+
+def test_a_new_latest_group_is_named_while_it_waits_and_skips_nothing_after_a_reset(world):
+    def apply(partitions):
+        world.write("orders.yaml", topic("orders", partitions=partitions, preserveKeyOrder={}))
+
+    def await_order(condition, what):
+        world.until(
+            "Topic", "orders", lambda t: condition(t.get("status", {}).get("keyOrder", {})), what, LONG
+        )
+
+    def produce(prefix):
+        values = [f"{prefix}-{i}" for i in range(200)]
+        lines = "\n".join(f"key-{i}:{value}" for i, value in enumerate(values))
+        run(["kcat", "-b", world.bootstrap, "-P", "-t", "orders", "-K:"], stdin=lines)
+        return values
+
+    def consumer(group, *flags):
+        return [
+            "kcat",
+            "-b",
+            world.bootstrap,
+            "-X",
+            "auto.offset.reset=latest",
+            *flags,
+            "-G",
+            group,
+            "orders",
+        ]
+
+    world.up(brokers=1)
+    apply(2)
+    await_order(lambda order: order.get("phase") == "Verifying", "the brokers examine the keys")
+    produce("before")
+    await_order(lambda order: order.get("partitioner") == "CRC32", "the partitioner is adopted")
+    apply(4)
+    world.event("orders", "KeysSwitched")
+    produce("history")
+
+    unprepared = Child(consumer("unprepared"), world.scratch / "unprepared.err")
+    world.cleanup.callback(unprepared.kill)
+    waiting = [{"group": "unprepared", "partition": parent + 2, "waitsFor": parent} for parent in (0, 1)]
+    await_order(lambda order: order.get("waiting") == waiting, "the status names the new group")
+
+    world.command("group", "reset", "prepared", "--topic", "orders", "--to", "end")
+    expected = produce("after")
+    equal(sorted(expected), sorted(run(consumer("prepared", "-e"))[1].split()), "the records of the group")
