@@ -40,10 +40,30 @@ void AddWithheldPartitions(const reconcile::BrokerPage& page,
   }
 }
 
+// Returns the memory of two snapshots. A single offset of a group causes a lag in every partition of its topic.
+size_t BytesOfLags(const std::vector<kafka::lag::TopicLeaders>& topics,
+                   const std::vector<kafka::lag::ConsumerGroup>& groups) {
+  StringMap<size_t> partitions;
+  for (const kafka::lag::TopicLeaders& topic : topics) {
+    size_t& count = partitions[topic.topic];
+    count = std::max(count, topic.leaders.size());
+  }
+  size_t bytes = 0;
+  for (const kafka::lag::ConsumerGroup& group : groups) {
+    for (const auto& entry : group.topics) {
+      const auto topic = partitions.find(entry.first);
+      if (topic != partitions.end())
+        bytes += group.id.size() + topic->second * sizeof(kafka::lag::PartitionLag);
+    }
+  }
+  return 2 * bytes;
+}
+
 }  // namespace
 
 env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClient> client,
-                                      reconcile::SampleRef sample) {
+                                      reconcile::SampleRef sample,
+                                      std::function<Status(size_t bytes)> admit) {
   Status status = UnavailableError("no broker is reachable");
   if (client != nullptr) {
     status = co_await groups_.RefreshWithTopics(client.get(), &topics_);
@@ -60,6 +80,8 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   }
 
   std::vector<kafka::lag::ConsumerGroup> groups = groups_.groups();
+  const bool admitted = admit(BytesOfLags(topics, groups)).ok();
+  if (!admitted) groups.clear();
   std::shared_ptr<kafka::lag::LogReader> reader = std::make_shared<kafka::lag::RemoteLogReader>(client);
   const int64_t began_ms = clock_.WallTimeMs();
   for (const auto& [host, broker] : sample->brokers) {
@@ -77,6 +99,7 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   results_.pages_read = !sample->brokers.empty();
   ++measurements_;
   if (status.ok() || measurements_ >= kMeasurementsToAwaitCoordinators) results_.groups_known = true;
+  if (!admitted) results_.complete = results_.groups_known = false;
   results_.largest_lags = reconcile::LargestLags(*lag);
   results_.queues = QueuesOf(*lag, *sample);
   results_.throughput.Add(began_ms, lag->topics, *sample);

@@ -2,11 +2,14 @@
 // The meter must be used on one executor, and its measurements must not overlap.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "lib/base/status.h"
 #include "lib/base/string_map.h"
 #include "lib/env/env.h"
 #include "lib/kafka/lag/group_collector.h"
@@ -41,8 +44,9 @@ class ClusterMeter {
 
   // Updates results(). `client` is null if the cluster is unreachable. The lag then keeps its last known
   // value and the rates are unknown. `sample` must be new and not null. If it has no brokers, the rates in
-  // bytes are unknown.
-  env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client, reconcile::SampleRef sample);
+  // bytes are unknown. `admit` receives the memory that the lags need. After an error, no group is measured.
+  env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client, reconcile::SampleRef sample,
+                          std::function<Status(size_t bytes)> admit);
   // Returns true if there was exactly one measurement, so that the next one yields the first rates.
   bool AwaitsRates() const { return measurements_ == 1; }
 

@@ -214,7 +214,11 @@ env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
   if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;
   if (client != nullptr) cluster->reached_at = now;
   cluster->busy = true;
-  co_await cluster->meter.Measure(client, known->sample);
+  const std::function<Status(size_t)> admit = [shares = options_.shares,
+                                               owner = address.owner](size_t bytes) {
+    return shares == nullptr ? OkStatus() : shares->ChargeResponse(owner, "lags", bytes);
+  };
+  co_await cluster->meter.Measure(client, known->sample, admit);
   cluster->busy = false;
 }
 

@@ -33,7 +33,7 @@ class ResponseCharger final : public kafka::client::ResponseGate {
     DOHLE_RETURN_IF_ERROR(Charge(peer, key, needed));
     if (key == kafka::ApiKey::kListGroups) group_bytes_ = 0;
     if (AddsToGroups(key, bytes)) {
-      DOHLE_RETURN_IF_ERROR(shares_.ChargeResponse(owner_, "groups", (group_bytes_ + needed) * kGroupCopies));
+      DOHLE_RETURN_IF_ERROR(shares_.ChargeResponse(owner_, "groups", (group_bytes_ + needed) * kCopies));
       group_bytes_ += needed;
     }
     return OkStatus();
@@ -41,8 +41,8 @@ class ResponseCharger final : public kafka::client::ResponseGate {
 
  private:
   // The reconcilers of Clusters and Topics and the measurements each derive their own state from the metadata. The
-  // content of another response exists twice while it replaces its predecessor. The lag meter also copies the groups.
-  static constexpr size_t kLargestCopies = 5, kPeerCopies = 2, kGroupCopies = 3;
+  // content of another response exists twice while it replaces its predecessor.
+  static constexpr size_t kLargestCopies = 4, kCopies = 2;
   static constexpr size_t kSmallBytes = 4096;  // A single group may be polled without a listing.
 
   // The listed groups are queried in any number of batches.
@@ -55,7 +55,7 @@ class ResponseCharger final : public kafka::client::ResponseGate {
   Status Charge(const env::Endpoint& peer, kafka::ApiKey key, size_t bytes) {
     DOHLE_RETURN_IF_ERROR(shares_.ChargeResponse(owner_, "", bytes * kLargestCopies));
     if (key == kafka::ApiKey::kMetadata) return OkStatus();  // All brokers have the same metadata.
-    return shares_.ChargeResponse(owner_, env::ToString(peer), bytes * kPeerCopies);
+    return shares_.ChargeResponse(owner_, env::ToString(peer), bytes * kCopies);
   }
 
   k8s::NamespaceShares& shares_;
