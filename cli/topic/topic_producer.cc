@@ -261,7 +261,8 @@ Status OpenForWriting(Session& session, TopicClient& topic, bool auto_create) {
 
 Status RunTopicProduce(const Invocation& invocation, Session& session) {
   constexpr size_t kReadBytes = 1 << 20, kMaxLineBytes = 100 << 20;
-  constexpr absl::Duration kMetadataAge = absl::Seconds(30);
+  // A topic that keeps the order of its keys accepts the former partitions for only five seconds after a growth.
+  constexpr absl::Duration kMetadataAge = absl::Seconds(2);
   DOHLE_ASSIGN_OR_RETURN(const ProduceOptions options, ParseProduceOptions(invocation));
   TopicClient topic(session, invocation.arguments[0]);
   DOHLE_RETURN_IF_ERROR(OpenForWriting(session, topic, invocation.Has("--auto-create")));

@@ -7,7 +7,7 @@ import pytest
 from harness.process import Child, run
 from harness.scenario import equal, eventually
 from harness.world import topic
-from local.world import LONG
+from local.world import LONG, executable
 
 pytestmark = pytest.mark.slow
 
@@ -131,3 +131,23 @@ def test_a_new_latest_group_is_named_while_it_waits_and_skips_nothing_after_a_re
     world.command("group", "reset", "prepared", "--topic", "orders", "--to", "end")
     expected = produce("after")
     equal(sorted(expected), sorted(run(consumer("prepared", "-e"))[1].split()), "the records of the group")
+
+
+def test_the_tools_producer_follows_a_growth_while_it_is_idle(world):
+    def apply(partitions):
+        order = {"partitioner": "Murmur2"}
+        world.write("orders.yaml", topic("orders", partitions=partitions, preserveKeyOrder=order))
+
+    world.up(brokers=1)
+    apply(2)
+    world.event("orders", "TopicCreated")
+    words = ["topic", "produce", "orders", "--key-separator", ":", "--local", world.directory]
+    writer = Child([executable().with_name("dohle"), *words], world.scratch / "writer.err")
+    world.cleanup.callback(writer.kill)
+    lines = "\n".join(f"key-{i}:value" for i in range(200))
+    writer.send(lines)
+    apply(4)
+    world.event("orders", "KeysSwitched", LONG)
+    writer.send(lines)
+    writer.process.stdin.close()
+    equal(0, writer.finish(), f"the producer's exit code ({writer.log_tail()})")
