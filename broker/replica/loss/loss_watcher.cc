@@ -206,10 +206,12 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const bool unassigned = assigned == kUnassignedDirectory || assigned == kMigratingDirectory;
   const bool lost_directory = unassigned ? used.empty() : !used.contains(assigned);
   const storage::PartitionCheckpoint* listed = nullptr;
+  bool& crashed = starts_[{partition.topic_id(), name.partition}].crashed;
   for (const auto& directory : directories_.registry().directories()) {
     const auto entry = directory->manifest().find(name);
     if (entry == directory->manifest().end() || entry->second.topic_id != partition.topic_id()) continue;
     if (listed == nullptr || listed->high_watermark < entry->second.high_watermark) listed = &entry->second;
+    crashed = crashed || !directory->clean_shutdown();
   }
   Suspicion suspicion{.loss = {.topic = name.topic,
                                .topic_id = partition.topic_id(),
@@ -226,6 +228,7 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   if (listed != nullptr && listed->high_watermark.value_or(end) > end) {
     suspicion.kind = SuspicionKind::kShortened;
     suspicion.loss.end_offset = listed->high_watermark->value();
+    if (crashed && state->replicas.size() == 1) suspicion.loss.first_offset = end.value();
     Add(std::move(suspicion));
   } else if (listed == nullptr && !has_files && lost_directory) {
     suspicion.kind = SuspicionKind::kEmptied;
@@ -325,9 +328,19 @@ void LossWatcher::NoteComparisons(const std::vector<AssignedPartition>& changed)
           suspicions_.find(PartitionKey(SuspicionKind::kEmptied, each.topic->id, each.partition.value()));
       if (emptied != suspicions_.end()) emptied->second.in_doubt = unsaved_ = true;
     }
-    if (!incomplete) continue;
     const TopicIdPartition key{each.topic->id, each.partition};
     const auto start = starts_.find(key);
+    if (state.leader == node_id_ &&
+        state.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering && start != starts_.end() &&
+        start->second.crashed) {
+      const auto shortened =
+          suspicions_.find(PartitionKey(SuspicionKind::kShortened, each.topic->id, each.partition.value()));
+      if (shortened != suspicions_.end()) {
+        shortened->second.loss.first_offset = start->second.end_offset.value();
+        unsaved_ = true;
+      }
+    }
+    if (!incomplete) continue;
     if (start != starts_.end()) start->second.compared = true;
     was_in_sync[key] = start != starts_.end() && start->second.in_sync;
   }

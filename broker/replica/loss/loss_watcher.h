@@ -51,6 +51,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
     Offset end_offset{0};
     bool in_sync = false;   // True if the replica was in sync or eligible.
     bool compared = false;  // True if the partition has since had no replica that is known to be complete.
+    bool crashed = false;   // True if no clean shutdown has written the checkpoint of the replica.
   };
 
   env::Task<std::vector<std::string>> OnlinePaths();

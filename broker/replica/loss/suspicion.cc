@@ -83,6 +83,8 @@ std::optional<Loss> Judge(const Suspicion& suspicion, const LossEvidence& eviden
       return WithRange(loss, LossCause::kLogShortened, kept_end, std::max(committed_end, content.end_offset),
                        epoch);
     }
+    // The bucket has returned the records up to a high watermark that was already old at the crash.
+    if (loss.first_offset >= 0) return WithRange(loss, LossCause::kLogShortened, kept_end, kNoOffset, epoch);
   } else if (committed_end > Offset(0) && suspicion.in_doubt && !has_records) {
     return WithRange(loss, LossCause::kLogShortened, kNoOffset, committed_end, epoch);
   }

@@ -26,7 +26,8 @@ struct Suspicion {
 
   Kind kind = Kind::kLost;
   // Before the kind is kLost, `end_offset` is the high watermark that the replica once had, if its log ends below that.
-  // `leader_epoch` is then the partition's epoch when the suspicion arose.
+  // `leader_epoch` is then the partition's epoch when the suspicion arose. `first_offset` is then the end of the shortened
+  // log if that log became the leader's after a crash, so that nothing shows how far the partition once reached.
   kafka::Loss loss;
   // True if no replica was known to be complete since the suspicion arose, so that records above the high watermark may
   // be committed too. For a stray log, it means that a deletion or a reassignment does not explain the log.

@@ -33,6 +33,14 @@ TEST_F(SuspicionTest, AfterACleanElectionOnlyRecordsBelowTheHighWatermarkCount) 
   EXPECT_EQ(Verdict(), "log-shortened 20 to 39");
 }
 
+TEST_F(SuspicionTest, ARefillBeyondTheCheckpointOfACrashedLeaderProvesNothing) {
+  evidence_.content = {};
+  suspicion_.loss.end_offset = 15;
+  EXPECT_EQ(Verdict(), "");
+  suspicion_.loss.first_offset = 0;
+  EXPECT_EQ(Verdict(), "log-shortened from 20 on");
+}
+
 TEST_F(SuspicionTest, TheLossOfTheOnlyReplicaOutlivesItsReassignment) {
   evidence_ = {};
   suspicion_.loss.end_offset = 21;
