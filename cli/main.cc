@@ -26,7 +26,8 @@ namespace {
 
 // `line.invocation` also holds the flags that all commands accept, such as --namespace.
 std::unique_ptr<Target> MakeTarget(const CommandLine& line, env::Env& env, Terminal& terminal) {
-  if (line.on_kubernetes || line.for_operator) return MakeKubernetesTarget(env, line.invocation);
+  if (line.on_kubernetes || line.for_operator)
+    return MakeKubernetesTarget(env, line.invocation, line.options.timeout);
   return MakeDirectTarget(line.invocation, env, terminal, env::EnvironmentVariables());
 }
 

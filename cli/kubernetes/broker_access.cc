@@ -63,9 +63,10 @@ std::vector<BrokerPod> BrokerPodsOf(const std::vector<k8s::Json>& pods, std::str
       if (!entry.starts_with(prefix)) continue;
       const auto addresses = kafka::client::ParseBootstrapServers(entry.substr(prefix.size()));
       if (!addresses.ok()) continue;
-      const auto position = k8s::ReadyStatus(pod) == "True" ? found.begin() + ready++ : found.end();
-      found.insert(position,
-                   {k8s::NameOf(pod).name, addresses->front(), k8s::FindString(pod, "status.podIP")});
+      const bool is_ready = k8s::ReadyStatus(pod) == "True";
+      const auto position = is_ready ? found.begin() + ready++ : found.end();
+      found.insert(position, {k8s::NameOf(pod).name, addresses->front(), k8s::FindString(pod, "status.podIP"),
+                              is_ready});
     }
   }
   return found;

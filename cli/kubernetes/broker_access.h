@@ -29,6 +29,7 @@ struct BrokerPod {
   std::string name;
   env::Endpoint advertised;
   std::string ip = {};
+  bool ready = false;
 };
 
 // Returns the running Pods that serve `listener`, with the ready ones first. The addresses come from the Pods'

@@ -1,5 +1,7 @@
 #include "cli/kubernetes/kubernetes_target.h"
 
+#include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "cli/kubernetes/api_access.h"
@@ -62,15 +64,44 @@ class PodTransport final : public env::Transport {
     co_return OkStatus();
   }
 
+  // Opens a connection that the next Connect() for `endpoint` returns at once. It waits up to `ready_timeout` instead of
+  // `timeout` if the Pod is ready, because the delay is then not the fault of the broker.
+  env::Task<Status> Prepare(env::Executor& executor, env::Endpoint endpoint, absl::Duration timeout,
+                            absl::Duration ready_timeout) {
+    if (kubectl_.empty()) co_return OkStatus();
+    DOHLE_CO_ASSIGN_OR_RETURN(auto connection, co_await Forward(executor, endpoint, timeout, ready_timeout));
+    prepared_.emplace(ToString(endpoint), std::move(connection));
+    co_return OkStatus();
+  }
+
   env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
                                                                 env::Endpoint endpoint,
                                                                 absl::Duration timeout) override {
     if (kubectl_.empty()) co_return co_await tcp_.Connect(executor, endpoint, timeout);
+    const auto found = prepared_.find(ToString(endpoint));
+    if (found == prepared_.end()) co_return co_await Forward(executor, endpoint, timeout, timeout);
+    std::unique_ptr<env::Connection> connection = std::move(found->second);
+    prepared_.erase(found);
+    co_return connection;
+  }
+
+  StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint&, std::span<env::Executor* const>,
+                                                  env::AcceptHandler) override {
+    return absl::UnimplementedError("cannot listen on the port of a Pod");
+  }
+
+ private:
+  env::Task<StatusOr<std::unique_ptr<env::Connection>>> Forward(env::Executor& executor,
+                                                                env::Endpoint endpoint,
+                                                                absl::Duration timeout,
+                                                                absl::Duration ready_timeout) {
     // The last list serves if the API client's token has expired, because kubectl renews its own token.
     const Status refreshed = co_await RefreshPods(executor);
     PortForward forward{.kubectl = kubectl_, .port = listener_.port};
     for (const BrokerPod& pod : pods_) {
-      if (pod.advertised == endpoint) forward.pod = pod.name;
+      if (pod.advertised != endpoint) continue;
+      forward.pod = pod.name;
+      if (pod.ready) timeout = std::max(timeout, ready_timeout);
     }
     Status failure = refreshed;
     if (!forward.pod.empty()) {
@@ -83,12 +114,6 @@ class PodTransport final : public env::Transport {
     co_return WithCause(failure, ErrorCause::kPodUnreachable);
   }
 
-  StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint&, std::span<env::Executor* const>,
-                                                  env::AcceptHandler) override {
-    return absl::UnimplementedError("cannot listen on the port of a Pod");
-  }
-
- private:
   env::Transport& tcp_;
   k8s::Client& client_;
   const k8s::ObjectName cluster_;
@@ -97,6 +122,36 @@ class PodTransport final : public env::Transport {
   env::PosixProcessLauncher launcher_;
   std::vector<BrokerPod> pods_;
   env::MonotonicTime stale_at_;
+  // The key is the advertised address.
+  std::multimap<std::string, std::unique_ptr<env::Connection>> prepared_;
+};
+
+// Starts kubectl before the timeout of a connection begins. The checks of health allow a broker only a few seconds, which
+// a credential plugin or a busy machine could otherwise use up, so that healthy brokers would be reported as silent.
+class PreparingTransport final : public env::Transport {
+ public:
+  // `secure` must connect through `pods`.
+  PreparingTransport(PodTransport& pods, env::Transport& secure, absl::Duration kubectl_timeout)
+      : pods_(pods), secure_(secure), kubectl_timeout_(kubectl_timeout) {}
+
+  env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
+                                                                env::Endpoint endpoint,
+                                                                absl::Duration timeout) override {
+    const Status prepared = co_await pods_.Prepare(executor, endpoint, timeout, kubectl_timeout_);
+    if (!prepared.ok()) co_return prepared;
+    co_return co_await secure_.Connect(executor, endpoint, timeout);
+  }
+
+  StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint& endpoint,
+                                                  std::span<env::Executor* const> executors,
+                                                  env::AcceptHandler handler) override {
+    return secure_.Listen(endpoint, executors, std::move(handler));
+  }
+
+ private:
+  PodTransport& pods_;
+  env::Transport& secure_;
+  const absl::Duration kubectl_timeout_;
 };
 
 StatusOr<api::AuthenticationType> LoginOf(const Json& user) {
@@ -111,8 +166,11 @@ StatusOr<api::AuthenticationType> LoginOf(const Json& user) {
 
 class KubernetesTarget final : public Target {
  public:
-  KubernetesTarget(env::Env& env, Invocation invocation)
-      : env_(env), executor_(*env.executors[0]), invocation_(std::move(invocation)) {}
+  KubernetesTarget(env::Env& env, Invocation invocation, absl::Duration kubectl_timeout)
+      : env_(env),
+        executor_(*env.executors[0]),
+        invocation_(std::move(invocation)),
+        kubectl_timeout_(kubectl_timeout) {}
 
   StatusOr<ClusterApi> Api() override {
     if (client_ == nullptr) {
@@ -259,9 +317,10 @@ class KubernetesTarget final : public Target {
     only_sasl.tls = false;
     DOHLE_ASSIGN_OR_RETURN(tls_, MakeSecureTransport(*tcp_, env_.blocking_pool, only_tls, "dohle"));
     DOHLE_ASSIGN_OR_RETURN(sasl_, MakeSecureTransport(*tls_, env_.blocking_pool, only_sasl, "dohle"));
+    preparing_.emplace(*tcp_, *sasl_, kubectl_timeout_);
     Access access{.tcp = &*tcp_,
                   .tls = security.tls ? tls_.get() : nullptr,
-                  .transport = sasl_.get(),
+                  .transport = &*preparing_,
                   .sasl_mechanism = security.sasl_mechanism};
     for (const BrokerPod& pod : tcp_->pods()) access.bootstrap.push_back(pod.advertised);
     return access;
@@ -270,17 +329,20 @@ class KubernetesTarget final : public Target {
   env::Env& env_;
   env::Executor& executor_;
   const Invocation invocation_;
+  const absl::Duration kubectl_timeout_;
   k8s::ObjectName name_;  // The name of the Cluster.
   Json user_;             // The User that --as-user names, or null.
   std::unique_ptr<k8s::Client> client_;
   std::optional<PodTransport> tcp_;
   std::unique_ptr<env::Transport> tls_, sasl_;
+  std::optional<PreparingTransport> preparing_;
 };
 
 }  // namespace
 
-std::unique_ptr<Target> MakeKubernetesTarget(env::Env& env, Invocation invocation) {
-  return std::make_unique<KubernetesTarget>(env, std::move(invocation));
+std::unique_ptr<Target> MakeKubernetesTarget(env::Env& env, Invocation invocation,
+                                             absl::Duration kubectl_timeout) {
+  return std::make_unique<KubernetesTarget>(env, std::move(invocation), kubectl_timeout);
 }
 
 }  // namespace dohle::cli

@@ -10,6 +10,7 @@
 
 #include <memory>
 
+#include "absl/time/time.h"
 #include "cli/core/command_spec.h"
 #include "cli/core/target.h"
 #include "lib/env/env.h"
@@ -18,6 +19,8 @@ namespace dohle::cli {
 
 // Returns the target that --local, --kubeconfig, --context, --namespace, --cluster and --as-user select. `env` must belong to
 // a PosixEnv. Destroy the target after the executors have stopped, and before `env` is destroyed.
-std::unique_ptr<Target> MakeKubernetesTarget(env::Env& env, Invocation invocation);
+// `kubectl_timeout` limits the time that kubectl may take to reach a ready Pod.
+std::unique_ptr<Target> MakeKubernetesTarget(env::Env& env, Invocation invocation,
+                                             absl::Duration kubectl_timeout);
 
 }  // namespace dohle::cli

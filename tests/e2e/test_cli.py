@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import pathlib
+import shutil
 
 import pytest
 
@@ -121,11 +122,9 @@ def test_cli_serves_the_page_of_a_cluster(editor):
 
 def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
     viewer = person(world, "viewer", "view")
-    # Each connection starts kubectl, for which the doctor allows only five seconds by default.
-    timeout = f"--timeout={deadlines.REQUEST}s"
 
     def refused(words, reason):
-        result = plugin(viewer, f"{words} {timeout}", code=4)
+        result = plugin(viewer, words, code=4)
         print(result.err)
         equal("", result.out, "the output of a refused command")
         contains(result.err, reason, "the refusal")
@@ -143,14 +142,22 @@ def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
     world.apply(role)
     world.await_permission("viewer", "create", "pods/main-broker-0", "--subresource=portforward")
     consume, doctor = (
-        viewer.shell(f"{line} {timeout}").out
-        for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
+        viewer.shell(line).out for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
     )
     print(doctor)
     contains(consume, "not an order", "the records")
     contains(doctor, "may read, may not write", "the doctor's output")
     refused("topic consume shop.events --as-user billing", "shop.events")
     refused("topic consume orders", "main-node-certs")
+
+
+def test_cli_does_not_blame_the_brokers_for_a_slow_kubectl(editor):
+    """The check of the health allows a broker five seconds."""
+    slow = editor.directory / "slow/kubectl"
+    slow.parent.mkdir()
+    slow.write_text(f'#!/bin/sh\nsleep 6\nexec {shutil.which("kubectl")} "$@"\n')
+    slow.chmod(0o755)
+    editor.shell(f"PATH={slow.parent}:$PATH {PLUGIN} cluster health")
 
 
 def test_cli_points_to_the_managing_resource(editor):
