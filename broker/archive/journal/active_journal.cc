@@ -116,6 +116,9 @@ env::Task<Status> ActiveJournal::StageProposals() {
   const Proposals proposals = term_.BeginCommit();
   const UploadChecks checks = co_await CheckUploads(store_, writer_.state().catalog, proposals);
   if (!checks.store_error.ok()) term_.RequestProbe(env_.clock.Now());
+  // A probe reads only the last commit, so it would miss the loss of the commits on which the new point builds.
+  if (std::ranges::any_of(proposals, [](const auto& proposal) { return proposal->round.has_value(); }))
+    co_await writer_.CheckLastCommit();
   if (!term_.running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();
   const RestoreDemands demands = options_.restore_demands(*metadata);
@@ -349,6 +352,12 @@ void ActiveJournal::Suspect(UnusableObject entry) {
   if (term_.state() != JournalTerm::State::kServing) return;
   checker_.Suspect(std::move(entry));
   wake_checker_.Notify();
+}
+
+void ActiveJournal::OnDamage(const Status& damage) {
+  if (term_.state() != JournalTerm::State::kServing) return;
+  writer_.OnDamage(damage);
+  wake_.Notify();
 }
 
 env::Task<void> ActiveJournal::WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline) {

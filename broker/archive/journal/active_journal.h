@@ -54,6 +54,7 @@ class ActiveJournal {
   std::shared_ptr<const RestorePoint> LastPoint() const { return writer_.state().catalog.point; }
   StatusOr<PointHold> Hold(int64_t point);
   void Suspect(UnusableObject entry);
+  void OnDamage(const Status& damage);
 
  private:
   using Loop = JournalTerm::Attempt::Loop;

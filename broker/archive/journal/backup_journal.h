@@ -75,6 +75,8 @@ class BackupJournal {
   virtual StatusOr<PointHold> Hold(int64_t point) = 0;
   // Reports an object that has failed a verification. The journal checks it again, and then records the finding.
   virtual void Suspect(UnusableObject entry) = 0;
+  // Reports that a reader cannot reach the end of the journal. A new base then makes the later points restorable.
+  virtual void OnDamage(const Status& damage) = 0;
 };
 
 }  // namespace dohle::archive

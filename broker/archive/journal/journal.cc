@@ -57,6 +57,10 @@ void Journal::Suspect(UnusableObject entry) {
   if (active_ != nullptr) active_->Suspect(std::move(entry));
 }
 
+void Journal::OnDamage(const Status& damage) {
+  if (active_ != nullptr) active_->OnDamage(damage);
+}
+
 env::Task<void> Journal::OnLeaderChange(metadata::QuorumLeader leader) {
   if (leader.is_local && leader.epoch == active_epoch_) co_return;  // Only the endpoints have changed.
   EndTerm();

@@ -33,6 +33,7 @@ class Journal : public BackupJournal, public metadata::QuorumListener, public me
   std::shared_ptr<const RestorePoint> LastPoint() const override;
   StatusOr<PointHold> Hold(int64_t point) override;
   void Suspect(UnusableObject entry) override;
+  void OnDamage(const Status& damage) override;
 
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   std::string_view name() const override { return "journal"; }

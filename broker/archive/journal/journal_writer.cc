@@ -103,14 +103,20 @@ env::Task<Status> JournalWriter::CheckJournal(bool read_last_commit) {
   co_return RepairIfDamaged(DataLossError("A checkpoint is missing."), checkpoint);
 }
 
+env::Task<void> JournalWriter::CheckLastCommit() {
+  const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, state_.last.sequence);
+  OnDamage(commit.status());
+}
+
 Status JournalWriter::RepairIfDamaged(const Status& status, int64_t sequence) {
   if (!absl::IsDataLoss(status)) return status;
   if (sequence > damaged_sequence_ && sequence >= checkpoint_) {
     damaged_sequence_ = sequence;
-    log::Warning("archive",
-                 "An object of the journal with the sequence {} is missing or damaged. A new checkpoint will "
-                 "replace it. Make sure that no lifecycle rule or other program changes the bucket.",
-                 sequence);
+    log::Warning(
+        "archive",
+        "An object of the journal up to the sequence {} is missing or damaged. A new checkpoint will "
+        "replace it. Make sure that no lifecycle rule or other program changes the bucket.",
+        sequence);
   }
   return OkStatus();
 }

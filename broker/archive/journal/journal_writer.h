@@ -44,6 +44,10 @@ class JournalWriter {
   // Verifies that the bucket still holds this journal, and that no successor has written a checkpoint. A
   // successor's commit is only noticed by the next Flush().
   env::Task<Status> CheckOwnership() { return CheckJournal(/*read_last_commit=*/true); }
+  // Reads the last commit, and schedules a repair if both of its copies are damaged. It ignores other errors.
+  env::Task<void> CheckLastCommit();
+  // Schedules a repair if `damage` is kDataLoss, so that no later state depends on the existing commits.
+  void OnDamage(const Status& damage) { RepairIfDamaged(damage, staged_state().last.sequence).IgnoreError(); }
 
   // Stores a durable state as a checkpoint or as a base.
   env::Task<Status> WriteState(std::string_view prefix, JournalState state);

@@ -198,6 +198,7 @@ env::Task<Status> BackupService::Perform(Job& job) {
   if (absl::IsNotFound(opened.status())) co_return FailedPreconditionError("{}", Message(opened.status()));
   if (!opened.ok()) co_return opened.status();
   const History& history = *opened;
+  if (!request.bucket && !history.damage().ok()) context_.journal->OnDamage(history.damage());
   if (request.operation == Operation::kList) {
     DOHLE_CO_ASSIGN_OR_RETURN(job.response, co_await ListPoints(context_.env, history, request));
     co_return OkStatus();
