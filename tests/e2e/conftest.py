@@ -33,7 +33,9 @@ def kubernetes(request, worker_id):
         check(path.exists(), f"{path.relative_to(ROOT)} does not exist. Run `make e2e`, which builds it.")
     config = request.config
     worker = "" if worker_id == "master" else f"-{worker_id}"
-    lab, keep = Lab(config.getoption("lab_name") + worker), config.getoption("keep_lab")
+    keep = config.getoption("keep_lab")
+    # After an interrupt, pytest-xdist kills a worker before its fixtures have been torn down.
+    lab = Lab(config.getoption("lab_name") + worker, lasting=keep)
     directory = packages.temporary_directory("e2e")
     (directory / "default").mkdir()
     earlier_failures, passed = request.session.testsfailed, False

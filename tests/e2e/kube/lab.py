@@ -16,7 +16,7 @@ import sys
 import tempfile
 
 from harness import packages
-from harness.process import Failure, run
+from harness.process import Failure, die_with_parent, run
 from harness.scenario import eventually
 
 sys.path.append(str(packages.ROOT / "packaging"))
@@ -145,11 +145,12 @@ def image_with(program, reference):
 class Lab:
     """Controls one named cluster.
 
-    Labs with different names can run at the same time. Errors raise Failure.
+    Labs with different names can run at the same time. Errors raise Failure. Unless the lab is `lasting`, the
+    kernel ends its processes when the thread that has started it ends.
     """
 
-    def __init__(self, name="default"):
-        self.name = name
+    def __init__(self, name="default", lasting=True):
+        self.name, self._lasting = name, lasting
         self.state = packages.CACHE / "kubelab" / name
         self.kubeconfig = self.state / "conf/admin.kubeconfig"
         self.control_group = f"kubelab-{name}"
@@ -213,6 +214,7 @@ class Lab:
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
+                preexec_fn=None if self._lasting else die_with_parent,
             )
 
         def first_process():
