@@ -71,7 +71,10 @@ Status Administrator::Recover() {
     if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
     const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
     const Status health = script_.Check(Step{.name = "healthy"});
-    steady = health.ok() && !IsTrue(status, "Degraded") ? steady + 1 : 0;
+    // The brokers report a problem with the bucket only some seconds after their start.
+    const api::Condition* bucket = api::FindCondition(status.conditions, "ObjectStorageReady");
+    const bool known = bucket == nullptr || bucket->status != "Unknown";
+    steady = health.ok() && known && !IsTrue(status, "Degraded") ? steady + 1 : 0;
     if (steady > 0 || world_.now() < next_action) continue;
     if (world_.now() > deadline) {
       std::string text(Message(health));
