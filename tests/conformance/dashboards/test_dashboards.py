@@ -59,10 +59,10 @@ class Load:
             for _ in range(2):
                 worker.acknowledge(worker.take(1), RELEASE)
 
-    def produce(self, count):
+    def produce(self, count, acks="all"):
         """Produces `count` records with different keys, each in its own request."""
         run(
-            [*self._kcat, "-P", "-t", TOPIC, "-K:", "-X", "batch.num.messages=1", "-X", "acks=all"],
+            [*self._kcat, "-P", "-t", TOPIC, "-K:", "-X", "batch.num.messages=1", "-X", f"acks={acks}"],
             stdin="".join(f"key {i}:value {i}\n" for i in range(count)),
         )
 
@@ -95,6 +95,7 @@ def prometheus(broker, tmp_path_factory):
         tool("topic", "alter", TOPIC, "--partitions", "4", "--yes")
         await_withheld_partitions(started)
         load.produce(30)
+        load.produce(5, acks=0)  # The broker reports that another growth could harm this producer.
         started.await_scrapes(2)
         await_live_member(started)
         yield started
