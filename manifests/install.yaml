@@ -6492,7 +6492,8 @@ spec:
                         while it is unknown.
                       type: string
                     ready:
-                      description: True if the broker serves clients.
+                      description: True if the broker serves clients. It is absent
+                        while it is unknown.
                       type: boolean
                     replicas:
                       description: The number of replicas on the broker. It is absent
@@ -6597,7 +6598,8 @@ spec:
                         unknown.
                       type: string
                     ready:
-                      description: True if the controller is ready.
+                      description: True if the controller is ready. It is absent while
+                        it is unknown.
                       type: boolean
                     version:
                       description: The version of the controller.
@@ -6679,7 +6681,8 @@ spec:
                             majority without the zone. It is absent while it is unknown.
                           type: boolean
                         readyBrokers:
-                          description: The number of those that serve clients.
+                          description: The number of those that serve clients. It
+                            is absent while it is unknown.
                           format: int32
                           type: integer
                         survivesLoss:
@@ -6905,7 +6908,8 @@ spec:
                     type: string
                 type: object
               readyReplicas:
-                description: The number of brokers that serve clients.
+                description: The number of brokers that serve clients. It is absent
+                  while it is unknown.
                 format: int32
                 type: integer
               replicas:
@@ -7256,6 +7260,11 @@ spec:
                   a multiple of its partitions. If omitted, a key that moves to a
                   new partition may be read out of order.
                 properties:
+                  allowFailedSends:
+                    default: false
+                    description: If true, autoscaling grows the topic even while it
+                      has `status.keyOrder.producersAtRisk`.
+                    type: boolean
                   lateRecords:
                     default: Refuse
                     description: Selects what happens if a producer has missed a growth
@@ -7378,7 +7387,8 @@ spec:
                 Add tls: {}.'
               rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type
                 in ['TLS', 'Plain'])
-            - message: partitions cannot be decreased, because Kafka cannot remove
+            - fieldPath: .partitions
+              message: partitions cannot be decreased, because Kafka cannot remove
                 partitions. Restore the previous number, or create a new topic.
               rule: '!has(self.partitions) || !has(oldSelf.partitions) || self.partitions
                 >= oldSelf.partitions || has(self.preserveKeyOrder)'
@@ -7502,6 +7512,12 @@ spec:
                       exist, `Switching` while the keys that move are paused, and
                       `Draining` until no group waits.'
                     type: string
+                  producersAtRisk:
+                    description: Up to 20 client ids of recent producers whose sends
+                      could fail in a growth.
+                    items:
+                      type: string
+                    type: array
                   waiting:
                     description: Up to 20 partitions that are withheld from running
                       or stopped groups.

@@ -6042,7 +6042,7 @@ spec:
                         description: The broker's zone (`broker.rack`). It is absent while it is unknown.
                         type: string
                       ready:
-                        description: True if the broker serves clients.
+                        description: True if the broker serves clients. It is absent while it is unknown.
                         type: boolean
                       replicas:
                         description: The number of replicas on the broker. It is absent while it is unknown.
@@ -6142,7 +6142,7 @@ spec:
                         description: The controller's zone. It is absent while it is unknown.
                         type: string
                       ready:
-                        description: True if the controller is ready.
+                        description: True if the controller is ready. It is absent while it is unknown.
                         type: boolean
                       version:
                         description: The version of the controller.
@@ -6215,7 +6215,7 @@ spec:
                             description: True if the metadata quorum would keep its majority without the zone. It is absent while it is unknown.
                             type: boolean
                           readyBrokers:
-                            description: The number of those that serve clients.
+                            description: The number of those that serve clients. It is absent while it is unknown.
                             format: int32
                             type: integer
                           survivesLoss:
@@ -6421,7 +6421,7 @@ spec:
                       type: string
                   type: object
                 readyReplicas:
-                  description: The number of brokers that serve clients.
+                  description: The number of brokers that serve clients. It is absent while it is unknown.
                   format: int32
                   type: integer
                 replicas:

@@ -183,6 +183,10 @@ spec:
                 preserveKeyOrder:
                   description: Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. If omitted, a key that moves to a new partition may be read out of order.
                   properties:
+                    allowFailedSends:
+                      default: false
+                      description: If true, autoscaling grows the topic even while it has `status.keyOrder.producersAtRisk`.
+                      type: boolean
                     lateRecords:
                       default: Refuse
                       description: Selects what happens if a producer has missed a growth and sends a key to its former partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read out of order. If omitted, it is `Refuse`.
@@ -263,7 +267,8 @@ spec:
                   rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
                 - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
                   rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
-                - message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
+                - fieldPath: .partitions
+                  message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
                   rule: "!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || has(self.preserveKeyOrder)"
                 - message: preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of bootstrapServers.
                   rule: has(self.cluster) || !has(self.preserveKeyOrder)
@@ -367,6 +372,11 @@ spec:
                     phase:
                       description: "`Verifying` until the brokers have seen enough keys, and then `Ready`, or `Mismatch` if a recent key contradicts the partitioner. A growth is `Preparing` until the partitions exist, `Switching` while the keys that move are paused, and `Draining` until no group waits."
                       type: string
+                    producersAtRisk:
+                      description: Up to 20 client ids of recent producers whose sends could fail in a growth.
+                      items:
+                        type: string
+                      type: array
                     waiting:
                       description: Up to 20 partitions that are withheld from running or stopped groups.
                       items:
