@@ -1,7 +1,10 @@
 """Tests that consumers with client.rack read from their own zone, and that the brokers count the traffic."""
 
 import json
+import signal
 
+from harness import packages
+from harness.process import Child
 from harness.scenario import check, equal, eventually
 from harness.world import topic
 
@@ -37,3 +40,50 @@ def test_consumers_read_from_their_own_zone(world):
     check(counted("follower", "other") >= 2 * size, "the replication between the zones is not counted")
     world.consume("orders")
     eventually(lambda: counted("consumer", "unknown") >= size, "a consumer without client.rack is counted")
+
+
+def test_consumer_leaves_a_follower_that_is_out_of_sync(world):
+    rack = {"topologyKey": "topology.kubernetes.io/zone", "zones": ZONES}
+    throttled = {"leader.replication.throttled.replicas": "*"}
+    orders = topic("orders", partitions=1, replicas=3, config=throttled)
+    world.up(orders, brokers=3, rack=rack, controllers={"mode": "Dedicated", "replicas": 1})
+
+    def partition():
+        return world.metadata("-t", "orders")["topics"][0]["partitions"][0]
+
+    leader = partition()["leader"]
+    follower = (leader + 1) % 3
+    world.command("cluster", "config", "set", "--broker", str(leader), "leader.replication.throttled.rate=1")
+    words = [
+        "-C",
+        "-t",
+        "orders",
+        "-o",
+        "beginning",
+        "-q",
+        "-u",
+        "-J",
+        "-X",
+        f"client.rack={ZONES[follower]}",
+    ]
+    consumer = Child(
+        [packages.command("kcat", "kcat"), "-b", world.bootstrap, *words], world.scratch / "kcat.log"
+    )
+    world.cleanup.callback(consumer.kill)
+
+    def sources():
+        return [json.loads(line)["broker"] for line in consumer.lines]
+
+    world.produce("orders", ["first"])
+    eventually(lambda: sources() == [follower], "the consumer reads from the follower in its zone")
+    world.signal_broker(signal.SIGSTOP, broker=follower)
+    try:
+        eventually(lambda: len(partition()["isrs"]) == 2, "the follower leaves the ISR")
+        # The throttle lets the follower copy only its first fetch, which has at most 1 MiB.
+        world.produce("orders", RECORDS * 8)
+    finally:
+        world.signal_broker(signal.SIGCONT, broker=follower)
+    eventually(
+        lambda: len(sources()) == 1 + 8 * len(RECORDS), "the consumer receives all records", interval_s=1
+    )
+    equal(leader, sources()[-1], "the broker that has served the last record")
