@@ -28,6 +28,7 @@ TLS_ROUTES = "tlsroutes.gateway.networking.k8s.io"
 FIRST_PORT = 19100
 TRAEFIK_VERSION = "3.7.1"
 GATEWAY_API_OF_TRAEFIK, GATEWAY_API_WITH_STABLE_TCP_ROUTE = "v1.5.1", "v1.6.3"
+GATEWAY_API_WITHOUT_STABLE_TLS_ROUTE = "v1.3.0"
 
 
 def _listener(world, heading):
@@ -53,6 +54,13 @@ def _crds(world, version):
 
 def _routes(world, kind=TCP_ROUTES):
     return sorted(world.kubectl("get", kind, "-o", "jsonpath={.items[*].metadata.name}")[1].split())
+
+
+def _alpha_tls_routes(world):
+    """Returns the host names of each route. It bypasses the versions that kubectl has cached."""
+    path = f"/apis/gateway.networking.k8s.io/v1alpha2/namespaces/{PLACE}/tlsroutes"
+    routes = json.loads(world.kubectl("get", "--raw", path)[1])["items"]
+    return {route["metadata"]["name"]: route["spec"]["hostnames"] for route in routes}
 
 
 def _route_names(brokers, listener="edge"):
@@ -281,6 +289,23 @@ def test_external_routes_follow_scaling(world):
     equal(32, round_trip(world, address, TOPIC, range(3)), "the number of records")
 
 
+def test_external_tls_routes_fall_back_to_the_older_version(world):
+    """Older releases serve TLSRoute only as v1alpha2. The next step lets the operator delete these routes."""
+    world.kubectl("delete", "customresourcedefinition", TLS_ROUTES)
+    crds = _crds(world, GATEWAY_API_WITHOUT_STABLE_TLS_ROUTE)
+    world.kubectl(
+        "apply", "--server-side", "-f", crds / "experimental/gateway.networking.k8s.io_tlsroutes.yaml"
+    )
+    world.kubectl("wait", "customresourcedefinition", TLS_ROUTES, "--for=condition=Established")
+    eventually(
+        lambda: sorted(_alpha_tls_routes(world)) == _route_names(3, "shared"),
+        "the routes exist as v1alpha2",
+        deadlines.CHANGE_SEEN,
+        1,
+    )
+    equal(["broker-0.kafka.example.com"], _alpha_tls_routes(world)["main-shared-0"], "the names of a route")
+
+
 def test_external_stable_routes_are_created_and_deleted(world):
     """The standard channel of newer releases serves TCPRoute only as v1.
 
@@ -320,7 +345,7 @@ def test_external_stable_routes_are_created_and_deleted(world):
     )
     _set_listeners(world, *others)
     eventually(
-        lambda: not routes() and not _routes(world, TLS_ROUTES),
+        lambda: not routes() and not _alpha_tls_routes(world),
         "the routes are deleted",
         deadlines.CHANGE_SEEN,
         1,
