@@ -1,5 +1,7 @@
 #include "tests/sim/client.h"
 
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -21,6 +23,14 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Open(env::Endpoint endpoint) 
                                                                std::move(endpoint), std::move(options));
   if (!opened.ok()) co_return opened.status();
   ConnectionPtr connection = std::move(*opened);
+  // The brokers treat a producer according to its library when a topic grows. The other clients save the request.
+  if (id_.find("-java-") != std::string::npos) {
+    kafka::ApiVersionsRequest request;
+    request.client_software_name = "apache-kafka-java";
+    request.client_software_version = "4";
+    const auto answer = co_await connection->Call<kafka::ApiVersionsResponse>(std::move(request), 3);
+    if (!answer.ok()) co_return answer.status();
+  }
   connections_[key] = connection;
   co_return connection;
 }
