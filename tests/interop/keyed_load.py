@@ -104,17 +104,17 @@ class Producer:
 class Pacer:
     """Keeps producers busy until it is closed. A transactional producer has one transaction at a time."""
 
-    def __init__(self, producers):
+    def __init__(self, producers, interval_s=0.25):
         self._closed = threading.Event()
-        self._thread = threading.Thread(target=self._run, args=(producers,), daemon=True)
+        self._thread = threading.Thread(target=self._run, args=(producers, interval_s), daemon=True)
         self._thread.start()
 
     def close(self):
         self._closed.set()
         self._thread.join()
 
-    def _run(self, producers):
-        while not self._closed.wait(0.25):
+    def _run(self, producers, interval_s):
+        while not self._closed.wait(interval_s):
             for producer in producers:
                 if producer.kind != "transactional" or not producer.pending():
                     producer.send(3)

@@ -41,9 +41,11 @@ class Library:
 EVERY_PROTOCOL = ("default", "cooperative", "consumer")
 JAVA = Library("java", "murmur2", ("default", "transactional"), EVERY_PROTOCOL)
 LIBRDKAFKA = Library("librdkafka", "crc32", ("default", "idempotent", "transactional"), EVERY_PROTOCOL, False)
-FRANZ_GO = Library("franz_go", "murmur2", ("default",))
+FRANZ_GO = Library("franz_go", "murmur2", ("default", "patient"))
 SARAMA = Library("sarama", "fnv1a", ("default", "idempotent", "patient"), orders_by_default=False)
-KAFKAJS = Library("kafkajs", "murmur2", ("default", "idempotent"))
+KAFKAJS = Library("kafkajs", "murmur2", ("patient", "default", "idempotent", "batching"))
+# A stale producer would prolong the switch beyond the retries of the others.
+PATIENT_KAFKAJS = Library("kafkajs", "murmur2", ("patient",))
 
 
 def new_ground(testbed):
@@ -104,7 +106,7 @@ class KeyedApplication(Application):
     def __init__(self, ground, cleanup, library):
         super().__init__(ground, cleanup, library, {PARTITIONER: library.partitioner})
         self.busy = [self.producer("busy", kind) for kind in library.busy]
-        self.idle = self.producer("idle")
+        self.idle = [self.producer("idle", kind) for kind in ("default", "patient") if kind in library.busy]
         self.frozen = self.producer("frozen", driver=self.start_driver())
         for protocol in library.protocols:
             self.join(protocol, protocol, "ab")
@@ -112,11 +114,11 @@ class KeyedApplication(Application):
         self.join("stopped", "default", "a")
 
     def wake_up(self):
-        """Lets the idle and the frozen producer write. The second one finds its records when it thaws."""
-        for producer in (self.idle, self.frozen):
+        """Lets the idle producers and the frozen one write. The latter finds its records when it thaws."""
+        for producer in (*self.idle, self.frozen):
             producer.send(KEY_COUNT // 4)
         self.frozen.driver.thaw()
-        for producer in (self.idle, self.frozen):
+        for producer in (*self.idle, self.frozen):
             producer.await_answers()
 
     def pauses(self, producer, growths):
@@ -184,16 +186,25 @@ def test_java_and_librdkafka_keep_the_order_without_a_failed_send(ground):
         applications, growths = grow_twice(ground, cleanup, [JAVA, LIBRDKAFKA])
     for application in applications:
         equal([], application.driver.errors, f"the errors of the members of {application.topic}")
-        for producer in [*application.busy, application.idle]:
+        for producer in [*application.busy, *application.idle]:
             equal({}, producer.errors(), f"the failed sends of {producer.name}")
             moved, other = application.pauses(producer, growths)
             check(moved <= MAX_MOVED_PAUSE_S * PATIENCE, f"{producer.name} has paused for {moved:.1f} s")
             check(other <= MAX_OTHER_PAUSE_S * PATIENCE, f"other keys of {producer.name} took {other:.1f} s")
 
 
-def test_go_and_node_clients_keep_the_order(ground):
+@pytest.mark.parametrize(
+    "library",
+    [FRANZ_GO, SARAMA, KAFKAJS, PATIENT_KAFKAJS],
+    ids=["franz_go", "sarama", "stale_kafkajs", "patient_kafkajs"],
+)
+def test_go_and_node_clients_keep_the_order_and_lose_no_acknowledged_record(ground, library):
     with contextlib.ExitStack() as cleanup:
-        grow_twice(ground, cleanup, [FRANZ_GO, SARAMA, KAFKAJS])
+        (application,), _ = grow_twice(ground, cleanup, [library])
+    equal([], application.driver.errors, "the errors of the members")
+    for producer in [*application.busy, *application.idle]:
+        if producer.kind == "patient" and library in (FRANZ_GO, PATIENT_KAFKAJS):
+            equal({}, producer.errors(), f"the failed sends of {producer.name}")
 
 
 def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
@@ -224,9 +235,31 @@ def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
         print(
             f"{name} used a new partition", f"after {min(found):.1f} s" if found else "not at all", flush=True
         )
-    for application in applications[:2]:
-        for name in [*application.groups, *(p.name for p in application.producers if p.keeps_order)]:
+    for application in applications[:3]:
+        for name in [*application.groups, *(producer.name for producer in application.producers)]:
             check(delays[name], f"{name} has not used a new partition")
+
+
+def test_librdkafka_without_idempotence_neither_repeats_nor_reorders_a_record(ground):
+    with contextlib.ExitStack() as cleanup:
+        application = Application(ground, cleanup, LIBRDKAFKA, {})
+        producer = application.producer("busy")
+        pacer = Pacer([producer], interval_s=0.005)
+        cleanup.callback(pacer.close)
+        alter(ground, [application.topic], 12)
+        eventually(lambda: max(producer.partitions(), default=0) >= 6, "a new partition is used", 60)
+        began = len(producer.sends)
+        eventually(lambda: len(producer.sends) > began + 1000, "all brokers have ended their connections", 60)
+        pacer.close()
+        producer.await_answers()
+    equal({}, producer.errors(), "the failed sends")
+    read = ground.tools.consume(application.topic, len(producer.sends), "--from-beginning")
+    stored = [application.driver.sends[line.split(":", 1)[1]] for line in read]
+    for partition in range(12):
+        expected = [send.value for send in producer.sends if send.partition == partition]
+        equal(
+            expected, [send.value for send in stored if send.partition == partition], f"partition {partition}"
+        )
 
 
 def test_kafkas_tool_cannot_grow_the_input_of_a_running_or_stopped_streams_application(testbed):

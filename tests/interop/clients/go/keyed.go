@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -16,7 +17,11 @@ func keyed() {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		switch words := strings.Fields(lines.Text()); words[0] {
 		case "producer":
-			producers[words[1]] = client(kgo.DefaultProduceTopic(words[2]))
+			options := []kgo.Opt{kgo.DefaultProduceTopic(words[2])}
+			if words[3] == "patient" {
+				options = append(options, kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
+			}
+			producers[words[1]] = client(options...)
 		case "send":
 			for _, value := range words[2:] {
 				key, _, _ := strings.Cut(value, ":")

@@ -78,16 +78,18 @@ async function keyed() {
   for await (const line of createInterface({ input: process.stdin })) {
     const [step, name, ...words] = line.split(' ');
     if (step === 'producer') {
-      const producer = kafka.producer(words[1] === 'idempotent' ? { idempotent: true, maxInFlightRequests: 1 } : {});
-      producers[name] = { producer, topic: words[0], idle: producer.connect() };
+      const settings = { idempotent: { idempotent: true, maxInFlightRequests: 1 }, patient: { metadataMaxAge: 2000 } };
+      const producer = kafka.producer(settings[words[1]]);
+      producers[name] = { producer, topic: words[0], batching: words[1] === 'batching', idle: producer.connect() };
     } else if (step === 'send') {
       // KafkaJS keeps no order between concurrent calls, and reports no partition for a single record of a call.
       const state = producers[name];
-      for (const value of words) {
+      for (const values of state.batching ? [words] : words.map((value) => [value])) {
+        const messages = values.map((value) => ({ key: value.split(':')[0], value }));
         state.idle = state.idle
-          .then(() => state.producer.send({ topic: state.topic, messages: [{ key: value.split(':')[0], value }] }))
-          .then(([sent]) => say('acked', value, sent.partition))
-          .catch((error) => say('refused', value, error.name, error.message));
+          .then(() => state.producer.send({ topic: state.topic, messages }))
+          .then(([sent]) => values.forEach((value) => say('acked', value, sent.partition)))
+          .catch((error) => values.forEach((value) => say('refused', value, error.name, error.message)));
       }
     } else if (step === 'member') {
       const [topic, groupId] = words;

@@ -41,6 +41,7 @@ func keyedProducer(brokers []string, topic, kind string, values chan string) {
 	}
 	if kind == "patient" {
 		config.Net.MaxOpenRequests, config.Metadata.Retry.Max, config.Metadata.Retry.Backoff = 1, 60, 500*time.Millisecond
+		config.Metadata.RefreshFrequency = 2 * time.Second
 	}
 	producer := must(sarama.NewAsyncProducer(brokers, config))
 	go func() {
