@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from harness.process import Child, run
-from harness.scenario import equal, eventually
+from harness.scenario import contains, equal, eventually
 from harness.world import topic
 from local.world import LONG, executable
 
@@ -151,3 +151,38 @@ def test_the_tools_producer_follows_a_growth_while_it_is_idle(world):
     writer.send(lines)
     writer.process.stdin.close()
     equal(0, writer.finish(), f"the producer's exit code ({writer.log_tail()})")
+
+
+def test_autoscaling_spares_producers_at_risk(world):
+    """kcat does not wait for acknowledgements here, so it would not notice a refused record."""
+    world.up(brokers=1)
+
+    def apply(**order):
+        autoscaling = {"maxPartitions": 4, "targetBytesPerSecondPerPartition": "1k"}
+        world.write(
+            "orders.yaml", topic("orders", partitions=2, preserveKeyOrder=order, autoscaling=autoscaling)
+        )
+
+    def produce_until(what, condition):
+        def produced():
+            flags = ["-K:", "-X", "acks=0", "-X", "client.id=hasty", "-X", "batch.num.messages=20"]
+            lines = "\n".join(f"key-{i}:{'x' * 100}" for i in range(200))
+            run(["kcat", "-b", world.bootstrap, "-P", "-t", "orders", *flags], stdin=lines)
+            return condition(world.get("Topic", "orders")["status"])
+
+        eventually(produced, what, LONG, 0.5)
+
+    apply()
+    world.until("Topic", "orders", lambda t: "keyOrder" in t.get("status", {}), "the topic exists")
+    produce_until(
+        "the producer is named", lambda status: status["keyOrder"].get("producersAtRisk") == ["hasty"]
+    )
+    produce_until(
+        "growth is blocked", lambda status: status.get("autoscaling", {}).get("reason") == "ProducersAtRisk"
+    )
+    contains(world.event("orders", "PartitionsNotGrown"), "allowFailedSends", "the remedy")
+    equal(2, world.partitions("orders"), "the number of partitions")
+
+    apply(allowFailedSends=True)
+    produce_until("the topic has grown", lambda status: status["partitions"] == 4)
+    contains(world.event("orders", "ProducersAtRisk"), "hasty", "the warning")
