@@ -38,6 +38,32 @@ class Bridge {
   env::Executor* executor_;
 };
 
+// The write of some bytes to an observer. Destroying it before Complete() aborts the request. The write itself must
+// succeed even then. After a failed write, cpprestsdk blocks one of its threads until another one has closed the
+// stream, so it would stop forever if that happened on all threads at once.
+class PendingWrite {
+ public:
+  PendingWrite(pplx::task_completion_event<size_t> event, size_t size,
+               pplx::cancellation_token_source request)
+      : event_(std::move(event)), size_(size), request_(std::move(request)) {}
+  PendingWrite(const PendingWrite&) = delete;
+  ~PendingWrite() {
+    if (completed_) return;
+    request_.cancel();
+    Complete();
+  }
+  void Complete() {
+    completed_ = true;
+    event_.set(size_);
+  }
+
+ private:
+  const pplx::task_completion_event<size_t> event_;
+  const size_t size_;
+  const pplx::cancellation_token_source request_;
+  bool completed_ = false;
+};
+
 // Forwards the callbacks of one request to its observer. The weak pointer is locked only on the executor, so
 // that the observer is never destroyed on another thread.
 struct Report {
@@ -45,6 +71,7 @@ struct Report {
   std::weak_ptr<HttpObserver> observer;
   std::string what;             // The request for error messages, such as "GET /api/v1/pods".
   std::shared_ptr<bool> ended;  // Accessed only on the executor.
+  pplx::cancellation_token_source cancel;
 
   void Head(HttpResponseHead head) const {
     bridge->Post([observer = observer, head] {
@@ -57,12 +84,12 @@ struct Report {
       if (const auto to = observer.lock()) to->OnEnd(std::move(status));
     });
   }
-  // Returns a task that completes when the observer has consumed `bytes`, or is cancelled if it drops them.
+  // Returns a task that completes when the observer has consumed or dropped `bytes`.
   pplx::task<size_t> Bytes(std::string bytes) const {
-    const size_t size = bytes.size();
     pplx::task_completion_event<size_t> event;
-    bridge->Post([observer = observer, bytes = std::move(bytes), event, size]() mutable {
-      if (const auto to = observer.lock()) to->OnBytes(std::move(bytes), [event, size] { event.set(size); });
+    const auto pending = std::make_shared<PendingWrite>(event, bytes.size(), cancel);
+    bridge->Post([observer = observer, bytes = std::move(bytes), pending]() mutable {
+      if (const auto to = observer.lock()) to->OnBytes(std::move(bytes), [pending] { pending->Complete(); });
     });
     return pplx::create_task(event);
   }
@@ -209,9 +236,10 @@ class Channel : public HttpChannel {
   }
 
   std::unique_ptr<HttpExchange> Start(HttpRequest request, std::weak_ptr<HttpObserver> observer) override {
-    auto report = std::make_shared<const Report>(Report{
-        bridge_, std::move(observer), request.method + " " + request.path, std::make_shared<bool>(false)});
     const pplx::cancellation_token_source cancel;
+    auto report = std::make_shared<const Report>(Report{bridge_, std::move(observer),
+                                                        request.method + " " + request.path,
+                                                        std::make_shared<bool>(false), cancel});
     try {
       client_->request(MessageOf(std::move(request), report), cancel.get_token())
           .then([report](const pplx::task<http::http_response>& result) { OnResponse(report, result); });
