@@ -376,7 +376,9 @@ class TestWithTheirOwnCluster:
         rules = [acl(f"topic-{i}", "Read") for i in range(400)]
         large = [user(f"a-{i}", "tls", *rules, cluster="none") for i in range(25)]
         world.write("flood.yaml", *large, *[user(f"aa-{i}", "tls", cluster="none") for i in range(150)])
-        world.not_ready("main", "NamespaceIgnored", kind="Cluster")
+        eventually(
+            lambda: world.metric("dohle_operator_namespace_ignored", kind="users"), "Users are ignored"
+        )
         world.stop()
         world.start_again()
         own.await_result("ok", leaver, "produce", "public")

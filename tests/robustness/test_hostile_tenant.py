@@ -5,6 +5,7 @@ parsers. The seed chooses the attacks. Each scenario runs them, restarts the ope
 """
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -20,7 +21,7 @@ from harness.process import PATIENCE, Child
 from harness.scenario import check, contains, equal, eventually
 from harness.world import condition
 from robustness.tenants.api_server import PADDING, ApiServer
-from robustness.tenants.attacks import ATTACKS, NAMESPACE, SHAPES, Tenant, cluster
+from robustness.tenants.attacks import ATTACKS, NAMESPACE, OWNED, SHAPES, WATCHED, Tenant, cluster
 
 MEMORY_LIMIT = 512 << 20  # The default of the chart.
 MAX_DELAY_S, MAX_START_S = 5, 15
@@ -179,6 +180,7 @@ def test_hostile_tenant_ignored_object_does_not_look_absent(operator, plural, na
     eventually(lambda: _ready(api)["reason"] == "NamespaceIgnored", "the status reports the ignored object")
     equal("Unknown", _ready(api)["status"], "the condition Ready")
     contains(_ready(api)["message"], f"{name} is ignored", "the message")
+    equal(None, api.get("clusters", NAMESPACE, "main")["status"].get("readyReplicas"), "the ready brokers")
     version = api.version
     operator.start()
     for _ in range(5):
@@ -199,3 +201,33 @@ def test_hostile_tenant_ignored_object_does_not_look_absent(operator, plural, na
     equal(set(), written - {"clusters", "events"}, "the kinds that the operator has written")
     api.put(plural, api.get(plural, NAMESPACE, name), b"null")
     _await_recovery(operator)
+
+
+def test_hostile_tenant_oversized_object_can_be_deleted(operator):
+    """The operator removes only its own finalizer, and keeps the one that protects a Cluster's volume."""
+    api = operator.api
+
+    def put_deleted(plural, namespace, finalizer):
+        meta = {"name": "big", "namespace": namespace, "deletionTimestamp": "2026-01-01T00:00:00Z"}
+        thing = {"metadata": meta | {"labels": OWNED, "finalizers": ["a/b", finalizer]}, "padding": PADDING}
+        api.put(plural, thing, SHAPES["empty objects"](900_000))
+        return lambda: api.get(plural, namespace, "big")["metadata"]["finalizers"] == ["a/b"]
+
+    claim_is_released = put_deleted("persistentvolumeclaims", NAMESPACE, "dohle.dev/data")
+    eventually(
+        put_deleted("persistentvolumeclaims", "empty", "dohle.dev/data"), "an unused claim is released"
+    )
+    eventually(put_deleted("topics", NAMESPACE, "dohle.dev/topic"), "the Topic is released")
+    eventually(put_deleted("clusters", NAMESPACE, "dohle.dev/storage"), "the Cluster is released")
+    check(not claim_is_released(), "a claim in a namespace with a Cluster was released")
+
+
+def test_hostile_tenant_abandoned_responses_do_not_stop_the_client(operator):
+    """The operator closes the watches of all kinds at once, while their responses are still arriving."""
+    padding = SHAPES["nesting"](10_000)
+    for namespace in [f"{NAMESPACE}-{i}" for i in range(5)]:
+        with operator.api.lock:
+            for plural, i in itertools.product(WATCHED, range(50)):
+                meta = {"name": f"deep-{i}", "namespace": namespace, "labels": OWNED}
+                operator.api.put(plural, {"metadata": meta, "padding": PADDING}, padding)
+        check_delay(operator.delay_s(), MAX_DELAY_S, "a reconcile of another namespace")

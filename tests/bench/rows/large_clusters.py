@@ -29,6 +29,7 @@ TOPICS_PER_BROKER = 1000 / 60
 PARTITIONS = 50
 GROUPS_PER_TOPIC = 2
 POLL_S = 0.5
+MAX_SHARE = 0.75  # Beyond this ratio, the operator refuses large responses.
 LAG_WINDOW_S = 16  # The age of the lag can reach this time at most, so it must exceed the target of 15 s.
 # A change of this setting restarts every broker.
 RESTART = "  config: {queued.max.requests: 401}\n"
@@ -50,6 +51,7 @@ class LargeCluster:
         self._bootstrap = Door(self.port)
         self._state = ClusterState(self._bootstrap)
         self._doors = {}
+        os.environ.setdefault("MEMORY_LIMIT", str(512 * MIB))  # The default of the chart.
         self.operator = LocalOperator(directory / "manifests", self._manifests([]))
 
     def __enter__(self):
@@ -158,6 +160,9 @@ class LargeCluster:
         time.sleep(seconds)
         elapsed = time.monotonic() - began
         millicores = {pid: 1000 * (machine.cpu_s([pid]) - cpu) / elapsed for pid, cpu in before.items()}
+        used = max(_values(self.operator.get("/metrics"), "dohle_operator_namespace_share_used_ratio{.*}"))
+        if used > MAX_SHARE:
+            raise Failure(f"The Cluster takes {used:.0%} of its namespace's share of the operator.")
         return {
             "broker_millicores": statistics.mean(millicores[pid] for pid in brokers),
             "busiest_millicores": max(millicores[pid] for pid in brokers),
