@@ -146,7 +146,9 @@ void ChildGate::OnGrowth(Group& group, const std::string& topic) const {
 }
 
 std::vector<WaitingChild> ChildGate::WaitsOf(const Group& group) const {
-  if (!Covers(group)) return {};
+  // After a restore or a reset, a group has only offsets, and gets its protocol from its next member.
+  const bool has_only_offsets = topics_ != nullptr && group.ListedProtocolType().empty();
+  if (!has_only_offsets && !Covers(group)) return {};
   std::vector<std::string_view> names =
       group.Subscriptions([this](std::string_view name) { return KeepsKeyOrder(name); });
   const OffsetStore::Topics* offsets = core_.offsets.Find(group.id());
