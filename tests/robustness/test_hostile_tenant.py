@@ -150,7 +150,7 @@ def _await_recovery(operator):
             and _ready(operator.api).get("reason") != "NamespaceIgnored"
         ),
         "the tenant's namespace is managed again",
-        timeout_s=120,
+        timeout_s=300,  # A paced list can pause for a minute, and the next one follows two minutes later.
     )
 
 
