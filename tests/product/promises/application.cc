@@ -322,6 +322,8 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
     if (newest_received_ms_.contains(partition) && !options_.replays)
       journal_.Fail(fmt::format("{} was reset from {} to {} in {}", consumer->member.name(), *position.offset,
                                 *end, ToString(partition)));
+    if (*position.offset >= 0)
+      GroupRecord().resets.push_back({partition, metadata_.wall_ms(), *position.offset, *end});
     position.offset = *end;
     position.leader_epoch = -1;
   }

@@ -58,6 +58,8 @@ class Checker {
   bool ShowedRisk(const Destruction& cause) const;
   // Returns whether retention or compaction may have removed the record by `at_ms`.
   bool MayBeCleanedUp(const Write& write, int64_t at_ms) const;
+  // Returns whether a reset has skipped the record, because retention passed the group's offset during an outage.
+  bool FollowsExpiredOffset(const Write& write, const Group& group) const;
   bool IsServedAfter(const Write& write, int64_t ms) const;
   bool IsDisturbed(int64_t from_ms, int64_t until_ms, bool only_operator = false) const;
 
@@ -120,6 +122,20 @@ bool Checker::MayBeCleanedUp(const Write& write, int64_t at_ms) const {
   if (!topic.compacted) return at_ms - write.sent_ms() >= topic.retention_ms;
   return write.record->tombstone ||
          (!write.successors.empty() && write.successors.front()->sent_ms() <= at_ms);
+}
+
+bool Checker::FollowsExpiredOffset(const Write& write, const Group& group) const {
+  const sim::WrittenRecord& record = *write.record;
+  if (h_.topics.at(record.partition.topic).compacted) return false;
+  for (const OffsetReset& reset : group.resets) {
+    if (reset.partition != record.partition || record.offset < reset.from || record.offset >= reset.to ||
+        !IsDisturbed(reset.at_ms, reset.at_ms))
+      continue;
+    for (const Write* earlier : partitions_.at(record.partition)) {
+      if (earlier->record->offset >= reset.from && MayBeCleanedUp(*earlier, reset.at_ms)) return true;
+    }
+  }
+  return false;
 }
 
 // Returns whether `destruction` has hit any partition of `topic`.
@@ -322,7 +338,7 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
         return disturbance.from_ms <= ready_ms + kMaxPauseMs && MayBeCleanedUp(write, until_ms) &&
                write.sent_ms() <= until_ms;
       });
-      if (expired) continue;
+      if (expired || FollowsExpiredOffset(write, group)) continue;
       complete = false;
       Violate("A group has skipped a record", fmt::format("{} has not received {}", name, Describe(write)));
     }

@@ -235,6 +235,19 @@ TEST_F(PromiseCheckerTest, NoFaultExcusesASkipUnlessItDestroysSomething) {
   EXPECT_EQ(Verdict(), kSkippedAfterLoss.name);
 }
 
+TEST_F(PromiseCheckerTest, AResetExcusesASkipOnlyIfTheOffsetHasExpiredDuringAnOutage) {
+  h_.topics["orders"].retention_ms = 90'000;
+  Write(150'000);
+  Group& readers = h_.groups["readers"];
+  readers.received_ms.erase({2, 0});
+  readers.resets.push_back({.partition = orders_, .at_ms = 151'000, .from = 1, .to = 3});
+  EXPECT_EQ(Verdict(), "A group has skipped a record");
+  h_.disturbances.push_back({21'000, 160'000});
+  EXPECT_EQ(Verdict(), "");
+  readers.resets.back().from = 2;
+  EXPECT_EQ(Verdict(), "A group has skipped a record");
+}
+
 TEST_F(PromiseCheckerTest, OnlyAFaultMayPauseOrFailAClient) {
   h_.groups["readers"].received_ms[{0, 0}] = 10'001 + kMaxPauseMs;
   EXPECT_EQ(Verdict(), "A client has paused without a fault");

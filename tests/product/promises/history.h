@@ -74,6 +74,14 @@ struct GroupStop {
   int64_t until_ms = kNever;
 };
 
+// A member has moved from an offset that was out of range to the end of the log, as auto.offset.reset=latest demands.
+struct OffsetReset {
+  TopicPartition partition;
+  int64_t at_ms = 0;
+  int64_t from = 0;
+  int64_t to = 0;
+};
+
 // A group of consumers.
 struct Group {
   std::string topic;
@@ -86,6 +94,7 @@ struct Group {
   std::map<int32_t, std::vector<OffsetCommit>> commits;
   std::vector<WaitingSample> waiting;
   std::vector<GroupStop> stops;
+  std::vector<OffsetReset> resets;
 };
 
 // The time that a client needed for one operation, including its retries.
