@@ -61,6 +61,11 @@ class Examination {
  private:
   bool IsManaged() const { return deployment_.mode != health::Deployment::Mode::kPlain; }
 
+  bool IsFenced(NodeId id) const {
+    const auto broker = std::ranges::find(observed_.brokers, id, &health::Broker::id);
+    return broker != observed_.brokers.end() && broker->state == health::BrokerState::kFenced;
+  }
+
   std::optional<Diagnosis> CheckQuorum() {
     Begin("cluster", "");
     std::set<std::string> topics;
@@ -145,6 +150,8 @@ class Examination {
       return Unhealthy(absl::UnavailableError("the cluster lists no broker for this listener"));
     std::map<std::string, int32_t> owners;
     for (const auto& [id, address] : view_->brokers) {
+      // The metadata lists a fenced broker for a few more seconds. CheckCluster() reports it.
+      if (IsFenced(id)) continue;
       const std::string check = fmt::format("broker {}", id.value());
       const auto [owner, is_new] = owners.emplace(ToString(address), id.value());
       if (!is_new) {
