@@ -75,15 +75,19 @@ class TestDeletedClaims:
         _await_recovered(world, [0, 1, 2])
 
 
+# The default probe would restart the suspended voters, and thus their quorum, before the recovery begins.
+UNPROBED = {"brokers": 3, "podTemplate": {"livenessProbe": {"failureThreshold": 1000}}}
+
+
 def _annotate(world, annotations):
-    manifest = world.cluster(brokers=3)
+    manifest = world.cluster(**UNPROBED)
     manifest["metadata"]["annotations"] = {f"dohle.dev/{key}": value for key, value in annotations.items()}
     world.write("cluster.yaml", manifest)
 
 
 class TestOldVotersReturn:
     def test_they_stop_voting_while_the_survivor_is_silent(self, world):
-        _start(world, brokers=3)
+        _start(world, **UNPROBED)
         address = world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
         absent = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in (0, 1)]
         try:
