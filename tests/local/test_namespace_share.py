@@ -1,5 +1,7 @@
 """Tests that the limits of a namespace harm neither a large honest namespace nor the neighbours."""
 
+import functools
+
 from harness.scenario import check, equal, eventually
 from harness.world import condition, topic
 from local.world import LONG
@@ -14,10 +16,15 @@ class TestLargeNamespace:
         world.up(brokers=1)
         world.write("topics.yaml", *[topic(f"topic-{i}", partitions=1) for i in range(TOPICS)])
 
-        def measured():
-            return world.page("/metrics").count("\ndohle_topic_records_in_per_second{") >= TOPICS
+        def measured_beyond(before):
+            count = world.page("/metrics").count("\ndohle_topic_records_in_per_second{")
+            return count > before and count
 
-        eventually(measured, "the operator measures all topics", 2 * LONG, interval_s=5)
+        # The duration depends on the load of the machine, so only a lack of progress counts as a failure.
+        measured = 0
+        while measured < TOPICS:
+            more = functools.partial(measured_beyond, measured)
+            measured = eventually(more, f"the operator measures over {measured} topics", 2 * LONG, 5)
         equal(None, world.metric("dohle_operator_namespace_ignored"), "the number of ignored kinds")
         used = world.metric("dohle_operator_namespace_share_used_ratio")
         print(f"The namespace uses {used:.0%} of its share.")
