@@ -2,6 +2,8 @@
 data loss.
 """
 
+import shutil
+
 import pytest
 
 from harness.scenario import check, equal, eventually
@@ -132,6 +134,9 @@ def _away(world):
 
 def test_volumes_move_to_another_class(world):
     """Each broker in turn is drained and returns on a volume of the new class."""
+    # The brokers report the file system of this machine, and the operator fills none beyond 85%.
+    disk = shutil.disk_usage(world.state)
+    check(disk.free > 0.15 * disk.total, f"this test needs 15% of free space in {world.state}")
     world.add_topic("moved", partitions=6, replicas=2)
     before, first = _uids(world), world.ready("Cluster", "main", LONG)["status"]["clusterId"]
     stream = world.start_stream("refitted", "moved", 6)
