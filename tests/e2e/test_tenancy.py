@@ -5,7 +5,16 @@ import json
 
 from e2e import deadlines
 from e2e.policy_enforcer import enforced
-from e2e.world import CHART, HELM_WAIT, OPERATOR_NAMESPACE, client_pod, incarnation, pod_ready, sum_of
+from e2e.world import (
+    CHART,
+    EXTERNAL,
+    HELM_WAIT,
+    OPERATOR_NAMESPACE,
+    client_pod,
+    incarnation,
+    pod_ready,
+    sum_of,
+)
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.world import topic
@@ -45,6 +54,7 @@ def test_network_policy_lets_the_cluster_work(world):
     listeners = [
         {"name": "open", "port": PORTS["open"]},
         {"name": "shop", "port": PORTS["shop"], "networkPolicyPeers": _only("shop")},
+        {**EXTERNAL, "port": 9095},  # A later test produces to this Cluster from outside.
     ]
     with enforced(world.api):
         world.apply(world.cluster("main", brokers=3, listeners=listeners))
