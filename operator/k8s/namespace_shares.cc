@@ -125,7 +125,7 @@ absl::Duration NamespaceShares::Pace(const std::string& ns, bool listing, size_t
                absl::Seconds(static_cast<double>(bytes) / kParsedBytesPerSecond));
 }
 
-// The size of a response says little about the work that it causes, so the time is measured.
+// A small response can cause much work, so this function measures the time instead of the size.
 absl::Duration NamespaceShares::PaceResponse(const std::string& owner) {
   env::Executor* const executor = env::Executor::Current();
   const absl::Duration busy_time = executor->BusyTime();

@@ -475,7 +475,7 @@ env::Task<void> KafkaServer::RefreshClients(GrownTopic topic, absl::Duration del
         if (client.connection->is_node() || !info.usage.ShouldEnd(topic, info.client_software_name)) continue;
         it->executor->RunAfter(delay, [topic, weak = std::weak_ptr<ClientConnection>(client.connection)] {
           const auto connection = weak.lock();
-          // The client may meanwhile have sent requests that it cannot repeat.
+          // The client may since have sent requests that it cannot repeat.
           if (connection != nullptr &&
               connection->info().usage.ShouldEnd(topic, connection->info().client_software_name))
             connection->Drain();

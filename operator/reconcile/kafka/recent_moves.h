@@ -22,7 +22,7 @@ class RecentMoves {
   // Remembers the targets of `request`, because a small move can end before any observation lists it.
   void Add(const ReassignPartitions& request, env::MonotonicTime now);
   // Remembers the reassignments in `topology`, and marks those as ongoing whose end it does not show yet. A move is
-  // forgotten once its partition has the target replicas or is gone, or a minute after it was last requested or listed.
+  // forgotten once its partition has the target replicas or is deleted, or a minute after its last request or listing.
   void Observe(env::MonotonicTime now, Topology* topology);
 
  private:

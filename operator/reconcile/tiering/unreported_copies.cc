@@ -5,7 +5,7 @@
 namespace dohle::reconcile {
 
 void UnreportedCopies::Observe(const std::set<NodeId>& recorded, int64_t now_ms, Topology* topology) {
-  // A replica may have come and gone during a longer gap. An idle Cluster is observed at least twice as often.
+  // A longer gap could hide a move to and from a broker. An idle Cluster is observed at least twice as often.
   constexpr int64_t kMaxGapMs = 60'000;
   const bool continuous = now_ms - std::exchange(observed_ms_, now_ms) <= kMaxGapMs;
   std::map<NodeId, LastReport> earlier = std::exchange(reports_, {});

@@ -30,7 +30,7 @@ env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string top
 // Appends the committed records of one fetch from `*offset` to `records`, and advances `*offset`. `*leader_epoch` is the
 // epoch of the last consumed batch, or -1. Returns the errors of sim::FetchEntries().
 //
-// As the Java consumer does (KIP-320), it validates the position after a change of the epoch. If the log was truncated,
+// It validates the position after a change of the epoch, like the Java consumer (KIP-320). If the log was truncated,
 // it moves back to the point of divergence and appends nothing. It returns kOutOfRange if the leader lacks the epoch.
 env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
                                  int32_t* leader_epoch, std::vector<ServedRecord>* records);
