@@ -3,10 +3,7 @@
 #include <utility>
 
 #include "lib/env/sleep.h"
-#include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/messages/list_partition_reassignments_request.h"
-#include "lib/kafka/messages/list_partition_reassignments_response.h"
-#include "lib/kafka/private_request.h"
+#include "lib/kafka/client/private_call.h"
 
 namespace dohle::backup {
 namespace {
@@ -31,15 +28,9 @@ bool HasResult(const Response& response, Operation operation) {
 }
 
 env::Task<StatusOr<Response>> CallOnce(kafka::client::ClusterClient& cluster, const Request& request) {
-  kafka::ListPartitionReassignmentsRequest carrier;
-  carrier.topics.emplace();
-  carrier.private_request = kafka::FramePrivateRequest(kafka::PrivateApi::kBackup, EncodeRequest(request));
-  const auto carried = co_await cluster.Call<kafka::ListPartitionReassignmentsResponse>(
-      kafka::client::Route::Controller(), std::move(carrier));
-  if (!carried.ok()) co_return carried.status();
-  DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(carried->message.error_code));
-  DOHLE_CO_ASSIGN_OR_RETURN(const std::string body,
-                            kafka::PrivateResultOf(kafka::PrivateApi::kBackup, carried->message));
+  DOHLE_CO_ASSIGN_OR_RETURN(
+      const std::string body,
+      co_await kafka::client::CallPrivate(cluster, kafka::PrivateApi::kBackup, EncodeRequest(request)));
   StatusOr<Response> response = ParseResponse(body);
   if (response.ok() && !response->pending && !HasResult(*response, request.operation))
     co_return MakeStatus(StatusCode::kInternal, "The controller's response about the backup is incomplete.");

@@ -1,30 +1,20 @@
 #include "lib/backup/messages.h"
 
-#include <nlohmann/json.hpp>
-#include <type_traits>
 #include <utility>
 
 #include "absl/time/time.h"
+#include "lib/base/json_members.h"
 
 namespace dohle::backup {
 namespace {
 
-using Json = nlohmann::json;
-
 // This is added to the operation of a request that the first version would misunderstand.
 constexpr int kExtendedOperations = 100;
 
-// Defines VisitMembers(), which calls `visit` with the name and the value of each member. The JSON library's
-// own conversions cannot be used, because they throw on malformed input.
-#define DOHLE_JSON_MEMBER(member) visit(#member, message.member);
-#define DOHLE_JSON_MEMBERS(Type, ...)                                         \
-  template <typename T>                                                       \
-    requires std::is_same_v<const T, const Type>                              \
-  void VisitMembers(T& message, auto visit) {                                 \
-    NLOHMANN_JSON_EXPAND(NLOHMANN_JSON_PASTE(DOHLE_JSON_MEMBER, __VA_ARGS__)) \
-  }
+}  // namespace
+
 DOHLE_JSON_MEMBERS(Bucket, url, region, encryption_keys_dir)
-DOHLE_JSON_MEMBERS(Omission, partition, first_offset, end_offset, open_transactions, first_open_offset)
+DOHLE_JSON_TUPLE(Omission, partition, first_offset, end_offset, open_transactions, first_open_offset)
 DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
@@ -48,103 +38,20 @@ DOHLE_JSON_MEMBERS(Response, error_code, error, error_cause, pending, status, pe
 DOHLE_JSON_MEMBERS(PartitionReport, topic_id, offsets, partition, leader_epoch, done, bytes, total_bytes,
                    error, omission, offsets_damaged)
 DOHLE_JSON_MEMBERS(BrokerReport, partitions, broker, retention)
-#undef DOHLE_JSON_MEMBERS
-#undef DOHLE_JSON_MEMBER
 
-template <typename T>
-concept OptionalMember = std::is_same_v<T, std::optional<typename T::value_type>>;
-template <typename T>
-concept ListMember = std::is_same_v<T, std::vector<typename T::value_type>>;
-
-template <typename T>
-Json ToJson(const T& value) {
-  if constexpr (std::is_same_v<T, Uuid>) {
-    return ToString(value);
-  } else if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, TextMap>) {
-    return value;
-  } else if constexpr (OptionalMember<T>) {
-    return value ? ToJson(*value) : Json();
-  } else if constexpr (ListMember<T>) {
-    Json list = Json::array();
-    for (const auto& item : value) list.push_back(ToJson(item));
-    return list;
-  } else if constexpr (std::is_same_v<T, Omission>) {
-    Json list = Json::array();
-    VisitMembers(value, [&list](const char*, const auto& member) { list.push_back(member); });
-    return list;
-  } else {
-    Json object = Json::object();
-    VisitMembers(value, [&](const char* name, const auto& member) {
-      if (Json json = ToJson(member); !json.empty()) object[name] = std::move(json);
-    });
-    return object;
-  }
+// FromJson() calls this function for each omission that it has read.
+bool IsValid(const Omission& omission) {
+  return omission.first_offset >= 0 && omission.first_offset < omission.end_offset;
 }
-
-bool FromJson(const Json& json, bool& value) {
-  if (json.is_boolean()) value = json.get<bool>();
-  return json.is_boolean();
-}
-
-bool FromJson(const Json& json, std::string& value) {
-  if (json.is_string()) value = json.get<std::string>();
-  return json.is_string();
-}
-
-bool FromJson(const Json& json, Uuid& value) {
-  if (!json.is_string()) return false;
-  const auto id = Uuid::Parse(json.get<std::string>());
-  if (id) value = *id;
-  return id.has_value();
-}
-
-bool FromJson(const Json& json, TextMap& values) {
-  bool ok = json.is_object();
-  for (auto item = json.begin(); ok && item != json.end(); ++item) ok = FromJson(*item, values[item.key()]);
-  return ok;
-}
-
-template <typename T>
-bool FromJson(const Json& json, T& value) {
-  if constexpr (std::is_scalar_v<T>) {
-    if (!json.is_number_integer()) return false;
-    const auto number = json.get<int64_t>();
-    value = static_cast<T>(number);
-    return static_cast<int64_t>(value) == number && (number >= 0 || !json.is_number_unsigned());
-  } else if constexpr (OptionalMember<T>) {
-    return FromJson(json, value.emplace());
-  } else if constexpr (ListMember<T>) {
-    bool ok = json.is_array();
-    for (const Json& item : json) ok = ok && FromJson(item, value.emplace_back());
-    return ok;
-  } else if constexpr (std::is_same_v<T, Omission>) {
-    bool ok = json.is_array();
-    size_t next = 0;
-    VisitMembers(value, [&](const char*, auto& member) {
-      ok = ok && next < json.size() && FromJson(json[next++], member);
-    });
-    return ok && value.first_offset >= 0 && value.first_offset < value.end_offset;
-  } else {
-    bool ok = json.is_object();
-    VisitMembers(value, [&](const char* name, auto& member) {
-      if (const auto found = json.find(name); found != json.end()) ok = ok && FromJson(*found, member);
-    });
-    return ok;
-  }
-}
-
-}  // namespace
 
 template <typename Message>
 std::string Encode(const Message& message) {
-  return ToJson(message).dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
+  return json_members::Encode(message);
 }
 
 template <typename Message>
 std::optional<Message> Parse(std::string_view text) {
-  Message message;
-  if (!FromJson(Json::parse(text, nullptr, /*allow_exceptions=*/false), message)) return std::nullopt;
-  return message;
+  return json_members::Parse<Message>(text);
 }
 
 template std::string Encode(const TopicRestore&);

@@ -6,7 +6,7 @@ dohle_library(kafka_connection
 # A client of a whole cluster, and the admin requests that the operator sends.
 dohle_library(kafka_client PROFILE compact
   SRCS admin_requests.cc cluster_admin.cc cluster_client.cc group_admin.cc kafka_status.cc log_admin.cc
-    config_requests.cc one_record.cc security_admin.cc serving_brokers.cc serving_coordinators.cc
+    config_requests.cc one_record.cc private_call.cc security_admin.cc serving_brokers.cc serving_coordinators.cc
     topic_admin.cc transaction_admin.cc
   DEPS kafka_connection)
 
