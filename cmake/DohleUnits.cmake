@@ -28,6 +28,7 @@ dohle_unit(json json "operator/k8s/(json|object|object_filter)")
 # These sources run rarely, so they are not optimised. They precede the units of their neighbours.
 dohle_unit(administration broker_unoptimised
   "broker_(admin_handlers|authentication|client_metrics|dynamic_config)"
+  "broker_link(_control|_offsets)?"
   "broker_archive_(history|loss_points|refill|restore|restore_control)"
   "broker/archive/journal/(garbage_collector|journal_reader|object_checker|takeover|window|window_keeper)"
   "broker/controller/(acls|client_quotas|create_topics|delegation_tokens|delete_topics|features|key_growth)"
@@ -44,14 +45,14 @@ dohle_unit(replicas broker_compact "broker_(replica.*|storage.*)")
 dohle_unit(coordinators compact
   "broker_(assignors|coordinator|share_delivery|transaction_coordinator)")
 dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
-dohle_unit(archive broker_compact "broker_archive_.*")
+dohle_unit(archive broker_compact "broker_archive_.*" broker_link_copy)
 dohle_unit(server broker_compact
   "broker_(adapters|handlers|monitoring|network|node|participant|quotas|share_fetch)")
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
 dohle_unit(api_store operator operator_local reconcile_balancing)
 
 # These sources run rarely or mostly wait for the network, so they are not optimised.
-dohle_unit(external_services operator_unoptimised kerberos oauth object_store_open)
+dohle_unit(external_services operator_unoptimised kerberos "link_(client|source)" oauth object_store_open)
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
   operator "operator_(command_line|console|metering)")
@@ -68,7 +69,7 @@ dohle_test_unit(storage common_test "broker_(archive_chunk|raft|raft_simulation|
 dohle_test_unit(coordinators common_test
   "broker_(assignors|coordinator|share_coordinator|share_delivery|share_persister|transaction_coordinator)_test")
 dohle_test_unit(metadata broker_test "broker_(authorizer|controller.*|metadata.*)_test")
-dohle_test_unit(replication broker_test "broker_(archive.*|replica.*)_test")
+dohle_test_unit(replication broker_test "broker_(archive.*|link.*|replica.*)_test")
 dohle_test_unit(server broker_test "broker_.*_test")
 dohle_test_unit(simulations broker_test sim_test "sim_.*_test")
 dohle_test_unit(operator_simulations operator_test
@@ -79,4 +80,4 @@ dohle_test_unit(operator operator_test "(k8s|k8s_rest|operator_.*)_test")
 dohle_test_unit(tool operator_test "cli_.*_test")
 dohle_test_unit(libraries common_test
   "(backup_messages|base|env.*|http|kafka|kafka_(client|health|lag|loss|settings|topic_readers))_test"
-  "(kerberos|oauth|object_store.*|recovery|sasl|tls)_test")
+  "(kerberos|link|oauth|object_store.*|recovery|sasl|tls)_test")

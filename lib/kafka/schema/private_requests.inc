@@ -29,6 +29,14 @@ DOHLE_PRIVATE_REQUEST(kLosses, 3, kFromNode, kClusterAction,
 DOHLE_PRIVATE_REQUEST(kKeyOrder, 4, kFromNode, kClusterAction,
                       "It cannot keep the order of keys. Run a current version of Dohle on all controllers.")
 
+// Sends a link::BrokerReport (lib/link/messages.h), and returns an arbitrary text once its skips are stored.
+DOHLE_PRIVATE_REQUEST(kLinkReport, 5, kFromNode, kClusterAction,
+                      "It has no link. Run a current version of Dohle on all controllers.")
+
+// Sends a link::Request, and returns a link::LinkStatus. All operations but kStatus additionally need ALTER.
+DOHLE_PRIVATE_REQUEST(kLink, 6, kFromClient, kDescribe,
+                      "The active controller has no link. Run a current version of Dohle on all nodes.")
+
 // Sends a backup::Request, and returns a backup::Response (lib/backup/messages.h). The request is a JSON object,
 // whose opening brace is also the key. The operations that verify or restore additionally need ALTER.
 DOHLE_PRIVATE_REQUEST(kBackup, '{', kFromClient, kDescribe,

@@ -120,6 +120,18 @@ DOHLE_SETTING(
     "The owner whose archive the restored cluster may take over. A restore on the same prefix requires it.")
 DOHLE_KEY(dohle_restore_state, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
  "The point from which this cluster was restored, and the phase of that restore. Only the controller can change it.")
+DOHLE_SETTING(dohle_link_bootstrap_servers, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The comma-separated host:port addresses of the Kafka cluster from which the link copies. All nodes need it.")
+DOHLE_SETTING(dohle_link_client_config, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The path of a Java client's properties file with the TLS and SASL settings for the source of the link.")
+DOHLE_SETTING(dohle_link_topics, kString, ".*", kMedium, kClusterWide, Any(), kHonoured, kPlain,
+ "The regular expression for the whole names of the topics that the link begins to copy.")
+DOHLE_SETTING(dohle_link_exclude_topics, kString, "", kLow, kClusterWide, Any(), kHonoured, kPlain,
+ "The regular expression for the topics that the link leaves out, although they match dohle.link.topics.")
+DOHLE_SETTING(dohle_link_groups, kString, ".*", kMedium, kClusterWide, Any(), kHonoured, kPlain,
+ "The regular expression for the whole names of the groups whose offsets the link copies.")
+DOHLE_SETTING(dohle_link_throttled_rate, kLong, "-1", kMedium, kClusterWide, AtLeast("-1"), kHonoured, kPlain,
+ "The number of bytes per second that each broker may fetch from the source of the link. Use -1 for no limit.")
 DOHLE_SETTING(dohle_client_metrics_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,
  "Whether the broker collects the metrics of its clients (KIP-714) and publishes them on metrics.port.")
 DOHLE_SETTING(dohle_client_metrics_max_series, kInt, "10000", kLow, kReadOnly, AtLeast("1"), kHonoured, kPlain,

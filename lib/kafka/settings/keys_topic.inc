@@ -24,6 +24,10 @@ DOHLE_KEY(dohle_key_order_late_records, kString, "refuse", kLow, kDynamic, OneOf
  "Whether a partition stores a record whose key has moved to a new partition. Such a record may be read out of order.")
 DOHLE_KEY(dohle_key_order_partitioner, kString, "none", kLow, kDynamic, OneOf("none,unknown,murmur2,crc32,fnv1a"), kHonoured, kDohleOnly | kInternal,
  "The producers' partitioner. With any value except none, the topic grows only if the order of its keys is kept.")
+DOHLE_KEY(dohle_link_result, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal | kStoredOnly,
+ "The source from which the link copied the topic until its promotion. Only the controller can change it.")
+DOHLE_SETTING(dohle_link_source, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
+ "The source from which the link copies the topic, which is read-only. Only the controller can change it.")
 DOHLE_SETTING(dohle_remote_log_recall, kBoolean, "false", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
  "Whether every replica of a tiered topic downloads the remote records and keeps them. Uploads stop meanwhile.")
 DOHLE_KEY(dohle_restore_pending, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal | kStoredOnly,
