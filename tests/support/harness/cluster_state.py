@@ -62,7 +62,7 @@ class ClusterState:
         if connection:
             connection.close()
 
-    def _serving(self):
+    def serving_broker(self):
         node = next((node for node in self._cluster.brokers() if node.serves()), None)
         if node is None:
             raise Failure("no broker is serving requests")
@@ -72,7 +72,7 @@ class ClusterState:
         """Returns the Metadata response for `topics`, or for all topics if it is None."""
         names = None if topics is None else [{"topicId": "0" * 32, "name": name} for name in topics]
         return self.ask(
-            node or self._serving(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False}
+            node or self.serving_broker(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False}
         )
 
     def brokers(self, node=None):
@@ -81,7 +81,7 @@ class ClusterState:
         Dohle's Metadata responses also list a leader that has just failed.
         """
         answer = self.ask(
-            node or self._serving(), "DescribeCluster", 0, {"includeClusterAuthorizedOperations": False}
+            node or self.serving_broker(), "DescribeCluster", 0, {"includeClusterAuthorizedOperations": False}
         )
         return {broker["brokerId"] for broker in answer["brokers"]}
 
@@ -125,7 +125,7 @@ class ClusterState:
         A broker forwards the request.
         """
         body = {"topics": [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]}
-        answer = self.ask(self._serving(), "DescribeQuorum", 1, body)
+        answer = self.ask(self.serving_broker(), "DescribeQuorum", 1, body)
         if answer["errorCode"] != 0:
             raise Failure(f"DescribeQuorum: error {answer['errorCode']}")
         p = answer["topics"][0]["partitions"][0]
@@ -152,7 +152,7 @@ class ClusterState:
 
     def group_coordinator(self, group):
         """Returns the Node that coordinates a group."""
-        found = self.ask(self._serving(), "FindCoordinator", 3, {"key": group})
+        found = self.ask(self.serving_broker(), "FindCoordinator", 3, {"key": group})
         if found["errorCode"] != 0:
             raise Failure(f"FindCoordinator of {group}: error {found['errorCode']}")
         return self._cluster.nodes[found["nodeId"]]
@@ -234,20 +234,20 @@ class ClusterState:
             "configs": [{"name": key, "value": str(value)} for key, value in (configs or {}).items()],
         }
         body = {"topics": [topic], "timeoutMs": 60000, "validateOnly": False}
-        answer = self.ask(self._serving(), "CreateTopics", 7, body)["topics"][0]
+        answer = self.ask(self.serving_broker(), "CreateTopics", 7, body)["topics"][0]
         if answer["errorCode"] != 0:
             raise Failure(f"CreateTopics of {name}: error {answer['errorCode']} {answer['errorMessage']}")
 
     def delete_topic(self, name):
         body = {"topics": [{"name": name, "topicId": "0" * 32}], "timeoutMs": 60000}
-        answer = self.ask(self._serving(), "DeleteTopics", 6, body)["responses"][0]
+        answer = self.ask(self.serving_broker(), "DeleteTopics", 6, body)["responses"][0]
         if answer["errorCode"] != 0:
             raise Failure(f"DeleteTopics of {name}: error {answer['errorCode']}")
 
     def elect_preferred(self):
         """Elects the preferred leader of every partition whose first replica is in sync."""
         answer = self.ask(
-            self._serving(),
+            self.serving_broker(),
             "ElectLeaders",
             2,
             {"electionType": 0, "topicPartitions": None, "timeoutMs": 30000},

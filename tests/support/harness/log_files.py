@@ -6,7 +6,7 @@ from .scenario import check
 
 _OFFSET_AND_SIZE = struct.Struct(">qi")
 _LAST_OFFSET_DELTA_AT = 23
-_LEAST_BATCH = 61
+LEAST_BATCH = 61
 
 
 def batches(directory):
@@ -17,7 +17,7 @@ def batches(directory):
     found = []
     for path in sorted(directory.glob("*.log")):
         data, at = path.read_bytes(), 0
-        while at + _LEAST_BATCH <= len(data):
+        while at + LEAST_BATCH <= len(data):
             base, size = _OFFSET_AND_SIZE.unpack_from(data, at)
             end = at + 12 + size
             if size <= 0 or end > len(data):
