@@ -78,8 +78,8 @@ env::Task<void> GrowthPlane::Publish(const metadata::MetadataUpdate& update) {
     if (has_growths) unsettled_.insert(id);
     const metadata::TopicImage* before = update.before == nullptr ? nullptr : update.before->topics.Find(id);
     const bool grown = before != nullptr && before->partition_count() < topic->partition_count();
-    if (grown ||
-        kafka::KeyOrder::StageOf(settings, topic->partition_count()) == kafka::KeyGrowth::Stage::kPreparing)
+    const auto order = update.after->KeyOrderOf(topic);
+    if (grown || (order.has_value() && order->growths.stage() == kafka::KeyGrowth::Stage::kPreparing))
       growing.push_back(topic->name);
     if (grown) co_await RefreshClients(id, has_growths);
   }

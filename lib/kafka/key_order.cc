@@ -158,15 +158,6 @@ bool KeyOrder::IsEnabledBy(std::string_view value) {
   return WithoutSpaces(value) == kUnknownPartitioner || ParsePartitioner(WithoutSpaces(value)).has_value();
 }
 
-KeyGrowth::Stage KeyOrder::StageOf(const Settings& settings, int32_t partition_count) {
-  const auto stored = settings.find(kGrowthsProperty);
-  if (stored == settings.end()) return KeyGrowth::Stage::kDone;
-  const std::string& text = stored->second;
-  const bool has_all_barriers = text.find(':', text.rfind('>')) != text.npos && text.find('?') == text.npos;
-  if (has_all_barriers) return KeyGrowth::Stage::kDone;
-  return Of(settings, partition_count).value_or(KeyOrder()).growths.stage();
-}
-
 std::optional<KeyOrder> KeyOrder::Of(const Settings& settings, int32_t partition_count) {
   const auto named = settings.find(kPartitionerProperty);
   if (named == settings.end() || !IsEnabledBy(named->second) || partition_count <= 0) return std::nullopt;

@@ -149,8 +149,6 @@ struct KeyOrder {
   using Settings = std::map<std::string, std::string, std::less<>>;
   // Returns nothing unless a topic with these stored `settings` keeps the order of its keys.
   static std::optional<KeyOrder> Of(const Settings& settings, int32_t partition_count);
-  // Returns the stage of the growths that Of() finds. It parses them only while one is in progress.
-  static KeyGrowth::Stage StageOf(const Settings& settings, int32_t partition_count);
   // Returns whether this value of kPartitionerProperty asks for the order of keys.
   static bool IsEnabledBy(std::string_view value);
 

@@ -48,14 +48,6 @@ TEST(KeyOrderTest, APreparedGrowthHasNoChildren) {
   EXPECT_FALSE(growths.ParentOf(PartitionIndex(4)).has_value());
 }
 
-TEST(KeyOrderTest, FindsTheStageInTheSettings) {
-  for (const char* text : {"", "2>4:17,0", "2>4:17,?", "2>4:17,0;4>8", "2>4"}) {
-    const KeyOrder::Settings settings = {{std::string(kPartitionerProperty), "crc32"},
-                                         {std::string(kGrowthsProperty), text}};
-    EXPECT_TRUE(KeyOrder::StageOf(settings, 4) == KeyGrowths::Parse(text, 4).stage()) << text;
-  }
-}
-
 TEST(KeyOrderTest, IgnoresGrowthsThatDoNotDescribeTheTopic) {
   for (const char* text :
        {"", "x", "2>4", "2>8:1,2", "3>4:1,2,3", "2>4:1", "2>4:1,-2", "1>2:?;2>4:1,2", "0>4:"})

@@ -313,8 +313,9 @@ env::Task<void> WaitForSuspectedLeaders(RequestContext& context, SuspectedBroker
 bool ShouldAwaitGrowth(const ConnectionInfo& client, const MetadataImage& image, const DistinctTopics& topics,
                        bool all) {
   const auto must_wait = [&](const metadata::TopicImage* topic) {
-    if (topic == nullptr) return false;
-    const auto stage = kafka::KeyOrder::StageOf(image.configs.Topic(topic->name), topic->partition_count());
+    const std::optional<kafka::KeyOrder> order = image.KeyOrderOf(topic);
+    if (!order.has_value()) return false;
+    const kafka::KeyGrowth::Stage stage = order->growths.stage();
     if (stage != kafka::KeyGrowth::Stage::kSwitching) return stage == kafka::KeyGrowth::Stage::kPreparing;
     return client.usage.ShouldAwaitLeaders(topic->id, client.client_software_name);
   };
