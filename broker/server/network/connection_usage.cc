@@ -22,6 +22,8 @@ void ConnectionUsage::NoteRequest(int16_t api_key) {
   using enum kafka::ApiKey;
   switch (static_cast<kafka::ApiKey>(api_key)) {
     case kFetch:
+      fetches_ = true;
+      return;
     case kListOffsets:
     case kMetadata:
     case kOffsetForLeaderEpoch:
@@ -67,11 +69,15 @@ bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view softwa
   if (used == nullptr || !SurvivesDisconnect(software)) return false;
   if (topic.keeps_key_order && used->produces) return true;
   if (!repeatable_ || sends_without_acks_ || RejectsLeaderlessPartitions(software)) return false;
-  // A drained connection has stored no batch that it has not answered, so a retry is no duplicate. librdkafka also
-  // keeps the order of its retries without idempotence, if they all fail together.
-  if (IsLibrdkafka(software)) return !topic.spares_librdkafka;
+  if (IsLibrdkafka(software) && topic.spares_librdkafka) return false;
+  // A producer that knows the topic may write to it next. librdkafka keeps the order of its retries even without
+  // idempotence, and a drained connection has stored no batch that it has not answered.
+  if (topic.keeps_key_order) return idempotent_ || IsLibrdkafka(software);
+  if (!idempotent_) return false;
+  // A connection that has only described topics may be about to carry the first batch of a producer with retries=0.
+  const bool retries = fetches_ || last_produced_ != TopicId();
   // franz-go refreshes its metadata when it has to repeat a batch or a fetch.
-  return idempotent_ && (topic.keeps_key_order || software == kJavaSoftware || software == "kgo");
+  return retries && (software == kJavaSoftware || IsLibrdkafka(software) || software == "kgo");
 }
 
 bool ConnectionUsage::FollowsKeyGrowth(std::string_view software) const {

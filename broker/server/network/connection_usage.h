@@ -45,7 +45,8 @@ class ConnectionUsage {
   bool sends_without_acks() const { return sends_without_acks_; }
   // Returns whether the connection should end because `topic` has grown, which requires SurvivesDisconnect(). If the
   // topic keeps the order of its keys, that includes its producers, whose records would otherwise be refused. Any
-  // other connection ends only if its client loses nothing.
+  // other connection ends only if its client loses nothing. After an ordinary growth, the client must also have shown
+  // that it is a consumer or an idempotent producer, because any other producer may be configured not to retry.
   bool ShouldEnd(const GrownTopic& topic, std::string_view software) const;
   // Returns whether a Metadata response about `topic` should wait while that topic has closed children. KafkaJS and
   // Sarama reject a response with a leaderless partition, and fail after a few attempts. The first response never
@@ -70,6 +71,7 @@ class ConnectionUsage {
   bool repeatable_ = true;         // True if clients repeat all kinds of requests so far automatically.
   bool idempotent_ = true;         // True if all batches so far had a producer id.
   bool sends_without_acks_ = false;
+  bool fetches_ = false;
 };
 
 }  // namespace dohle::server

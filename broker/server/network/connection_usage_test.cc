@@ -65,16 +65,25 @@ TEST(ConnectionUsageTest, AnOrdinaryGrowthEndsTheDefaultProducersThatLoseNothing
   ConnectionUsage usage;
   usage.OnProduce(kGrownTopic, /*idempotent=*/true);
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "kgo"));
-  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "sarama"));
-  usage.OnProduce(kGrownTopic, /*idempotent=*/false);
-  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "kgo"));
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "librdkafka"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "sarama"));
   usage.OnProduceWithoutAcks();
   EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "librdkafka"));
 }
 
+TEST(ConnectionUsageTest, AnOrdinaryGrowthSparesEveryProducerThatMayNotRetry) {
+  for (const char* software : {"librdkafka", "apache-kafka-java", "kgo"}) {
+    ConnectionUsage usage;
+    usage.OnRead(kGrownTopic);
+    EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, software)) << software;
+    usage.OnProduce(kGrownTopic, /*idempotent=*/false);
+    EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, software)) << software;
+  }
+}
+
 TEST(ConnectionUsageTest, OneBrokerKeepsTheConnectionsOfLibrdkafkaUnlessRecordsWouldBeRefused) {
   ConnectionUsage usage;
+  usage.OnRequest(static_cast<int16_t>(kafka::ApiKey::kFetch));
   usage.OnRead(kGrownTopic);
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false, false}, "librdkafka"));
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false, true}, "apache-kafka-java"));
