@@ -9,7 +9,8 @@
 //   kAborted             HTTP 409 with the reason Conflict. The object has changed, so read it again.
 //   kInvalidArgument     HTTP 400, 422 or a 4xx code that is not listed here. The request was rejected.
 //   kFailedPrecondition  HTTP 412, or HTTP 429 if a PodDisruptionBudget forbids an eviction. Also if the
-//                        returned object is too expensive to parse, in which case a write has taken effect.
+//                        returned object is too expensive to parse, in which case a write has taken effect
+//                        and the error has ErrorCause::kOversizedResponse.
 //   kOutOfRange          HTTP 410. The resource version is too old, so list again.
 //   kResourceExhausted   HTTP 429. RetryAfter() may return the delay that the server requested.
 //   kPermissionDenied    HTTP 403.

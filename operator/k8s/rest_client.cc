@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
 #include "operator/k8s/object.h"
@@ -244,8 +245,8 @@ env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Requ
   static_cast<void>(parts->InvalidateCredentialsOnError(object.status()));
   if (const Status whole = object.ok() && needs_object ? CheckNotPlaceholder(*object) : OkStatus();
       !whole.ok())
-    co_return FailedPreconditionError("cannot read the object {}, because {}", ToString(NameOf(*object)),
-                                      Message(whole));
+    co_return MakeStatus(StatusCode::kFailedPrecondition, ErrorCause::kOversizedResponse,
+                         "cannot read the object {}, because {}", ToString(NameOf(*object)), Message(whole));
   co_return object;
 }
 

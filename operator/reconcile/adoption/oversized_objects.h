@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 
+#include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/object.h"
@@ -22,12 +23,14 @@ class OversizedObjects {
   // The arguments must outlive this object, which must outlive the executor's tasks.
   OversizedObjects(k8s::Client& client, EventSink& events) : client_(client), events_(events) {}
 
-  // Starts the removal if `object` is a placeholder (k8s/object_filter.h) that needs it. A failure is not retried, so
-  // call it for each list.
+  // Starts the removal if `object` is a placeholder (k8s/object_filter.h) that needs it. A failure that may be
+  // temporary is retried for about a minute. Call it for each list, so that a longer failure is overcome too.
   void OnIgnored(const k8s::Resource& kind, const k8s::Json& object);
 
  private:
   env::Task<void> Release(k8s::Resource kind, k8s::ObjectMeta meta);
+  // Makes one attempt. It also succeeds if the finalizer must stay.
+  env::Task<Status> TryRelease(const k8s::Resource& kind, const k8s::ObjectMeta& meta);
 
   k8s::Client& client_;
   EventSink& events_;
