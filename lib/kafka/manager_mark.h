@@ -31,6 +31,8 @@ struct ManagerMark {
   static constexpr char kRaisesFeatures[] = "raises-features";
   // The operator raises a lower min.insync.replicas to this.
   static constexpr char kMinInSync[] = "min-in-sync";
+  // The operator requests and cancels the promotions of mirrors as spec.link.promote says.
+  static constexpr char kPromotes[] = "promotes";
   // The other fields did not fit, so a reader must assume that the operator undoes every change.
   static constexpr char kTruncated[] = "truncated";
 

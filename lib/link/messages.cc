@@ -30,7 +30,7 @@ DOHLE_JSON_MEMBERS(Request, operation, topics)
 DOHLE_JSON_MEMBERS(TopicStatus, name, phase, partitions, lag_records, lag_ms, last_known_lag_records,
                    complete_ms, open_transactions, missed_offsets, blockers, promotion)
 DOHLE_JSON_MEMBERS(LinkStatus, bootstrap_servers, source_cluster_id, source_listed, topics, groups,
-                   group_count, problems)
+                   group_count, problems, topics_pattern, exclude_pattern)
 
 std::string_view Name(Reason reason) {
   static constexpr std::string_view kNames[] = {

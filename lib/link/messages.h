@@ -203,6 +203,8 @@ struct LinkStatus {
   std::vector<GroupStatus> groups;  // They are sorted by name, and limited to kMaxListedGroups.
   int32_t group_count = 0;
   std::vector<Problem> problems;  // Those of the whole link come first.
+  // The values of dohle.link.topics and dohle.link.exclude.topics to which `source_listed` refers.
+  std::string topics_pattern, exclude_pattern;
 };
 
 // These exist for Mirror, Promotion, BrokerReport, Request and LinkStatus. Parse() is safe for untrusted input, and

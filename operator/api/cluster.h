@@ -13,6 +13,7 @@
 
 #include "operator/api/condition.h"
 #include "operator/api/external_access.h"
+#include "operator/api/link.h"
 #include "operator/api/maintenance.h"
 #include "operator/api/object_storage.h"
 #include "operator/api/observed.h"
@@ -205,6 +206,7 @@ struct ClusterSpec {
   Storage storage;
   std::optional<ObjectStorage> object_storage;  // If unset, no topic can be tiered.
   std::optional<ClusterRestore> restore;        // It applies only while the Cluster has no volumes.
+  std::optional<Link> link;
   std::vector<Listener> listeners = {Listener{}};
   std::optional<Authorization> authorization;  // If unset, every client may do everything.
   // If unset, a new cluster uses internal TLS, and an existing cluster keeps what it has.
@@ -391,6 +393,7 @@ struct ClusterStatus {
   std::optional<ObjectStorageStatus> object_storage;
   std::optional<BackupStatus> backup;
   std::optional<RestoreStatus> restore;
+  std::optional<LinkStatus> link;
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "operator/api/fields.h"
+#include "operator/api/link_fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/object_storage_fields.h"
 #include "operator/api/owned_config.h"
@@ -392,6 +393,7 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
           s.storage, DescribeStorage);
   DescribeObjectStorage(v, s.object_storage);
   DescribeRestore(v, s.restore);
+  DescribeLink(v, s.link);
   v.ListOf({.name = "listeners",
             .doc = "The listeners that clients connect to. At least one must have the type `Internal`. If "
                    "omitted, there is one such listener with the name `internal` and the port 9092.",

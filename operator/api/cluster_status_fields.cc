@@ -2,6 +2,7 @@
 #include <array>
 
 #include "operator/api/fields.h"
+#include "operator/api/link_fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/object_storage_fields.h"
 #include "operator/api/security_fields.h"
@@ -224,6 +225,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   DescribeObjectStorageStatus(v, s.object_storage);
   DescribeBackupStatus(v, s.backup);
   DescribeRestoreStatus(v, s.restore);
+  DescribeLinkStatus(v, s.link);
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
   v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
           [&](FieldVisitor& w) {

@@ -9,6 +9,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/api/condition.h"
+#include "operator/api/external_security.h"
 #include "operator/api/observed.h"
 
 namespace dohle::api {
@@ -47,25 +48,6 @@ struct TopicAutoscaling {
   std::optional<std::string> target_bytes_per_second;  // A Kubernetes quantity for each partition.
   std::optional<int32_t> target_lag_seconds;
   KeyOrder key_order = KeyOrder::kStrict;
-};
-
-// Encrypts the connections to spec.bootstrapServers.
-struct TopicTls {
-  // A Secret whose key ca.crt holds the trusted authorities. If it is unset, those of the system are trusted.
-  std::optional<std::string> ca_secret_name;
-};
-
-enum class TopicAuthenticationType { kTls, kPlain, kScramSha256, kScramSha512 };
-
-// The credentials with which the operator logs in to spec.bootstrapServers.
-struct TopicAuthentication {
-  TopicAuthenticationType type = TopicAuthenticationType::kTls;
-  std::string secret_name;  // A Secret in the Topic's namespace.
-
-  // PLAIN needs TLS, because the author of a Topic must not be able to expose the password on the network.
-  bool NeedsTls() const {
-    return type == TopicAuthenticationType::kTls || type == TopicAuthenticationType::kPlain;
-  }
 };
 
 inline constexpr int32_t kDefaultDeletionGraceSeconds = 24 * 3600;

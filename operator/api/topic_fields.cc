@@ -20,8 +20,6 @@ constexpr std::array<std::string_view, 3> kKeyPartitioners = {"Murmur2", "CRC32"
 constexpr std::array<std::string_view, 2> kLateRecordPolicies = {"Refuse", "Accept"};
 constexpr std::array<std::string_view, 6> kKeyOrderPhases = {"Verifying", "Mismatch",  "Ready",
                                                              "Preparing", "Switching", "Draining"};
-constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"TLS", "Plain", "SCRAMSHA256",
-                                                                       "SCRAMSHA512"};
 
 constexpr CelRule kSpecRules[] = {
     {"has(self.cluster) != has(self.bootstrapServers)",

@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
 #include "lib/env/time_zone.h"
+#include "operator/api/link_fields.h"
 #include "operator/api/object_storage_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
@@ -44,6 +45,13 @@ bool IsHostCharacter(char c) {
 bool IsPort(std::string_view text) {
   int port = 0;
   return absl::SimpleAtoi(std::string(text), &port) && port >= 1 && port <= 65535;
+}
+
+void ValidatePorts(const std::string& path, const std::string& servers, std::vector<FieldError>& errors) {
+  for (const std::string_view address : NonEmptyParts(servers)) {
+    if (!IsPort(address.substr(address.rfind(':') + 1)))
+      AddError(errors, path, "has a port that is not between 1 and 65535");
+  }
 }
 
 void ValidateLabels(const std::string& path, const StringPairs& labels, std::vector<FieldError>& errors) {
@@ -217,6 +225,10 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   ValidateZones(spec, errors);
   ValidateStorage(spec.storage, errors);
   CheckObjectStorage(spec, errors);
+  if (spec.link) {
+    ValidatePorts("spec.link.bootstrapServers", spec.link->bootstrap_servers, errors);
+    CheckLink(*spec.link, errors);
+  }
   if (spec.maintenance && !env::FindTimeZone(spec.maintenance->time_zone)) {
     AddError(errors, "spec.maintenance.timeZone",
              "is \"{}\", which is not in the operator's time zone database. Use a name such as "
@@ -236,11 +248,7 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
              "must have either cluster, the name of a Cluster in this namespace, or bootstrapServers, the "
              "addresses of any Kafka cluster");
   }
-  const std::string servers = spec.bootstrap_servers.value_or("");
-  for (const std::string_view address : NonEmptyParts(servers)) {
-    if (!IsPort(address.substr(address.rfind(':') + 1)))
-      AddError(errors, "spec.bootstrapServers", "has a port that is not between 1 and 65535");
-  }
+  ValidatePorts("spec.bootstrapServers", spec.bootstrap_servers.value_or(""), errors);
   if (spec.cluster && (spec.tls || spec.authentication)) {
     AddError(errors, spec.tls ? "spec.tls" : "spec.authentication",
              "applies only to bootstrapServers. Remove it");

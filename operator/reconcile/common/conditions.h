@@ -13,6 +13,7 @@ inline constexpr char kRecordsLost[] = "RecordsLost";
 inline constexpr char kTransactionHangingCondition[] = "TransactionHanging";
 inline constexpr char kObjectStorageCondition[] = "ObjectStorageReady";
 inline constexpr char kBackupCondition[] = "BackupReady";
+inline constexpr char kLinkCondition[] = "LinkHealthy";
 inline constexpr char kRestoredCondition[] = "Restored";
 inline constexpr char kCertificatesReadyCondition[] = "CertificatesReady";
 // A Cluster has this one for as long as it may have routes, so that a restarted operator finds obsolete ones.
@@ -26,6 +27,7 @@ inline constexpr char kMaintenancePendingCondition[] = "MaintenancePending";
 inline constexpr char kReconcilingCondition[] = "Reconciling";
 inline constexpr char kStalledCondition[] = "Stalled";
 inline constexpr char kGrowthBlockedCondition[] = "GrowthBlocked";
+inline constexpr char kMirrorCondition[] = "Mirror";
 
 // Reasons of a Cluster during normal operation.
 inline constexpr char kReasonReady[] = "AllBrokersReady";
@@ -138,6 +140,12 @@ inline constexpr char kReasonBackupFailing[] = "BackupFailing";
 inline constexpr char kReasonBackupTooOld[] = "BackupTooOld";
 inline constexpr char kReasonResourcesNotBackedUp[] = "ResourcesNotBackedUp";
 
+// Reasons of LinkHealthy. Each name of a link::Reason is one too.
+inline constexpr char kReasonCopying[] = "Copying";
+inline constexpr char kReasonPromoted[] = "Promoted";
+inline constexpr char kReasonLinkStarting[] = "LinkStarting";
+inline constexpr char kReasonPromotionRefused[] = "PromotionRefused";
+
 // Reasons of Restored.
 inline constexpr char kReasonTakeoverNeedsConsent[] = "TakeoverNeedsConsent";
 inline constexpr char kReasonRestoreFailed[] = "RestoreFailed";
@@ -194,6 +202,8 @@ inline constexpr char kCountInUse[] = "PartitionCountInUse";
 inline constexpr char kUnknownReaders[] = "ReadersUnknown";
 inline constexpr char kKeyOrderAtRisk[] = "KeyOrderAtRisk";
 inline constexpr char kKeysPaused[] = "KeysPaused";
+inline constexpr char kWaitingForLink[] = "WaitingForLink";
+inline constexpr char kReadOnly[] = "ReadOnly";
 }  // namespace topic_reason
 
 namespace user_reason {

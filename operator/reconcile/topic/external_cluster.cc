@@ -35,9 +35,7 @@ Status ReadClientCredentials(const api::TopicAuthentication& authentication, con
         "The Secret {} needs the keys tls.crt and tls.key, or user.crt and user.key.",
         authentication.secret_name);
   }
-  security.sasl_mechanism = authentication.type == Type::kPlain         ? "PLAIN"
-                            : authentication.type == Type::kScramSha256 ? "SCRAM-SHA-256"
-                                                                        : "SCRAM-SHA-512";
+  security.sasl_mechanism = authentication.SaslMechanism();
   security.user_name = data.contains("username") ? data["username"] : authentication.secret_name;
   security.password = data["password"];
   if (!security.password.empty()) return OkStatus();
