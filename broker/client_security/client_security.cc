@@ -7,6 +7,7 @@
 #include "broker/server/config/config_providers.h"
 #include "broker/server/config/listener_config.h"
 #include "broker/server/config/properties.h"
+#include "broker/server/config/sasl_config.h"
 #include "broker/server/tls/credentials.h"
 #include "lib/base/java_text.h"
 #include "lib/sasl/sasl_transport.h"
@@ -68,9 +69,12 @@ Status ClientSecurity::AddTls(kafka::SecurityProtocol protocol) {
 
 Status ClientSecurity::AddSasl() {
   const std::string* text = values_.Set("sasl.jaas.config");
-  if (text == nullptr)
+  const std::string* username = values_.Set("sasl.username");
+  const std::string* password = values_.Set("sasl.password");
+  if (text == nullptr && (username == nullptr || password == nullptr))
     return absl::InvalidArgumentError("security.protocol selects SASL, so sasl.jaas.config must be set.");
-  StatusOr<sasl::JaasEntry> entry = sasl::ParseJaasEntry(*text);
+  StatusOr<sasl::JaasEntry> entry = sasl::JaasEntry{std::string(kPlainLoginModule), {}};
+  if (text != nullptr) entry = sasl::ParseJaasEntry(*text);
   if (!entry.ok()) {
     return InvalidArgumentError("sasl.jaas.config is invalid: {}.", Message(entry.status()));
   }
@@ -83,9 +87,10 @@ Status ClientSecurity::AddSasl() {
         "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI, and "
         "sasl.jaas.config must name Apache Kafka's login module for that mechanism.");
   }
+  if (text == nullptr) login->jaas.options = {{"username", *username}, {"password", *password}};
   login->jaas_origin = "sasl.jaas.config";
   DOHLE_ASSIGN_OR_RETURN(mechanism_, MakeClientMechanism(*login, {env_, values_, accounts_, acceptor_}));
-  sasl_ = std::make_unique<sasl::SaslTransport>(*transport_, *mechanism_, "dohle");
+  sasl_ = std::make_unique<sasl::SaslTransport>(*transport_, mechanism_, "dohle");
   transport_ = sasl_.get();
   return OkStatus();
 }

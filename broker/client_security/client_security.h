@@ -18,13 +18,13 @@ namespace dohle::server {
 
 class ClientSecurity {
  public:
-  // `env` must outlive this object, and this object must outlive its connections.
+  // `env` must outlive this object and its connections. This object must outlive all attempts to connect.
   explicit ClientSecurity(env::Env& env) : ClientSecurity(env, env.transport) {}
   // Connects through `tcp`, which must outlive this object, instead of the transport of `env`.
   ClientSecurity(env::Env& env, env::Transport& tcp) : env_(env), transport_(&tcp), accounts_(env, "") {}
 
   // Applies security.protocol and the keys ssl.* and sasl.* in the text of a properties file, and ignores the
-  // other keys. Call it at most once. It blocks while it reads the stores. Returns kInvalidArgument with a
+  // other keys. As in librdkafka, sasl.username and sasl.password can replace sasl.jaas.config. Call it at most once. It blocks while it reads the stores. Returns kInvalidArgument with a
   // message that names the offending setting.
   Status Load(std::string_view properties_text, const Environment& environment);
   Status Load(ConfigMap properties, const Environment& environment);
@@ -52,7 +52,7 @@ class ClientSecurity {
   StoredAccounts accounts_;
   kerberos::Acceptor acceptor_{env_.blocking_pool, env_.clock};
   std::unique_ptr<env::Transport> tls_;
-  std::unique_ptr<sasl::ClientMechanism> mechanism_;
+  std::shared_ptr<sasl::ClientMechanism> mechanism_;  // The connections share it to log in again.
   std::unique_ptr<env::Transport> sasl_;
 };
 

@@ -11,7 +11,7 @@
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/health/observer.h"
 #include "lib/kafka/min_in_sync.h"
-#include "operator/api/reserved_topics.h"
+#include "lib/kafka/reserved_topics.h"
 
 namespace dohle::cli {
 namespace {
@@ -76,7 +76,7 @@ Cell ReplicationFactorOf(const TopicDescription& topic) {
 
 // The brokers do not mark the operator's canary topic as internal.
 bool IsHiddenByDefault(const TopicDescription& topic) {
-  return topic.internal || api::IsReservedTopic(topic.name);
+  return topic.internal || kafka::IsReservedTopic(topic.name);
 }
 
 Status RunTopicList(const Invocation& invocation, Session& session) {

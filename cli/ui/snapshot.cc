@@ -10,7 +10,7 @@
 #include "cli/plugin/events.h"
 #include "cli/plugin/plugin_text.h"
 #include "lib/base/check.h"
-#include "operator/api/reserved_topics.h"
+#include "lib/kafka/reserved_topics.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::ui {
@@ -100,7 +100,7 @@ std::string TopicJson(const health::Observation& observation, const health::Topi
     AppendElement(PartitionJson(partition, health::StateOf(observation, topic, partition)), partitions);
   }
   return fmt::format(R"({{"name":{},"internal":{},"written":{},"bytes":{},"partitions":{}]}})",
-                     Quoted(topic.name), topic.internal || api::IsReservedTopic(topic.name),
+                     Quoted(topic.name), topic.internal || kafka::IsReservedTopic(topic.name),
                      NumberOrNull(end), NumberOrNull(bytes), partitions);
 }
 

@@ -1,6 +1,8 @@
 // Names the topic settings in which the active controller stores the state of the link (see lib/link/messages.h).
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <string_view>
 
 namespace dohle::kafka {
@@ -14,5 +16,21 @@ inline constexpr std::string_view kLinkResultProperty = "dohle.link.result";
 constexpr bool IsLinkRecord(std::string_view name) {
   return name == kLinkSourceProperty || name == kLinkResultProperty;
 }
+
+// A mirror follows the source in these settings, which decide which records are accepted and kept. Clients cannot
+// change them until the promotion. Replication, tiering and segments follow the rules of the local cluster.
+inline constexpr std::array<std::string_view, 11> kCopiedSettings = {"cleanup.policy",
+                                                                     "delete.retention.ms",
+                                                                     "max.compaction.lag.ms",
+                                                                     "max.message.bytes",
+                                                                     "message.timestamp.after.max.ms",
+                                                                     "message.timestamp.before.max.ms",
+                                                                     "message.timestamp.type",
+                                                                     "min.cleanable.dirty.ratio",
+                                                                     "min.compaction.lag.ms",
+                                                                     "retention.bytes",
+                                                                     "retention.ms"};
+
+inline bool IsCopiedSetting(std::string_view name) { return std::ranges::count(kCopiedSettings, name) > 0; }
 
 }  // namespace dohle::kafka

@@ -4,9 +4,9 @@
 #include <cmath>
 
 #include "lib/base/byte_size_text.h"
+#include "lib/kafka/reserved_topics.h"
 #include "operator/api/fields.h"
 #include "operator/api/object_storage_fields.h"
-#include "operator/api/reserved_topics.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/time_text.h"
 
@@ -52,7 +52,7 @@ constexpr CelRule kSpecRules[] = {
 
 std::span<const CelRule> TopicNameRules() {
   static const std::string kNotReserved =
-      fmt::format("!(self in ['{}'])", fmt::join(kReservedTopics, "', '"));
+      fmt::format("!(self in ['{}'])", fmt::join(kafka::kReservedTopics, "', '"));
   static const CelRule kRules[] = {
       {"self != '.' && self != '..'",
        "The topic names '.' and '..' are not allowed. Choose another topicName."},

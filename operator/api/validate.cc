@@ -10,11 +10,11 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
 #include "lib/env/time_zone.h"
+#include "lib/kafka/reserved_topics.h"
 #include "operator/api/link_fields.h"
 #include "operator/api/object_storage_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
-#include "operator/api/reserved_topics.h"
 #include "operator/api/security_fields.h"
 #include "operator/api/string_formats.h"
 
@@ -275,7 +275,7 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
   if (*spec.topic_name == "." || *spec.topic_name == "..") {
     AddError(errors, "spec.topicName", "must not be '.' or '..'. Choose another name");
   }
-  if (IsReservedTopic(*spec.topic_name)) {
+  if (kafka::IsReservedTopic(*spec.topic_name)) {
     AddError(errors, "spec.topicName", "is reserved for one of Kafka's internal topics. Choose another name");
   }
 }

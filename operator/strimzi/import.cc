@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "lib/kafka/reserved_topics.h"
 #include "operator/api/decode.h"
-#include "operator/api/reserved_topics.h"
 #include "operator/api/user.h"
 #include "operator/k8s/object.h"
 #include "operator/strimzi/config.h"
@@ -127,7 +127,7 @@ void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std
                   std::vector<Json>& topics) {
   const Field spec = source.root()["spec"];
   const std::string name = spec["topicName"].present() ? spec["topicName"].PeekString() : source.name();
-  if (api::IsReservedTopic(name) || StartsWithAny(name, kInternalTopicPrefixes))
+  if (kafka::IsReservedTopic(name) || StartsWithAny(name, kInternalTopicPrefixes))
     return source.root().Report(Outcome::kNotNeeded, "The topic is internal to Kafka or to Strimzi.");
   if (!names.insert(name).second) {
     // Dohle could choose the resource that Strimzi ignores, and apply a shorter retention.

@@ -1,12 +1,12 @@
-// The names of the topics that no Topic may describe, because Kafka or the operator manages them. Other names
-// may begin with two underscores, as those of Debezium's heartbeat topics do.
+// The names of the topics that no Topic may describe and no link copies, because Kafka or the operator manages them.
+// Other names may begin with two underscores, as those of Debezium's heartbeat topics do.
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <string_view>
 
-namespace dohle::api {
+namespace dohle::kafka {
 
 inline constexpr std::array<std::string_view, 6> kReservedTopics = {
     "__cluster_metadata",    "__consumer_offsets",  "__dohle_canary",
@@ -20,4 +20,4 @@ inline bool IsReservedTopic(std::string_view name) {
       kReservedTopics, [&](std::string_view reserved) { return std::ranges::equal(name, reserved, same); });
 }
 
-}  // namespace dohle::api
+}  // namespace dohle::kafka

@@ -1,0 +1,62 @@
+#include "lib/link/rules.h"
+
+#include <string>
+
+#include "lib/base/check.h"
+#include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/link_properties.h"
+#include "lib/kafka/reserved_topics.h"
+
+namespace dohle::link {
+namespace {
+
+StatusOr<std::optional<regex::JavaPattern>> CompileSelector(std::string_view setting, std::string_view text) {
+  if (text.empty()) return std::optional<regex::JavaPattern>();
+  const StatusOr<regex::JavaPattern> pattern = regex::JavaPattern::CompileUntrusted(text);
+  if (pattern.ok()) return std::optional(*pattern);
+  return InvalidArgumentError("{} is not a valid regular expression: {}.", setting,
+                              Message(pattern.status()));
+}
+
+}  // namespace
+
+StatusOr<Selection> Selection::Create(std::string_view topics, std::string_view exclude_topics,
+                                      std::string_view groups) {
+  Selection result;
+  DOHLE_ASSIGN_OR_RETURN(result.topics_, CompileSelector("dohle.link.topics", topics));
+  DOHLE_ASSIGN_OR_RETURN(result.exclude_topics_,
+                         CompileSelector("dohle.link.exclude.topics", exclude_topics));
+  DOHLE_ASSIGN_OR_RETURN(result.groups_, CompileSelector("dohle.link.groups", groups));
+  return result;
+}
+
+bool Selection::HasTopic(std::string_view name) const {
+  return !kafka::IsReservedTopic(name) && topics_ && topics_->Matches(name) &&
+         !(exclude_topics_ && exclude_topics_->Matches(name));
+}
+
+bool Selection::HasGroup(std::string_view name) const {
+  return !name.empty() && !kafka::IsGrowthGroup(name) && groups_ && groups_->Matches(name);
+}
+
+StatusOr<kafka::ConfigMap> MirrorSettings(const kafka::ConfigMap& effective) {
+  kafka::ConfigMap settings = {
+      {"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"}};
+  // Before Apache Kafka 4.0, this setting applies in each direction that has no limit of its own.
+  const auto difference = effective.find("message.timestamp.difference.max.ms");
+  for (const std::string_view name : kafka::kCopiedSettings) {
+    auto found = effective.find(name);
+    if (name.starts_with("message.timestamp.") && name.ends_with(".max.ms") &&
+        difference != effective.end() && (found == effective.end() || found->second == "9223372036854775807"))
+      found = difference;
+    if (found == effective.end()) continue;
+    const kafka::ConfigKey* key = kafka::FindKey(kafka::ConfigResource::kTopic, name);
+    DOHLE_CHECK(key != nullptr);
+    const StatusOr<std::string> value = kafka::ParseConfigValue(*key, found->second);
+    if (!value.ok()) return InvalidArgumentError("The source's value of {} is not valid in Dohle.", name);
+    settings[std::string(name)] = *value;
+  }
+  return settings;
+}
+
+}  // namespace dohle::link
