@@ -17,6 +17,7 @@
 #include "operator/reconcile/cluster/cluster_controller.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/link/link_controller.h"
 #include "operator/reconcile/marks/mark_controller.h"
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
@@ -114,6 +115,7 @@ struct Operator::Parts {
         users(context, kafka, Lookup()),
         backups(context, {kafka, control, topics.topics(), users.users(), Lookup(),
                           std::bind_front(&ClusterController::Wake, &clusters)}),
+        links(context, {kafka, Lookup(), std::bind_front(&ClusterController::Wake, &clusters)}),
         marks(context, {kafka, topics.topics(), users.users(), Lookup(),
                         std::bind_front(&ClusterController::LiveOf, &clusters),
                         options.resources.addressing == resources::Addressing::kPodIp}),
@@ -155,6 +157,7 @@ struct Operator::Parts {
     clusters.credentials().SetOutdatedUsers(std::bind_front(&UserController::CountOutdated, &users));
     clusters.reconciler().SetStatusHook([this](const auto& cluster, api::ClusterStatus& status) {
       backups.Report(cluster, status);
+      links.Report(cluster, status);
       status.pending_topic_deletions = topics.deletions().current()
                                            ? topics.PendingDeletionsOf(cluster.meta.name, status.cluster_id)
                                            : cluster.status.pending_topic_deletions;
@@ -272,8 +275,9 @@ struct Operator::Parts {
   TopicController topics;
   UserController users;
   reconcile::BackupController backups;
+  reconcile::LinkController links;
   reconcile::MarkController marks;
-  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users, &backups, &marks};
+  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users, &backups, &links, &marks};
   Measurements measurements;
   PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;

@@ -56,7 +56,7 @@ Json WithoutStaleValues(Json cluster, int64_t now_ms) {
   Json& status = cluster["status"];
   status["phase"] = api::kUnknown;
   for (const char* field :
-       {"readyReplicas", "offlinePartitions", "underReplicatedPartitions", "progress", "plan"})
+       {"readyReplicas", "offlinePartitions", "underReplicatedPartitions", "progress", "plan", "link"})
     status.erase(field);
   if (const auto store = status.find("objectStorage"); store != status.end() && store->is_object()) {
     for (const char* field : {"remoteBytes", "uploadBacklogBytes"}) store->erase(field);

@@ -233,6 +233,12 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
     fact("Backup", fmt::format("restorable from {} to {}", FindString(*backup, "firstRestorePoint"),
                                FindString(*backup, "lastRestorePoint")));
   }
+  if (const Json* link = Find(cluster, "status.link")) {
+    fact("Link",
+         fmt::format("mirrors: {}, promoting: {}, promoted: {}, lag in records: {}, lag in seconds: {}",
+                     CountAt(*link, "mirrors"), CountAt(*link, "promoting"), CountAt(*link, "promoted"),
+                     CountAt(*link, "lagRecords"), CountAt(*link, "lagSeconds")));
+  }
   for (const Json& omission : k8s::FindList(cluster, "status.restore.omissions")) {
     if (omission.is_string()) fact("Not restored", omission.get<std::string>());
   }

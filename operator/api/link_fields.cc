@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/text_list.h"
 #include "lib/regex/java_pattern.h"
 #include "operator/api/string_formats.h"
 
@@ -103,10 +104,11 @@ void CheckLinkPatterns(std::string_view field, const std::vector<std::string>& p
   for (size_t i = 0; i <= patterns.size(); ++i) {
     const bool all = i == patterns.size();
     const Status compiled = regex::JavaPattern::CompileUntrusted(all ? joined : patterns[i]).status();
-    if (compiled.ok() && (all || !patterns[i].empty())) continue;
+    const bool blank = !all && (patterns[i].empty() || Trimmed(patterns[i]) != patterns[i]);
+    if (compiled.ok() && !blank) continue;
     return AddError(errors, all ? path : fmt::format("{}[{}]", path, i),
                     "is not a usable regular expression ({}). Write a name, or a pattern such as orders.*",
-                    compiled.ok() ? "it is empty" : Message(compiled));
+                    compiled.ok() ? "it is empty, or has a space at either end" : Message(compiled));
   }
 }
 
@@ -135,6 +137,12 @@ void CheckLink(const Link& link, std::vector<FieldError>& errors) {
   CheckLinkPatterns("excludeTopics", link.exclude_topics, errors);
   CheckLinkPatterns("groups", link.groups, errors);
   CheckLinkPatterns("promote", link.promote, errors);
+}
+
+bool HasListedSource(const Link& spec, const link::LinkStatus& observed) {
+  return observed.source_listed && observed.bootstrap_servers == spec.bootstrap_servers &&
+         observed.topics_pattern == JoinPatterns(spec.topics) &&
+         observed.exclude_pattern == JoinPatterns(spec.exclude_topics);
 }
 
 std::string JoinPatterns(const std::vector<std::string>& patterns) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/link/messages.h"
 #include "operator/api/field_error.h"
 #include "operator/api/fields.h"
 
@@ -19,5 +20,7 @@ void CheckLink(const Link& link, std::vector<FieldError>& errors);
 
 // Returns one regular expression that matches whatever one of `patterns` matches. It is "" for an empty list.
 std::string JoinPatterns(const std::vector<std::string>& patterns);
+// Returns true if `observed` has all topics that the source and the patterns of `spec` select.
+bool HasListedSource(const Link& spec, const link::LinkStatus& observed);
 
 }  // namespace dohle::api

@@ -195,7 +195,8 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
            .doc = "Kafka's topic properties, such as `retention.ms`. An omitted property has the brokers' "
                   "default, unless that default would delete records sooner than the topic's present value. "
                   "In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten "
-                  "retention, set the property explicitly.",
+                  "retention, set the property explicitly. A topic that a link has copied keeps the copied "
+                  "settings that are omitted.",
            .max_items = 128,
            .accepts_any_scalar = true},
           s.config);

@@ -12,6 +12,7 @@ add_subdirectory(status)
 add_subdirectory(topic)
 add_subdirectory(user)
 add_subdirectory(backup)
+add_subdirectory(link)
 add_subdirectory(marks)
 add_subdirectory(balancing)
 add_subdirectory(recovery)
@@ -26,4 +27,4 @@ add_subdirectory(scraping)
 add_subdirectory(tiering)
 
 # The libraries of the controllers that operator.cc runs.
-set(DOHLE_CONTROLLERS reconcile_cluster reconcile_marks reconcile_topic reconcile_user PARENT_SCOPE)
+set(DOHLE_CONTROLLERS reconcile_cluster reconcile_link reconcile_marks reconcile_topic reconcile_user PARENT_SCOPE)

@@ -96,7 +96,7 @@ void CanonicalizeSpreadConstraints(Json& constraints) {
 
 Json CanonicalSpecField(std::string_view path, Json value) {
   const std::string_view field = path.substr(path.rfind('.') + 1);
-  if (field == "authorization") return value;  // An empty object enables it.
+  if (field == "authorization" || path == "link.tls") return value;  // An empty object enables it.
   StringifyNumbers(value);
   if (field == "resources") CanonicalizeResources(value);
   if (field == "tolerations") CanonicalizeTolerations(value);

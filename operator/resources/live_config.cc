@@ -1,6 +1,7 @@
 #include "operator/resources/live_config.h"
 
 #include "lib/kafka/settings/config_def.h"
+#include "operator/resources/link_config.h"
 
 namespace dohle::resources {
 
@@ -12,7 +13,7 @@ bool IsDynamicConfigKey(std::string_view key) {
 }
 
 ConfigValues LiveConfig(const api::ClusterSpec& spec) {
-  ConfigValues values;
+  ConfigValues values = LinkLiveConfig(spec);
   for (const auto& [key, value] : spec.config) {
     if (IsDynamicConfigKey(key)) values[key] = value;
   }

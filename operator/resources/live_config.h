@@ -20,7 +20,7 @@ inline constexpr std::string_view kLiveConfigAnnotation = "dohle.dev/live-config
 // Returns whether `key` is such a property. Replication throttles are excluded, because they are managed
 // automatically.
 bool IsDynamicConfigKey(std::string_view key);
-// Returns the dynamic properties in spec.config.
+// Returns the dynamic properties in spec.config, and those that spec.link stands for.
 ConfigValues LiveConfig(const api::ClusterSpec& spec);
 
 }  // namespace dohle::resources

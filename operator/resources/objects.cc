@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/resources/broker_config.h"
+#include "operator/resources/link_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/object_storage_config.h"
 #include "operator/resources/pod.h"
@@ -21,6 +22,7 @@ using k8s::Json;
 DesiredObject BuildConfigMap(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
   body["data"][std::string(kPropertiesFile)] = ServerProperties(subject);
+  if (subject.spec.link) body["data"][std::string(kLinkClientFile)] = LinkClientProperties(subject.spec);
   return {k8s::kConfigMaps, std::move(body)};
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/link_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/object_storage_config.h"
 #include "operator/resources/options.h"
@@ -119,6 +120,7 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   if (own_address) add("metrics.host", "$(POD_IP)");
   ConfigValues properties = SecurityProperties(subject, member.role());
   properties.merge(ObjectStorageProperties(subject, member.role()));
+  properties.merge(LinkProperties(subject.spec));
   if (member.role() == Role::kBroker && subject.IsPinned(member)) properties["broker.rack"] = member.zone;
   AddLiteralOverrides(properties, arguments);
   return arguments;
@@ -139,6 +141,13 @@ Json Ports(const ClusterContext& subject, const Member& member) {
 // Returns the volume's name in the Pod. The prefix prevents collisions with the operator's own volumes.
 std::string PodVolumeName(const api::StorageVolume& volume) { return "volume-" + volume.name; }
 
+// Returns the Secrets without which a node still starts.
+std::vector<SecretMount> OptionalMounts(const ClusterContext& subject) {
+  std::vector<SecretMount> mounts = ObjectStorageMounts(subject);
+  for (SecretMount& mount : LinkMounts(subject.spec)) mounts.push_back(std::move(mount));
+  return mounts;
+}
+
 Json Mounts(const ClusterContext& subject, Role role) {
   Json mounts = Json::array({{{"name", "config"}, {"mountPath", kConfigMountPath}, {"readOnly", true}}});
   for (const api::StorageVolume& volume : VolumesOf(subject.spec, role)) {
@@ -148,7 +157,7 @@ Json Mounts(const ClusterContext& subject, Role role) {
   // A mount with subPath would not follow renewed certificates.
   for (const SecretMount& mount : SecretMounts(subject, role))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
-  for (const SecretMount& mount : ObjectStorageMounts(subject))
+  for (const SecretMount& mount : OptionalMounts(subject))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
   mounts.push_back({{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}});
   return mounts;
@@ -162,7 +171,7 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   }
   for (const SecretMount& mount : SecretMounts(subject, member.role()))
     volumes.push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
-  for (const SecretMount& mount : ObjectStorageMounts(subject))
+  for (const SecretMount& mount : OptionalMounts(subject))
     volumes.push_back(
         {{"name", mount.volume}, {"secret", {{"secretName", mount.secret}, {"optional", true}}}});
   Json items = Json::array();

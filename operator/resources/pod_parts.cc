@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/resources/broker_config.h"
+#include "operator/resources/link_config.h"
 #include "operator/resources/names.h"
 
 namespace dohle::resources {
@@ -70,7 +71,8 @@ void AddScheduling(const ClusterContext& subject, const Member& member, Json& po
 }
 
 std::string PropertiesMapName(const ClusterContext& subject) {
-  return fmt::format("{}-{}", ConfigMapName(subject.name()), Digest(ServerProperties(subject)));
+  return fmt::format("{}-{}", ConfigMapName(subject.name()),
+                     Digest(ServerProperties(subject) + LinkClientProperties(subject.spec)));
 }
 
 Json ConfigVolume(const ClusterContext& subject) {

@@ -30,6 +30,7 @@ using k8s::Json;
 
 constexpr const char* kConfig = "config";
 constexpr const char* kInternalTls = "internalTls";
+constexpr const char* kLinkServers = "link.bootstrapServers";
 constexpr const char* kPinnedZone = "zone";
 constexpr std::string_view kNodePort = "{nodePort}";
 
@@ -218,6 +219,8 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
       changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
   }
+  // A record has no keys for a link that does not exist.
+  if (before.contains(kLinkServers) && !wanted.contains(kLinkServers)) changes.push_back("link");
   return fmt::format("{}", fmt::join(changes, ", "));
 }
 

@@ -41,6 +41,7 @@ ManagerMark MarkOfCluster(const MarkInput& input) {
       mark.fields[ManagerMark::kBroker + std::string(id)] = ManagerMark::kDrained;
   }
   if (cluster.spec.balance.mode == api::BalanceMode::kAuto) mark.fields[ManagerMark::kBalances] = "";
+  if (cluster.spec.link) mark.fields[ManagerMark::kPromotes] = "";
   if (!input.throttle.empty()) mark.fields[ManagerMark::kThrottles] = input.throttle;
   if (!cluster.status.upgrade.plan.empty()) mark.fields[ManagerMark::kRaisesFeatures] = "";
   mark.fields[ManagerMark::kMinInSync] =

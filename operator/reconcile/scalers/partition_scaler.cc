@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/scalers/partition_inputs.h"
 
 namespace dohle::reconcile::autoscaling {
@@ -41,7 +42,9 @@ void PartitionScaler::FindAutoscaledTopics(const TopicController& topics) {
   scaled_.clear();
   for (const auto& [key, group] : topics.groups()) {
     for (const auto& [name, topic] : topics.topics().Under(key)) {
-      const bool manages_topic = !topic->status.topic_id.empty();
+      // The load of a mirror must not cause a request that is granted after the promotion.
+      const bool manages_topic = !topic->status.topic_id.empty() &&
+                                 api::FindCondition(topic->status.conditions, kMirrorCondition) == nullptr;
       if (topic->spec.autoscaling && manages_topic && !topic->meta.deleting() && topic->errors.empty())
         scaled_[key].push_back(topic);
     }

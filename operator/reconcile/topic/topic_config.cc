@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/check.h"
 #include "lib/kafka/key_order.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
 #include "operator/api/config_value.h"
@@ -135,7 +136,10 @@ bool OmitsRetention(const api::StringPairs& wanted, const kafka::client::TopicCo
 TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides,
                                 const kafka::client::TopicConfigs& inherited) {
   TopicConfigPlan plan;
+  const bool mirror = overrides.contains(std::string(kafka::kLinkSourceProperty));
+  const bool promoted = overrides.contains(std::string(kafka::kLinkResultProperty));
   for (const auto& [key, value] : wanted) {
+    if (mirror && kafka::IsCopiedSetting(key)) continue;
     const auto it = overrides.find(key);
     if (it == overrides.end() || CanonicalTopicValue(key, it->second) != CanonicalTopicValue(key, value))
       plan.changes.emplace_back(key, value);
@@ -144,8 +148,11 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
     if (HasConfigKey(wanted, key) || IsThrottleKey(key) || BelongsToRecall(key, value)) continue;
     if (kafka::IsRestoreRecord(key) || key == kafka::kRetentionHoldProperty || key == kafka::kGrowthsProperty)
       continue;
+    if (kafka::IsLinkRecord(key) || (mirror && kafka::IsCopiedSetting(key))) continue;
     if (RemovalMayDeleteRecords(key, value, inherited)) {
       plan.kept.emplace_back(key, value);
+    } else if (promoted && kafka::IsCopiedSetting(key)) {
+      continue;
     } else if (key == kafka::kPartitionerProperty && overrides.contains(kafka::kGrowthsProperty)) {
       // The brokers forget the growths only for this value. The next pass removes it.
       plan.changes.emplace_back(key, std::string(kafka::kNoPartitioner));

@@ -3,6 +3,9 @@
 // The operator removes overrides that the spec omits, so that the topic inherits the brokers' defaults. The
 // exception is an override that keeps records for longer than the default would: deleted records cannot be
 // restored, so only an explicit value may shorten retention.
+//
+// The settings that a link copies belong to the source while the topic is a mirror. After the promotion, those that the
+// spec omits stay, because applications depend on them, for example on the size limit and the type of timestamps.
 #pragma once
 
 #include <cstdint>

@@ -36,6 +36,7 @@ KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located)
     kafka.unwritable_topics = std::move(located.unwritable_topics);
     kafka.state = State::kReady;
     kafka.paused = cluster->spec.paused;
+    kafka.link = cluster->spec.link;
     kafka.tiering = std::move(located.tiering);
     kafka.bootstrap = address->bootstrap;
     kafka.security = address->security;

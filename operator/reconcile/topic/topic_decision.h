@@ -51,6 +51,7 @@ struct KafkaCluster {
   std::map<std::string, std::string> unwritable_topics;
   bool paused = false;  // True while the Cluster has spec.paused, which postpones the deletion of topics.
   TieringReports tiering;
+  std::optional<api::Link> link;  // The Cluster's spec.link.
 };
 
 struct ObservedTopic {
@@ -78,6 +79,8 @@ struct ObservedCluster {
   StatusOr<bool> scope_deleted = absl::UnknownError("the namespace and the CRD were not checked");
   Status quota;
   std::map<std::string, backup::RestoreProgress> restores;  // The key is the name of the topic.
+  // Maps each missing topic that the link may still create to a clause with the reason for waiting.
+  std::map<std::string, std::string> awaited_mirrors;
 
   // Returns true if the pass has seen the cluster's topics.
   bool available() const { return cluster.state == KafkaCluster::State::kReady && observe_status.ok(); }

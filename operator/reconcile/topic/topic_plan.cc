@@ -14,6 +14,7 @@
 #include "operator/reconcile/topic/growth_review.h"
 #include "operator/reconcile/topic/key_order_plan.h"
 #include "operator/reconcile/topic/topic_deletion.h"
+#include "operator/reconcile/topic/topic_link.h"
 #include "operator/reconcile/topic/topic_restore.h"
 
 namespace dohle::reconcile {
@@ -55,6 +56,7 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
   decision.status = {};
   decision.status.conditions = input.status->conditions;
   api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
+  api::RemoveCondition(decision.status.conditions, kMirrorCondition);
   decision.status.deletion_policy = input.status->deletion_policy;
   decision.status.observed_generation = input.resource->meta.generation;
   decision.status.cluster_id = observed.cluster_id;
@@ -100,6 +102,8 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
                           "The restored topic no longer exists. To restore it again, delete this Topic and "
                           "create it again. To get an empty topic, remove spec.restore.");
   }
+  api::RemoveCondition(decision.status.conditions, kMirrorCondition);
+  if (AwaitsMirror(decision, input, observed)) return;
   if (!had_topic && !observed.quota.ok())
     return ReportNotReady(decision, input, observed, reason::kQuotaExceeded,
                           std::string(Message(observed.quota)));
@@ -237,7 +241,8 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   });
   const bool adopted = input.status->key_order && decision.status.key_order &&
                        input.status->key_order->partitioner != decision.status.key_order->partitioner;
-  if (WasSettled(input) && !adopted) {
+  const bool was_mirror = api::FindCondition(input.status->conditions, kMirrorCondition) != nullptr;
+  if (WasSettled(input) && !adopted && !was_mirror) {
     decision.Warn("ConfigDriftCorrected",
                   "The configuration of topic {} differed from the spec. Restored it: {}.", name, changes);
   } else {
@@ -328,6 +333,11 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   ReportKeyOrder(decision, input);
   DecideConfigs(decision, input, observed);
   if (input.metrics) status.SetMetrics(*input.metrics);
+  if (ReportMirror(decision, input, observed)) {
+    if (DecideReplicas(decision, input, observed)) return;
+    std::string message = api::FindCondition(status.conditions, kMirrorCondition)->message;
+    return SetReady(decision, input, observed, true, reason::kReadOnly, std::move(message));
+  }
   const ReviewedGrowth growth = ReviewGrowth(decision, input, observed);
   ReportScaling(decision, input, observed, growth.scaling);
   if (topic.partitions < growth.partitions) Grow(decision, input, growth.partitions);

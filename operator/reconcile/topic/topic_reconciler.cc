@@ -9,6 +9,7 @@
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/reconcile/topic/topic_actions.h"
+#include "operator/reconcile/topic/topic_link.h"
 #include "operator/reconcile/topic/topic_plan.h"
 #include "operator/reconcile/topic/topic_restore.h"
 
@@ -160,6 +161,7 @@ env::Task<Status> TopicReconciler::Observe(const TopicInputs* inputs, bool full_
   DOHLE_CO_RETURN_IF_ERROR(co_await observer_.Observe(kafka_.get(), full_resync, candidates, snapshot));
   DOHLE_CO_RETURN_IF_ERROR(co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot));
   co_await ObserveTopicRestores(kafka_.get(), candidates, snapshot);
+  co_await ObserveLink(kafka_.get(), candidates, snapshot);
   co_await ObserveReaders(kafka_.get(), candidates, inputs, snapshot);
   co_await FindEmptyTopics(kafka_.get(), candidates, snapshot);
   co_return OkStatus();

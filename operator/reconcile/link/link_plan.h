@@ -1,0 +1,33 @@
+// Derives the requests, status.link and the condition LinkHealthy from spec.link and the active controller's response.
+// The functions are pure. In each of them, `spec` is unset if the Cluster has no link any more.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/link/messages.h"
+#include "operator/api/condition.h"
+#include "operator/api/link.h"
+
+namespace dohle::reconcile {
+
+// Returns the requests that make the pending promotions equal spec.link.promote. A cancellation comes first. A mirror
+// with a problem of its own is not promoted, because its refusal would fail the request for all other topics.
+std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
+                                          const link::LinkStatus& observed);
+
+struct LinkReport {
+  std::optional<api::LinkStatus> status;  // It is unset while it is unknown.
+  // It is unset once the link and all mirrors are gone.
+  std::optional<api::Condition> condition;
+};
+
+// `refusal` is the error with which the controller has refused one of the requests, or OK.
+LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed,
+                      const Status& refusal);
+
+// Returns false if the reports differ at most in their figures of the lag and in texts that can contain such figures.
+bool DiffersInSubstance(const LinkReport& a, const LinkReport& b);
+
+}  // namespace dohle::reconcile
