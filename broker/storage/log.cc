@@ -180,7 +180,10 @@ StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms,
   DOHLE_RETURN_IF_ERROR(active.Append(batches, config_->index_interval_bytes));
   offsets_.OnAppend(batches.headers.back().next_offset(), batches.bytes.size());
   keys_.Add(batches.headers.front().base_offset, log_end_offset(), has_keys);
-  history_.arrivals.Add(log_end_offset().value(), now_ms, now_ms);
+  // While a mirror catches up, it only knows that the records arrived at its source before now.
+  constexpr int64_t kMaxMirrorDelayMs = 10'000;
+  const bool late = config_->mirrored() && batches.headers.back().max_timestamp < now_ms - kMaxMirrorDelayMs;
+  history_.arrivals.Add(log_end_offset().value(), late ? std::nullopt : std::optional(now_ms), now_ms);
   snapshots_.AddBytes(batches.bytes.size());
   segments_.recent().Add(log_end_offset(), active.base_offset(), active.size());
   const bool must_flush = ApplyBatches(batches);
@@ -509,7 +512,8 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark, bool le
   // The deletion of a local segment also deletes all remote records. If the local segments alone exceed
   // retention.bytes, that is always correct.
   LogConfig limits = *config_;
-  if (tiered() && !leads) limits.cleanup_delete = false;
+  // A mirror follows the start of its source, whose segments end at other offsets.
+  if ((tiered() && !leads) || limits.mirrored()) limits.cleanup_delete = false;
   if (has_remote_prefix() && tier().remote_timestamp_ms >= now_ms - limits.retention_ms)
     limits.retention_ms = -1;
   DOHLE_ASSIGN_OR_RETURN(const RetentionPlan plan,

@@ -29,6 +29,8 @@ struct LogConfig : kafka::TopicSettings {
   bool restoring() const { return !dohle_restore_source.empty(); }
   // Returns true while the link copies the topic from another cluster. Clients may only read it then.
   bool mirrored() const { return !dohle_link_source.empty(); }
+  // Returns true in both cases. The log then receives batches with their offsets, and retention is suspended.
+  bool copied() const { return restoring() || mirrored(); }
   // Returns true if retention.ms may delete records at the wall time `now_ms`.
   bool expires_by_time(int64_t now_ms) const {
     return cleanup_delete && retention_ms >= 0 && now_ms >= dohle_retention_hold_until_ms;

@@ -59,7 +59,7 @@ StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffs
 RetentionHeadroom MeasureRetentionHeadroom(const SegmentList& segments, Offset log_start, Offset log_end,
                                            const LogConfig& config) {
   RetentionHeadroom headroom;
-  if (!config.cleanup_delete || config.restoring()) return headroom;
+  if (!config.cleanup_delete || config.copied()) return headroom;
   if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
   if (log_start >= log_end || log_start < segments.at(0).base_offset()) return headroom;
   size_t index = segments.IndexOf(log_start);

@@ -19,7 +19,7 @@ DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
                    allow_partial, omissions, omissions_overflow, older_metadata_ms, inherited_settings,
-                   bucket, archive_id, replacement_id)
+                   bucket, archive_id, replacement_id, from_mirror)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    first_producer_id, notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,

@@ -78,6 +78,7 @@ struct TopicRestore {
   std::optional<Bucket> bucket;  // It is set if the source is the backup of another cluster.
   Uuid archive_id;
   int64_t replacement_id = 0;  // See Request.
+  bool from_mirror = false;  // True if the source was a mirror, whose producer ids belong to another cluster.
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
   bool partial() const {

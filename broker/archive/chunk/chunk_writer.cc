@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/chunk/chunk_footer.h"
+#include "broker/storage/gap_filling.h"
 #include "broker/storage/segment/batch_checks.h"
 #include "broker/storage/tiered/archived_range.h"
 #include "lib/base/check.h"
@@ -116,29 +117,12 @@ PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset
   footer.epochs = storage::EpochsBetween(epochs, base_offset, end_offset);
   object_store::ObjectContent content;
   for (Offset next = base_offset; next < end_offset; next = footer.blocks.back().end_offset) {
-    const std::string batch = EmptyBatch(next, end_offset, footer.epochs);
+    const std::string batch = storage::EmptyBatch(next, end_offset, footer.epochs);
     AddToBlocks(batch, kChunkBlockBytes, footer);
     content.bytes += batch;
   }
   DOHLE_CHECK(footer.blocks.back().end_offset == end_offset);
   return AppendFooter(std::move(content), footer, "");
-}
-
-std::string EmptyBatch(Offset base_offset, Offset end_offset,
-                       const std::vector<storage::EpochStart>& epochs) {
-  DOHLE_CHECK(base_offset < end_offset);
-  kafka::BatchOptions options{.base_offset = base_offset};
-  for (const storage::EpochStart& start : epochs) {
-    if (start.start_offset > base_offset) {
-      end_offset = std::min(end_offset, start.start_offset);
-      break;
-    }
-    options.partition_leader_epoch = start.epoch;
-  }
-  kafka::RecordBatchBuilder builder(options);
-  builder.ExtendTo(base_offset +
-                   (std::min<int64_t>(end_offset.value() - base_offset.value(), INT32_MAX) - 1));
-  return kafka::BytesOrDie(builder.Build());
 }
 
 }  // namespace dohle::archive

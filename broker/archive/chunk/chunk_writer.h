@@ -38,8 +38,4 @@ StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage
 PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
                                 const std::vector<storage::EpochStart>& epochs);
 
-// Returns a batch without records that begins at `base_offset`. It ends at `end_offset`, which must be higher,
-// unless the leader epoch ends earlier or the range is too long for one batch.
-std::string EmptyBatch(Offset base_offset, Offset end_offset, const std::vector<storage::EpochStart>& epochs);
-
 }  // namespace dohle::archive

@@ -5,6 +5,7 @@
 #include "broker/archive/chunk/chunk_writer.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/reader/chunk_access.h"
+#include "broker/storage/gap_filling.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/mutex.h"
@@ -79,7 +80,7 @@ class ArchiveReader::Core {
     if (located->end_offset == options.offset) return result;
     std::string records = Consume(access, *located);
     // A consumer advances only by batches, so an empty one leads it past the records that compaction has removed.
-    if (records.empty()) records = EmptyBatch(options.offset, located->end_offset, plan.epochs);
+    if (records.empty()) records = storage::EmptyBatch(options.offset, located->end_offset, plan.epochs);
     result.records = ToResponse(std::move(records));
     result.has_more = located->end_offset < options.upper_bound;
     result.aborted = std::move(located->aborted);

@@ -368,6 +368,8 @@ struct PartitionRefill {
   }
 
   env::Task<Status> EndTransactions() {
+    // The link copies the real markers, and needs their offsets.
+    if (observed.config->mirrored()) co_return OkStatus();
     DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
     if (open.empty()) co_return OkStatus();
     DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<ProducerId> committing, co_await FindCommitting());
@@ -408,7 +410,7 @@ struct PartitionRefill {
   const LeaderEpoch epoch = options.leader_epoch;
   replica::ReplicaFollower& follower = partition.follower();
   replica::ObservedLog observed;
-  LogTail tail;
+  storage::LogTail tail;
 };
 
 }  // namespace

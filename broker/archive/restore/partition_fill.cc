@@ -21,37 +21,9 @@ constexpr absl::Duration kFollowerPollInterval = absl::Milliseconds(50);
 }  // namespace
 
 std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
-                            LogTail& tail, std::string& buffer, Offset until) {
-  DOHLE_CHECK(!batches.empty() || tail.end < std::min(until, backup.end_offset));
-  const Offset base = tail.end;
-  std::string_view taken = batches.substr(0, 0);
-  buffer.clear();
-  do {
-    const kafka::RecordBatchView archived(batches);
-    const Offset gap_end = batches.empty() ? std::min(until, backup.end_offset) : archived.base_offset();
-    std::string filler;
-    if (tail.end < gap_end) {
-      filler = EmptyBatch(tail.end, gap_end, backup.epochs);
-      LeaderEpoch epoch = std::max(kafka::RecordBatchView(filler).partition_leader_epoch(), tail.epoch);
-      if (!batches.empty() && (epoch == kNoLeaderEpoch || epoch > archived.partition_leader_epoch()))
-        epoch = archived.partition_leader_epoch();
-      kafka::SetPartitionLeaderEpoch(filler.data(), epoch);
-    }
-    const kafka::RecordBatchView next = filler.empty() ? archived : kafka::RecordBatchView(filler);
-    // An append goes into one segment, whose relative offsets have 32 bits.
-    if (!taken.empty() && (taken.size() + next.size() > max_bytes || next.next_offset() - base > INT32_MAX))
-      break;
-    if (filler.empty() && buffer.empty()) {
-      taken = {taken.data(), taken.size() + next.size()};
-    } else {
-      if (buffer.empty()) buffer = taken;
-      taken = buffer.append(next.bytes());
-    }
-    tail = {next.next_offset(), next.partition_leader_epoch()};
-    if (filler.empty()) batches.remove_prefix(next.size());
-  } while (!batches.empty());
-  DOHLE_CHECK(!taken.empty());
-  return taken;
+                            storage::LogTail& tail, std::string& buffer, Offset until) {
+  return storage::TakeFilledAppend(batches, backup.epochs, std::min(until, backup.end_offset), max_bytes,
+                                   tail, buffer);
 }
 
 namespace {
@@ -265,7 +237,7 @@ struct PartitionFill {
   const Offset start = backup.log->start_offset;
   replica::RestoredLog restored{partition, options.leader_epoch};
   replica::RestoredLog::State state;
-  LogTail tail;
+  storage::LogTail tail;
   std::vector<backup::Omission> omissions = options.omissions;
   size_t unreplicated_bytes = 0;
 };

@@ -15,6 +15,7 @@
 #include "broker/archive/catalog/rules.h"
 #include "broker/archive/restore/backup_reader.h"
 #include "broker/replica/partition/partition.h"
+#include "broker/storage/gap_filling.h"
 #include "lib/backup/messages.h"
 
 namespace dohle::archive {
@@ -38,15 +39,9 @@ struct FillProgress {
   int64_t total_bytes = 0;
 };
 
-struct LogTail {
-  Offset end{0};
-  LeaderEpoch epoch = kNoLeaderEpoch;
-};
-
-// Removes the batches of one append from `batches`, returns them with their gaps filled, and advances `tail`. If
-// `batches` is empty, it fills the gap at the end of the backup, up to `until`. The result may point into `buffer`.
+// Calls storage::TakeFilledAppend(). If `batches` is empty, it fills the gap at the end of the backup, up to `until`.
 std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
-                            LogTail& tail, std::string& buffer, Offset until = Offset(INT64_MAX));
+                            storage::LogTail& tail, std::string& buffer, Offset until = Offset(INT64_MAX));
 
 // Estimates the progress of a log that ends at `log_end`. The function is pure.
 FillProgress MeasureFill(const PartitionBackup& backup, bool adopts_chunks, Offset log_end);

@@ -257,6 +257,8 @@ struct Restorer::Driver {
     for (const backup::Omission& omission : origin.omissions) {
       if (omission.partition == index.value()) fill.omissions.push_back(omission);
     }
+    // A decided transaction of this cluster can have the producer id of an open one that the link has copied.
+    if (origin.from_mirror) fill.rules.restore_commits_decided = false;
     fill.has_unlisted_omissions = origin.omissions_overflow;
     if (origin.allow_partial)
       fill.omit = [this, &job](backup::Omission omission) { return Omit(job, omission); };

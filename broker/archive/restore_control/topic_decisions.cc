@@ -12,6 +12,7 @@
 #include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/settings/config_def.h"
 
 namespace dohle::archive {
@@ -99,6 +100,8 @@ metadata::ConfigMap RestoredSettings(const DecisionContext& context, const Loade
     settings[name] = value;
     origin.inherited_settings.push_back(name);
   }
+  origin.from_mirror = settings.erase(std::string(kafka::kLinkSourceProperty)) > 0;
+  settings.erase(std::string(kafka::kLinkResultProperty));
   settings.erase(std::string(kafka::kRestorePendingProperty));
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
   if (context.config.dohle_object_storage_url.empty() ||

@@ -81,7 +81,7 @@ Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, 
   const storage::LogConfig& config = *log.config;
   Offset start = log.log_start;
   // The age of local records that precede the archive is unknown here.
-  if (!config.cleanup_delete || start < archived.start_offset) return start;
+  if (!config.cleanup_delete || config.mirrored() || start < archived.start_offset) return start;
   const int64_t local_bytes = LocalBytesFrom(log, archived.end_offset());
   for (RetainedChunks retained = FindRetained(log, archived); !retained.chunks.empty();) {
     const Chunk& oldest = retained.chunks.front();
@@ -235,7 +235,7 @@ TieredSizes MeasureSizes(const ObservedLog& log, const ArchivedLog& archived) {
 storage::RetentionHeadroom MeasureRemoteHeadroom(const ObservedLog& log, const ArchivedLog& archived) {
   const storage::LogConfig& config = *log.config;
   storage::RetentionHeadroom headroom;
-  if (!config.cleanup_delete || config.restoring()) return headroom;
+  if (!config.cleanup_delete || config.copied()) return headroom;
   if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
   const Chunk* oldest = archived.Find(log.log_start);
   if (oldest == nullptr) return headroom;

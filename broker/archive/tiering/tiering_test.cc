@@ -12,6 +12,7 @@
 #include "broker/replica/tiered/local_copies.h"
 #include "broker/replica/tiered/starting_state.h"
 #include "broker/replica/tiered/tiered_log.h"
+#include "broker/storage/gap_filling.h"
 #include "broker/storage/set_aside.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "broker/storage/tiered/tier_state.h"
@@ -649,7 +650,7 @@ TEST_F(TieringTest, NewerTimestampsRevealReusedOffsetsBeforeAnySegmentExpires) {
 }
 
 TEST_F(TieringTest, AChunkMayLackTheNewestRecordsOfTheSameHistory) {
-  const std::string empty = EmptyBatch(Offset(0), Offset(1), {});
+  const std::string empty = storage::EmptyBatch(Offset(0), Offset(1), {});
   WriteOverChunk(empty, storage::testing::MarkerBatch(7, 0, /*abort=*/true), /*upload_time_ms=*/1000);
   EXPECT_TRUE(losses_.empty());
   EXPECT_EQ(LocalStart(), 3);

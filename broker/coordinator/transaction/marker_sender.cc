@@ -74,8 +74,11 @@ env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& 
     } else if (!groups.empty()) {
       co_await env::ForEachBounded(groups.size(), groups.size(), write);
     }
-    std::erase_if(targets,
-                  [](const MarkerTarget& target) { return target.error == kafka::ErrorCode::kNone; });
+    // The second code comes from a partition that accepts no records of the transaction either, such as a mirror.
+    std::erase_if(targets, [](const MarkerTarget& target) {
+      return target.error == kafka::ErrorCode::kNone ||
+             target.error == kafka::ErrorCode::kUnsupportedForMessageFormat;
+    });
     if (RemoveRejectedTargets(job, targets)) delivery = MarkerDelivery::kRejected;
     if (targets.empty() || !rules.retry_markers) co_return delivery;
     if (attempt % kMarkerAttemptsPerWarning == 0) {

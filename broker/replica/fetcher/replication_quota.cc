@@ -53,6 +53,13 @@ ReplicationQuota::Replicas ReplicationQuota::Parse(std::string_view list) const 
   return replicas;
 }
 
+void ReplicationQuota::SetRate(int64_t rate) {
+  if (bytes_per_second_.exchange(rate, std::memory_order_relaxed) == rate) return;
+  // Bytes that were copied at the old rate do not count against the new one.
+  free_at_us_.store(0);
+  ++version_;
+}
+
 void ReplicationQuota::Update(const metadata::MetadataUpdate& update) {
   using metadata::ConfigResourceType;
   bool broker_changed = update.changes.everything;
@@ -61,14 +68,7 @@ void ReplicationQuota::Update(const metadata::MetadataUpdate& update) {
     if (resource.type == ConfigResourceType::kBroker) broker_changed = true;
     if (resource.type == ConfigResourceType::kTopic) topics.insert(resource.name);
   }
-  if (broker_changed) {
-    const int64_t rate = RateOf(*update.after, node_id_, RateName(side_));
-    // Bytes that were copied at the old rate do not count against the new one.
-    if (bytes_per_second_.exchange(rate, std::memory_order_relaxed) != rate) {
-      free_at_us_.store(0);
-      ++version_;
-    }
-  }
+  if (broker_changed) SetRate(RateOf(*update.after, node_id_, RateName(side_)));
   if (side_ == Side::kDirectories) return;
   if (update.changes.everything) {
     for (const auto& [id, topic] : update.after->topics.by_id) topics.insert(topic.name);

@@ -35,6 +35,8 @@ class ReplicationQuota {
   ReplicationQuota(Side side, NodeId node_id) : side_(side), node_id_(node_id) {}
 
   void Update(const metadata::MetadataUpdate& update);
+  // Sets the bytes per second of a quota that does not use Update(). INT64_MAX means that there is no limit.
+  void SetRate(int64_t rate);
 
   // Returns true if a rate is set and the topic config selects this broker's replica of `partition`.
   bool IsThrottled(const TopicPartition& partition) const;

@@ -1,11 +1,15 @@
 // Runs blocking work on an I/O thread.
 #pragma once
 
+#include <cstddef>
 #include <type_traits>
 
 #include "lib/env/blocking_pool.h"
 
 namespace dohle::replica {
+
+// Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
+inline constexpr size_t kQuicklyWrittenBytes = 128 << 10;
 
 // Does the same as env::RunBlocking(), but deduces the result type and accepts work without a result. `work`
 // must capture only references and pointers, because GCC 12 mishandles other temporaries in a co_await.

@@ -134,8 +134,10 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     TakeReadResult(*result, fetched);
   } else if (absl::IsOutOfRange(result.status())) {
     // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
-    // that asks for a repair must learn that the records are not here.
-    const bool is_final = (role.leads() && !role.deposed()) || options.from_debugging_replica;
+    // that asks for a repair must learn that the records are not here. A consumer that has moved to a mirror may be
+    // ahead of the link.
+    const bool may_arrive = log.config().mirrored() && !for_broker && options.offset > log.log_end_offset();
+    const bool is_final = (role.leads() && !role.deposed() && !may_arrive) || options.from_debugging_replica;
     fetched.status =
         Refusal(is_final ? kafka::ErrorCode::kOffsetOutOfRange : kafka::ErrorCode::kNotLeaderOrFollower);
   } else if (!may_block && absl::IsUnavailable(result.status())) {

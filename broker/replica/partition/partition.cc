@@ -17,6 +17,9 @@ const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
   return context == nullptr ? *kWithoutOtherBrokers : *context;
 }
 
+// All producers retry this error without refreshing their metadata, and know that the batch was not written.
+Status MirrorRefusal() { return Refusal(kafka::ErrorCode::kNotEnoughReplicas, "the topic is a mirror"); }
+
 }  // namespace
 
 Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_watermark,
@@ -122,6 +125,11 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
   if (role_.leader_state() != nullptr && role_.context().may_be_deposed(options.acks_all))
     co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
+  if (local_.log().config().mirrored()) {
+    // No local transaction has records here, and this error makes a coordinator finish without the partition.
+    if (marker != nullptr) co_return Refusal(kafka::ErrorCode::kUnsupportedForMessageFormat);
+    co_return rejected_producers_.OnAppend(batches, MirrorRefusal()).status();
+  }
   // Another leader may have written a marker since the guard was issued.
   const kafka::VerificationGuard* guard =
       options.verification == nullptr ? nullptr : options.verification->guard.get();
@@ -247,9 +255,11 @@ env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker m
 env::Task<StatusOr<Partition::VerificationStart>> Partition::BeginVerification(ProducerSequence batch) {
   VerificationStart start;
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (!role_.leads() || local_.log().config().restoring()) {
-    rejected_producers_.RecordRejection(batch, local_.NotLeaderError());
-    co_return local_.NotLeaderError();
+  if (!role_.leads() || local_.log().config().copied()) {
+    const Status refusal =
+        role_.leads() && local_.log().config().mirrored() ? MirrorRefusal() : local_.NotLeaderError();
+    rejected_producers_.RecordRejection(batch, refusal);
+    co_return refusal;
   }
   if (const storage::ProducerEntry* known = local_.log().producers().FindTransactional(batch.producer)) {
     if (batch.epoch < known->epoch) co_return Refusal(kafka::ErrorCode::kInvalidProducerEpoch);
@@ -331,6 +341,7 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!role_.leads()) co_return local_.NotLeaderError();
   DOHLE_CO_RETURN_IF_ERROR(local_.CheckNotRestoring());
+  if (local_.log().config().mirrored()) co_return Refusal(kafka::ErrorCode::kPolicyViolation);
   const Offset target = offset == kNoOffset ? local_.high_watermark() : offset;
   if (target > local_.high_watermark() || target < Offset(0)) {
     co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
@@ -515,8 +526,8 @@ env::Task<PartitionSummary> Partition::Summarize() {
     summary.key_order = key_gate_->Statistics(role_.context().NowMs());
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
-  // An archived transaction whose marker has not been restored yet is not hanging.
-  if (!log.config().restoring())
+  // A transaction whose marker has not been copied yet is not hanging.
+  if (!log.config().copied())
     summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
     summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),

@@ -12,7 +12,8 @@
 // returns kFailedPrecondition.
 //
 // While the topic is being restored, the requests of clients fail with kFailedPrecondition too, and only
-// restored_log.h writes to the leader's log.
+// restored_log.h writes to the leader's log. Clients can read a mirror, but it refuses their batches with
+// NOT_ENOUGH_REPLICAS, markers with UNSUPPORTED_FOR_MESSAGE_FORMAT, and deletions with POLICY_VIOLATION.
 //
 // errors.h describes the errors of all methods. The comments below name refusals by their Kafka error.
 #pragma once

@@ -11,16 +11,15 @@
 namespace dohle::replica {
 namespace {
 
-// Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
-constexpr size_t kQuicklyWrittenBytes = 128 << 10;
-
 // A follower reports this log start offset to make a reassignment wait for its rebuild. Leaders recognise it by
 // being below -1, which means unknown.
 constexpr Offset kLogStartBeforeRebuild{-2};
 
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
 Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
-  Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());
+  const auto use = local.log().config().mirrored() ? storage::SpaceUse::kReplicatedMirror
+                                                   : storage::SpaceUse::kReplication;
+  Status claimed = local.ClaimSpace(use, bytes.size());
   if (claimed.ok()) return claimed;
   const auto batches = storage::ParsedBatches::Parse({bytes.data(), bytes.size()});
   const bool only_markers =

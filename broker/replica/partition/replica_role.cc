@@ -56,8 +56,8 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
   has_followers_.store(leader_ != nullptr, std::memory_order_relaxed);
   DOHLE_CHECK((leader_ != nullptr) == (leads() && leadership_.replicas.size() > 1));
   DOHLE_CHECK(leading_since_ <= leadership_.leader_epoch);
-  // A restore moves the end of an empty log back if its first batch begins below the log start offset.
-  DOHLE_CHECK(!leads() || local_.log().config().restoring() || epoch_start_ <= local_.log().log_end_offset());
+  // A copy moves the end of an empty log back if its first batch begins below the log start offset.
+  DOHLE_CHECK(!leads() || local_.log().config().copied() || epoch_start_ <= local_.log().log_end_offset());
   return change;
 }
 

@@ -6,7 +6,7 @@ Status RestoredLog::CheckRole() const {
   const ReplicaRole& role = partition_.role();
   const LocalLog& local = partition_.local_log();
   const bool leads = role.leads() && !role.deposed() && role.leadership().leader_epoch == leader_epoch_;
-  return leads && local.log().config().restoring() ? OkStatus() : local.NotLeaderError();
+  return leads && local.log().config().copied() ? OkStatus() : local.NotLeaderError();
 }
 
 env::Task<StatusOr<RestoredLog::State>> RestoredLog::Observe() {
@@ -14,8 +14,13 @@ env::Task<StatusOr<RestoredLog::State>> RestoredLog::Observe() {
   env::LaneGuard in_lane = co_await local.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckRole());
   const Offset end = local.log().log_end_offset();
-  State state{end, local.log().latest_epoch(), local.high_watermark() == end,
-              local.log().DescribeProducers()};
+  State state{end,
+              local.log().log_start_offset(),
+              local.high_watermark(),
+              local.log().latest_epoch(),
+              local.high_watermark() == end,
+              {}};
+  if (local.log().first_unstable_offset()) state.open_transactions = local.log().DescribeProducers();
   std::erase_if(state.open_transactions,
                 [](const auto& producer) { return producer.current_transaction_first_offset == kNoOffset; });
   // Restart() moves the high watermark without the followers.
@@ -34,6 +39,9 @@ env::Task<Status> RestoredLog::Restart(const storage::RemotePrefix& prefix) {
   DOHLE_CO_RETURN_IF_ERROR(CheckRole());
   Status restarted = co_await OnIoThread(local.pool(), [&] { return local.log().RestartAfter(prefix); });
   if (!restarted.ok()) local.ReportFailure("restore", restarted);
+  // Consumers and followers ask a mirror where the current epoch begins.
+  if (local.log().config().mirrored())
+    restarted.Update(local.log().AssignEpochStart(leader_epoch_, local.log().log_end_offset()));
   partition_.future_replica().InvalidateFrom(Offset(0));
   local.OnTruncation();
   // The waiting fetches of the followers are now out of range.
@@ -43,7 +51,8 @@ env::Task<Status> RestoredLog::Restart(const storage::RemotePrefix& prefix) {
   co_return restarted;
 }
 
-env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_offset, int64_t now_ms) {
+env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_offset, int64_t now_ms,
+                                      std::optional<storage::SpaceUse> use) {
   LocalLog& local = partition_.local_log();
   env::LaneGuard in_lane = co_await local.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckRole());
@@ -54,13 +63,21 @@ env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_off
     const Offset stable = log.segments().at(log.segments().IndexOf(local.LastStableOffset())).base_offset();
     const bool uploads = log.config().uploads();
     const bool has_backlog = uploads && std::max(log.archived_end(), log.local_start_offset()) < stable;
-    const auto use = has_backlog ? storage::SpaceUse::kRecall : storage::SpaceUse::kNewRecords;
-    const Status claimed = batches.empty() ? OkStatus() : local.ClaimSpace(use, batches.size());
+    if (!use) use = has_backlog ? storage::SpaceUse::kRecall : storage::SpaceUse::kNewRecords;
+    const Status claimed = batches.empty() ? OkStatus() : local.ClaimSpace(*use, batches.size());
     if (claimed.ok()) return log.AppendReplicated(batches, now_ms);
+    // Only a higher log start offset can free the space of a mirror.
+    if (log.config().mirrored())
+      DOHLE_RETURN_IF_ERROR(log.AdvanceLogStartOffset(std::min(start_offset, local.high_watermark())));
     if (uploads && !has_backlog) DOHLE_RETURN_IF_ERROR(log.MaybeRoll(now_ms, /*force=*/true));
     return claimed;
   };
-  const StatusOr<storage::AppendResult> appended = co_await OnIoThread(local.pool(), append);
+  StatusOr<storage::AppendResult> appended;
+  if (log.config().mirrored() && log.has_files() && batches.size() <= kQuicklyWrittenBytes) {
+    appended = append();
+  } else {
+    appended = co_await OnIoThread(local.pool(), append);
+  }
   if (!appended.ok()) {
     if (!absl::IsResourceExhausted(appended.status())) local.ReportFailure("restore", appended.status());
     co_return appended.status();

@@ -468,6 +468,8 @@ env::Task<ProduceResponse> HandleProduce(RequestContext& context, const ProduceR
         reply = co_await AppendOne(context, components, append, requested, request.acks == kAcksAll, progress,
                                    &to);
       }
+      if (reply.error_code == Code(ErrorCode::kNotEnoughReplicas) && append.partition->config()->mirrored())
+        reply.error_message = "The topic is a read-only mirror of another cluster. See `dohle link status`.";
       if (to.end != kNoOffset && request.acks == kAcksAll) {
         pending.push_back({std::move(append.partition), to.end, to.leader_epoch, response.responses.size(),
                            topic_result.partition_responses.size()});

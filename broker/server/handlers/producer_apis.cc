@@ -92,6 +92,8 @@ env::Task<ProducersResponse::PartitionResponse> DescribeProducersOf(const LocalP
   }
   auto inspect = [&](storage::Log& log, Offset) -> Status {
     DOHLE_RETURN_IF_ERROR(partition->local_log().CheckNotRestoring());
+    // The producers of a mirror belong to another cluster. Tools would take their transactions for hanging ones.
+    if (log.config().mirrored()) return OkStatus();
     const auto producers = log.DescribeProducers();
     result.active_producers.reserve(producers.size());
     for (const auto& producer : producers) result.active_producers.push_back(ToProducerState(producer));

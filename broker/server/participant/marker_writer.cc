@@ -41,6 +41,7 @@ ErrorCode ToMarkerError(ErrorCode error) {
     case ErrorCode::kNotEnoughReplicas:
     case ErrorCode::kNotEnoughReplicasAfterAppend:
     case ErrorCode::kRequestTimedOut:
+    case ErrorCode::kUnsupportedForMessageFormat:
     case ErrorCode::kInvalidProducerEpoch:
     case ErrorCode::kTransactionCoordinatorFenced:
       return error;

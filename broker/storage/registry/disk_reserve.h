@@ -16,7 +16,8 @@ namespace dohle::storage {
 // A follower may go further than its leader, so that it can copy every record that the leader has accepted.
 // The last quarter remains for the metadata log, the indexes and the checkpoints.
 enum class SpaceUse : uint8_t {
-  kRecall = 16,     // A download of tiered records stops long before producers are refused.
+  kRecall = 16,  // A download of tiered records, and the link, stop long before producers are refused.
+  kReplicatedMirror = 12,
   kNewRecords = 8,  // Records from producers, and moves between log directories.
   kReplication = 6,
   kCoordination = 4,  // Offset commits, the state of groups and transactions, and transaction markers.
