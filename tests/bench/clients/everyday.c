@@ -20,6 +20,8 @@
 
 enum { kMaxValues = 10000, kKeys = 100000, kBuckets = 3000, kBucketsPerE = 100 };
 static const char kPrefix[] = "{\"due_ns\":";
+// A property with this prefix applies only to the consumer. Everyday.java does not know it.
+static const char kConsumerOnly[] = "consumer:";
 
 static const char* topic;
 static double rate;
@@ -67,7 +69,8 @@ static rd_kafka_t* NewClient(rd_kafka_type_t type, char** properties) {
     const char* equals = strchr(*properties, '=');
     if (equals == NULL) Die(*properties, "A property must have the form NAME=VALUE");
     char* name = strndup(*properties, equals - *properties);
-    Set(conf, name, equals + 1);
+    const size_t skipped = strncmp(name, kConsumerOnly, strlen(kConsumerOnly)) == 0 ? strlen(kConsumerOnly) : 0;
+    if (skipped == 0 || type == RD_KAFKA_CONSUMER) Set(conf, name + skipped, equals + 1);
     free(name);
   }
   char error[512];

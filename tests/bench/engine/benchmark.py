@@ -22,6 +22,7 @@ SECTIONS = (
     "footprint",
     "tiered-storage",
     "backup",
+    "link",
     "operator",
     "large-clusters",
 )

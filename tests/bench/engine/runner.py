@@ -22,6 +22,7 @@ def applies(benchmark, kind):
             "large-clusters",
             "tiered-storage",
             "backup",
+            "link",
         )
     return kind in benchmark.servers
 

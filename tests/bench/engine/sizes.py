@@ -38,6 +38,7 @@ class Sizes:
         self.idle_window_s = seconds or (10 if quick else 50)
         self.scaled_bytes = GB // 2 if quick else 10 * GB
         self.refilled_bytes = GB // 4 if quick else GB
+        self.linked_bytes = GB // 20 if quick else GB  # The uncompressed size of a topic that is copied.
         self.recovery_partitions = 100 if quick else 1000
         self.failovers = 1 if quick else 3
         self.rolling_rate = 100 if quick else 500
