@@ -107,15 +107,15 @@ class WordCountAndJoin(Instances):
     GROUP = "word-count-and-join"
 
     @staticmethod
-    def command(directory):
-        """Returns the command without its arguments, and compiles the application on first use."""
+    def command(directory, main_class="WordCountAndJoin"):
+        """Returns the command of a class in java/streams without its arguments. Compiles it on first use."""
         artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", LOGGER]
         jars = packages.maven_jars("kafka-streams", artifacts)
         classes = packages.javac("interop-streams", f"{jars}/*", (jvm.SOURCES / "streams").glob("*.java"))
         # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
         return [
             *java.with_jars(jars, classes, options=[*LOGGING, f"-Djava.io.tmpdir={directory}"]),
-            "WordCountAndJoin",
+            main_class,
         ]
 
     def __init__(self, ground, protocol):

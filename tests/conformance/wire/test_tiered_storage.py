@@ -6,13 +6,12 @@ import pytest
 
 from conformance.wire.scenarios.produce import produce
 from conformance.wire.transcript import Transcript
-from harness import packages, wire
+from harness import wire
 from harness.broker import Apache, Dohle
 from harness.object_stores import Directory
 from harness.scenario import eventually
 
 TRANSCRIPTS = "tiered"
-PLUGIN_CLASS = "org.apache.kafka.server.log.remote.storage.LocalTieredStorage"
 CONFIG = {
     "log.retention.ms": -1,
     "log.local.retention.bytes": 1_000_000,
@@ -66,19 +65,8 @@ def store(tmp_path_factory):
 def broker(broker_kind, store, tmp_path_factory):
     directory = tmp_path_factory.mktemp("tiered")
     if broker_kind == "apache":
-        plugin = {
-            "remote.log.storage.system.enable": "true",
-            "remote.log.storage.manager.class.name": PLUGIN_CLASS,
-            "remote.log.metadata.manager.listener.name": "PLAINTEXT",
-            "rsm.config.dir": store.path,
-        }
-        for key in ("replication.factor", "min.isr", "num.partitions"):
-            plugin[f"rlmm.config.remote.log.metadata.topic.{key}"] = 1
-        node = Apache(directory, CONFIG | plugin)
-        jars = packages.maven_jars(
-            "kafka-storage-test", [f"org.apache.kafka:kafka-storage:{packages.KAFKA_VERSION}:test"]
-        )
-        node.class_path = [str(jar) for jar in jars.glob("*-test.jar")]
+        node = Apache(directory, CONFIG)
+        node.enable_tiering(store.path)
     else:
         node = Dohle(directory, CONFIG | store.properties())
     with contextlib.chdir(directory):  # The plugin's jar makes the storage tool write a log file there.

@@ -96,7 +96,9 @@ def _page(kind, size):
     return b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
 
 
-class _Server(socketserver.ThreadingTCPServer):
+class Server(socketserver.ThreadingTCPServer):
+    """Calls serve(file, send) for each connection, in a thread of its own."""
+
     daemon_threads = allow_reuse_address = True
     request_queue_size = 128
 
@@ -116,8 +118,8 @@ class _Broker:
     def __init__(self, host, behaviour):
         self.host, self._behaviour = host, behaviour
         self._responses, self._repeated = 0, {}
-        _Server((host, KAFKA_PORT), self._kafka)
-        _Server((host, METRICS_PORT), self._http)
+        Server((host, KAFKA_PORT), self._kafka)
+        Server((host, METRICS_PORT), self._http)
 
     def _http(self, received, send):
         if received.readline() and self._behaviour.page != "silent":

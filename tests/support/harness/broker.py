@@ -16,6 +16,7 @@ from .process import PATIENCE, Failure, die_with_parent, run
 from .scenario import eventually
 
 CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
+_TIERING_PLUGIN = "org.apache.kafka.server.log.remote.storage.LocalTieredStorage"
 
 # The base configuration. It lowers the Kafka defaults that would only make the tests wait.
 _BASE = {
@@ -217,6 +218,24 @@ class Apache(Broker):
 
     name = "apache"
     class_path = ()  # Further entries of the class path, for plugins.
+
+    def enable_tiering(self, path):
+        """Makes the next start use the plugin LocalTieredStorage, which keeps the segments below `path`.
+
+        The plugin's jar makes the storage tool write a log file into the current directory.
+        """
+        self.overrides |= {
+            "remote.log.storage.system.enable": "true",
+            "remote.log.storage.manager.class.name": _TIERING_PLUGIN,
+            "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+            "rsm.config.dir": path,
+        }
+        for key in ("replication.factor", "min.isr", "num.partitions"):
+            self.overrides[f"rlmm.config.remote.log.metadata.topic.{key}"] = 1
+        jars = packages.maven_jars(
+            "kafka-storage-test", [f"org.apache.kafka:kafka-storage:{packages.KAFKA_VERSION}:test"]
+        )
+        self.class_path = [str(jar) for jar in jars.glob("*-test.jar")]
 
     def _java(self):
         java.prepare_archive()

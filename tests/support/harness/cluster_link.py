@@ -106,7 +106,7 @@ class LinkedCluster(Cluster):
         return matching(self.await_status(matching, f"the link reports {reason} {topic}", timeout_s))[0]
 
     def end_offsets(self, topic):
-        return [self.state.high_watermark(topic, p) for p in sorted(self.state.partitions(topic))]
+        return self.state.end_offsets(topic)
 
     def await_copied(self, ends, timeout_s=60):
         """Waits until each topic of `ends` has that sum of high watermarks, and a reported lag of zero."""

@@ -8,6 +8,7 @@ from .process import PATIENCE, Failure
 
 # Brokers close a connection that has been idle for ten minutes.
 _MAX_IDLE_S = 60
+_TOPIC = 2  # The type of a resource in DescribeConfigs.
 
 Partition = collections.namedtuple("Partition", "leader epoch replicas isr offline")
 Quorum = collections.namedtuple("Quorum", "leader epoch high_watermark voters observers")
@@ -144,11 +145,18 @@ class ClusterState:
 
     def high_watermark(self, topic, partition):
         """Returns the high watermark that the leader of the partition reports."""
-        return self._latest_offset(topic, partition, isolation_level=0)
+        return self._listed_offset(topic, partition, isolation_level=0)
 
     def last_stable_offset(self, topic, partition):
         """Returns the offset up to which read_committed consumers can read."""
-        return self._latest_offset(topic, partition, isolation_level=1)
+        return self._listed_offset(topic, partition, isolation_level=1)
+
+    def log_start_offset(self, topic, partition):
+        return self._listed_offset(topic, partition, isolation_level=0, timestamp=-2)
+
+    def end_offsets(self, topic):
+        """Returns the high watermarks of all partitions in their order."""
+        return [self.high_watermark(topic, partition) for partition in sorted(self.partitions(topic))]
 
     def group_coordinator(self, group):
         """Returns the Node that coordinates a group."""
@@ -172,7 +180,7 @@ class ClusterState:
             raise Failure(f"OffsetFetch of {group}: error {error}")
         return answer["topics"][0]["partitions"][0]["committedOffset"]
 
-    def _latest_offset(self, topic, partition, isolation_level):
+    def _listed_offset(self, topic, partition, isolation_level, timestamp=-1):
         leader = self.leader(topic, partition)
         if leader is None:
             raise Failure(f"{topic}-{partition} has no leader")
@@ -182,7 +190,9 @@ class ClusterState:
             "topics": [
                 {
                     "name": topic,
-                    "partitions": [{"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": -1}],
+                    "partitions": [
+                        {"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": timestamp}
+                    ],
                 }
             ],
         }
@@ -223,6 +233,21 @@ class ClusterState:
         if answer["errorCode"] != 0 or not answer["responses"]:
             raise Failure(f"Fetch of {topic}-{partition}: error {answer['errorCode']}")
         return answer["responses"][0]["partitions"][0]
+
+    def produce(self, topic, partition, batch):
+        """Sends one batch to the leader with acks=all, and returns the partition's entry in the response."""
+        data = [{"name": topic, "partitionData": [{"index": partition, "records": batch}]}]
+        body = {"acks": -1, "timeoutMs": 30000, "topicData": data}
+        answer = self.ask(self.leader(topic, partition), "Produce", 9, body)
+        return answer["responses"][0]["partitionResponses"][0]
+
+    def topic_settings(self, topic):
+        """Returns the effective value of each setting of a topic."""
+        body = {"resources": [{"resourceType": _TOPIC, "resourceName": topic, "configurationKeys": None}]}
+        result = self.ask(self.serving_broker(), "DescribeConfigs", 4, body)["results"][0]
+        if result["errorCode"] != 0:
+            raise Failure(f"DescribeConfigs of {topic}: error {result['errorCode']}")
+        return {entry["name"]: entry["value"] for entry in result["configs"]}
 
     def create_topic(self, name, partitions, replication_factor=-1, assignment=None, configs=None):
         """Creates a topic. If `assignment` ({partition: [node ids]}) is given, it replaces the two counts."""
