@@ -20,6 +20,7 @@ constexpr absl::Duration kMaxViewAge = absl::Minutes(1);
 // A preferred address that accepts no connection must not cost every request a timeout.
 constexpr absl::Duration kBootstrapAvoidance = absl::Seconds(10);
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
+constexpr VersionRange kSingleLookupVersions{0, 3};     // Kafka before 3.0 has only these.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
 constexpr size_t kMaxGroupsPerLookup = 1000;
 // A client keeps a link for each address that it has seen, and a broker can advertise any number of them.
@@ -235,6 +236,18 @@ env::Task<Status> ClusterClient::FindCoordinatorsOf(std::vector<std::string> gro
   for (const std::string& group : groups) request.coordinator_keys.emplace_back(group);
   auto result =
       co_await Call<FindCoordinatorResponse>(Route::Any(), std::move(request), kFindCoordinatorVersions);
+  if (absl::IsUnimplemented(result.status())) {
+    for (const std::string& group : groups) {
+      FindCoordinatorRequest single;
+      single.key = Text::Copy(group);
+      result = co_await Call<FindCoordinatorResponse>(Route::Any(), std::move(single), kSingleLookupVersions);
+      if (!result.ok()) co_return result.status();
+      const Status status = StatusOfEntry(result->message);
+      coordinators_.insert_or_assign(
+          group, status.ok() ? StatusOr<NodeId>(NodeId(result->message.node_id)) : status);
+    }
+    co_return OkStatus();
+  }
   if (!result.ok()) co_return result.status();
   std::ranges::sort(groups);
   for (const auto& item : result->message.coordinators) {

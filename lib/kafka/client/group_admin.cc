@@ -156,17 +156,24 @@ StatusOr<std::vector<ShareOffset>> ResultOfGroup(
   return offsets;
 }
 
-StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
-    const OffsetFetchResponse::OffsetFetchResponseGroup& group) {
+// Before version 8, the response itself has the fields of its only group.
+template <typename Group>
+StatusOr<std::vector<CommittedOffset>> CommittedOffsetsIn(const Group& group) {
   DOHLE_RETURN_IF_ERROR(StatusFromKafka(group.error_code));
   std::vector<CommittedOffset> offsets;
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
-      if (partition.error_code != 0 || partition.committed_offset < 0) continue;
-      offsets.push_back({CopyTopicName(topic.name), partition.partition_index, partition.committed_offset});
+      if (partition.error_code == 0 && partition.committed_offset < 0) continue;
+      offsets.push_back({CopyTopicName(topic.name), partition.partition_index, partition.committed_offset,
+                         std::string(View(partition.metadata)), StatusFromKafka(partition.error_code)});
     }
   }
   return offsets;
+}
+
+StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
+    const OffsetFetchResponse::OffsetFetchResponseGroup& group) {
+  return CommittedOffsetsIn(group);
 }
 
 template <typename Member>
@@ -274,12 +281,13 @@ void AddMembers(const StreamsGroupDescribeResponse::DescribedGroup& described, G
 }
 
 // Asks the coordinator of each group, and returns the results in the order of `groups`. Evicts the cached
-// coordinator of a group if its error suggests that the coordinator has moved.
+// coordinator of a group if its error suggests that the coordinator has moved. `thorough` requests the members of a
+// description, or stable offsets.
 template <typename Value, typename Request, typename Response>
 env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
                                                         std::vector<std::string> groups,
                                                         VersionRange versions = Request::kVersions,
-                                                        [[maybe_unused]] bool with_members = false) {
+                                                        [[maybe_unused]] bool thorough = false) {
   const std::vector<StatusOr<NodeId>> coordinators = co_await client.FindCoordinators(groups);
   ItemResults<StatusOr<Value>> collected(groups.size());
   for (size_t i = 0; i < groups.size(); ++i) {
@@ -288,6 +296,7 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
   }
   for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
     Request request;
+    if constexpr (std::is_same_v<Request, OffsetFetchRequest>) request.require_stable = thorough;
     for (const size_t index : batch.indexes) AddGroup(groups[index], request);
     auto response =
         co_await client.Call<Response>(Route::Broker(batch.coordinator), std::move(request), versions);
@@ -295,7 +304,7 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
       for (const auto& group : response->message.groups) {
         StatusOr<Value> result = ResultOfGroup(group);
         if constexpr (std::is_same_v<Value, GroupDescription>) {
-          if (with_members && result.ok()) AddMembers(group, *result);
+          if (thorough && result.ok()) AddMembers(group, *result);
         }
         collected.Set(group.group_id.view(), std::move(result));
       }
@@ -310,11 +319,46 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
   co_return results;
 }
 
+// Uses the versions of OffsetFetch that take one group.
+env::Task<StatusOr<std::vector<CommittedOffset>>> FetchOffsetsOfOneGroup(ClusterClient& client,
+                                                                         std::string group, bool stable) {
+  constexpr VersionRange kWithStableOffsets{7, 7}, kWithAllTopics{2, 7};
+  OffsetFetchRequest request;
+  request.group_id = Text::Copy(group);
+  request.topics.reset();
+  request.require_stable = stable;
+  const VersionRange versions = stable ? kWithStableOffsets : kWithAllTopics;
+  Route route = Route::Coordinator(group);
+  const auto response =
+      co_await client.Call<OffsetFetchResponse>(std::move(route), std::move(request), versions);
+  if (stable && absl::IsUnimplemented(response.status()))
+    co_return co_await FetchOffsetsOfOneGroup(client, group, /*stable=*/false);
+  StatusOr<std::vector<CommittedOffset>> result =
+      response.ok() ? CommittedOffsetsIn(response->message) : response.status();
+  if (!result.ok() && IsAboutCoordinator(result.status())) client.ForgetCoordinator(group);
+  co_return result;
+}
+
+env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchOffsetsOfGroups(
+    ClusterClient& client, std::vector<std::string> groups, bool stable) {
+  auto results =
+      co_await AskCoordinators<std::vector<CommittedOffset>, OffsetFetchRequest, OffsetFetchResponse>(
+          client, groups, kOffsetFetchVersions, stable);
+  for (size_t i = 0; i < groups.size(); ++i) {
+    // Kafka before 3.0 takes one group at a time. A malformed response may be the fault of a single group.
+    if (absl::IsUnimplemented(results[i].status()) || absl::IsInvalidArgument(results[i].status()))
+      results[i] = co_await FetchOffsetsOfOneGroup(client, groups[i], stable);
+    if (!stable && results[i].ok())
+      std::erase_if(*results[i], [](const CommittedOffset& offset) { return !offset.status.ok(); });
+  }
+  co_return results;
+}
+
 // An API that describes the groups of one type.
 struct DescribeApi {
   const char* type;
   env::Task<std::vector<StatusOr<GroupDescription>>> (*describe)(ClusterClient&, std::vector<std::string>,
-                                                                 VersionRange, bool with_members);
+                                                                 VersionRange, bool thorough);
   VersionRange versions;
 };
 
@@ -386,7 +430,7 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeListedGro
       ids.push_back(groups[i].id);
     }
     if (ids.empty()) continue;
-    auto described = co_await api.describe(client_, std::move(ids), api.versions, /*with_members=*/false);
+    auto described = co_await api.describe(client_, std::move(ids), api.versions, /*thorough=*/false);
     for (size_t i = 0; i < indexes.size(); ++i) results[indexes[i]] = std::move(described[i]);
   }
   co_return results;
@@ -395,7 +439,7 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeListedGro
 env::Task<StatusOr<GroupDescription>> GroupAdmin::DescribeMembers(std::string group, std::string type) {
   const DescribeApi& api = DescribeApiOf(type);
   std::vector<std::string> ids = {std::move(group)};
-  auto described = co_await api.describe(client_, std::move(ids), api.versions, /*with_members=*/true);
+  auto described = co_await api.describe(client_, std::move(ids), api.versions, /*thorough=*/true);
   co_return std::move(described.front());
 }
 
@@ -407,8 +451,12 @@ env::Task<std::vector<StatusOr<std::vector<ShareOffset>>>> GroupAdmin::FetchShar
 
 env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> GroupAdmin::FetchOffsets(
     std::vector<std::string> groups) {
-  return AskCoordinators<std::vector<CommittedOffset>, OffsetFetchRequest, OffsetFetchResponse>(
-      client_, std::move(groups), kOffsetFetchVersions);
+  return FetchOffsetsOfGroups(client_, std::move(groups), /*stable=*/false);
+}
+
+env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> GroupAdmin::FetchStableOffsets(
+    std::vector<std::string> groups) {
+  return FetchOffsetsOfGroups(client_, std::move(groups), /*stable=*/true);
 }
 
 }  // namespace dohle::kafka::client

@@ -52,6 +52,8 @@ struct CommittedOffset {
   std::string topic;
   int32_t partition = 0;
   int64_t offset = 0;
+  std::string metadata = {};
+  Status status = {};  // The error of the partition. Only FetchStableOffsets() returns such entries.
 };
 
 // The progress of a share group in one partition (KIP-932).
@@ -88,6 +90,10 @@ class GroupAdmin {
   // Returns all committed offsets of each group. Partitions for which the broker reports an error are
   // omitted.
   env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchOffsets(
+      std::vector<std::string> groups);
+  // Works like FetchOffsets(), but includes the partitions with an error. From Kafka 2.5 on, a partition that has an
+  // offset in an open transaction gets UNSTABLE_OFFSET_COMMIT (KIP-447).
+  env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchStableOffsets(
       std::vector<std::string> groups);
 
  private:
