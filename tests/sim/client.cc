@@ -23,10 +23,9 @@ env::Task<StatusOr<Client::ConnectionPtr>> Client::Open(env::Endpoint endpoint) 
                                                                std::move(endpoint), std::move(options));
   if (!opened.ok()) co_return opened.status();
   ConnectionPtr connection = std::move(*opened);
-  // The brokers treat a producer according to its library when a topic grows. The other clients save the request.
-  if (id_.find("-java-") != std::string::npos) {
+  if (!software_name_.empty()) {
     kafka::ApiVersionsRequest request;
-    request.client_software_name = "apache-kafka-java";
+    request.client_software_name = software_name_;
     request.client_software_version = "4";
     const auto answer = co_await connection->Call<kafka::ApiVersionsResponse>(std::move(request), 3);
     if (!answer.ok()) co_return answer.status();

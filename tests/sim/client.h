@@ -54,6 +54,9 @@ class Client {
          ClientKind kind = ClientKind::kImpatient)
       : env_(env), brokers_(std::move(brokers)), id_(std::move(id)), kind_(kind) {}
 
+  // Makes new connections name this library in an ApiVersions request (KIP-511). By default, they save that request.
+  void set_software_name(std::string name) { software_name_ = std::move(name); }
+
   MonotonicTime now() const { return env_.clock.Now(); }
   int64_t wall_ms() const { return env_.clock.WallTimeMs(); }
   env::Executor& executor() { return *env_.executors.front(); }
@@ -93,6 +96,7 @@ class Client {
   const std::vector<env::Endpoint> brokers_;
   const std::string id_;
   const ClientKind kind_;
+  std::string software_name_;
   size_t next_ = 0;  // The broker that serves RequestTarget::Any(), modulo the size of `brokers_`.
   std::map<std::string, ConnectionPtr> connections_;  // The key is the endpoint as text.
   std::map<RequestTarget, env::Endpoint> known_;

@@ -149,10 +149,7 @@ env::Task<void> Application::WatchTopic() {
 
 void Application::StartKeyedProducers() {
   const auto start = [this](const char* suffix, ProducerKind kind) {
-    // With such an id, sim::Client names the Java client as its library.
-    keyed_producers_
-        .emplace_back(context_, history_, journal_, options_.topic, name_ + "-java" + suffix, kind)
-        .Start();
+    keyed_producers_.emplace_back(context_, history_, journal_, options_.topic, name_ + suffix, kind).Start();
   };
   start("-busy0", ProducerKind::kBusy);
   start("-busy1", ProducerKind::kBusy);

@@ -34,6 +34,8 @@ KeyedProducer::KeyedProducer(const sim::ClientContext& context, History& history
       client_(context.env, context.brokers, name, context.kind),
       writer_{context, client_, journal, kJavaRetryBackoff, [this] { outdated_ = true; }},
       keys_(kKeyCount) {
+  // The brokers treat a producer according to its library when a topic grows.
+  for (sim::Client* client : {&metadata_, &client_}) client->set_software_name("apache-kafka-java");
   for (uint32_t number = 0, found = 0; found < kKeyCount; ++number) {
     std::string key = fmt::format("key{}", number);
     std::string& place = keys_[JavaHash(key) % kKeyCount];
