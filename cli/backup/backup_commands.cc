@@ -236,7 +236,7 @@ Subject BackupCommands() {
       {{"list", "", "Shows the periods that can be restored, and the topics of one restore point.",
         RunBackupList, BackupFlags({}),
         "A period that is not complete lacks the newest records of some partitions. Its other topics can "
-        "still be restored.\n\n"
+        "still be restored. A period is also not complete if it needs a missing or damaged object.\n\n"
         "  dohle backup list\n"
         "  dohle backup list --url s3://acme/shop --encryption-keys-dir keys --time -2h"},
        {"verify", "", "Checks that all objects of a restore point are intact.", RunBackupVerify,

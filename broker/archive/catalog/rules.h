@@ -17,6 +17,8 @@ struct ArchiveRules {
   bool replace_unusable_chunks = true;
   // The catalog lists unusable objects, and no point that needs one is complete.
   bool record_unusable_objects = true;
+  // A point is complete only if a readable base and readable commits lead to it. See Window::CanReplay().
+  bool complete_only_replayable = true;
   // An uncleanly elected leader of a tiered topic continues at the end of its archive.
   bool refill_from_archive = true;
   bool refill_from_backup = true;  // An uncleanly elected leader continues at the end of its backup.

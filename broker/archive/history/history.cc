@@ -186,21 +186,40 @@ StatusOr<PointSummary> History::Locate(const PointQuery& query) const {
                      found->time_ms, query.topic);
 }
 
+env::Task<Status> History::TryReplay(int64_t point, bool allow_partial) const {
+  DOHLE_CHECK(!state_.window.CanReplay(point));
+  const StatusOr<JournalObject> commit = co_await ReadEitherCopy(*store_, kCommitPrefix, point);
+  if (!commit.ok()) co_return commit.status();
+  auto load =
+      allow_partial ? LoadJournalAt(*store_, pool_, point) : LoadJournalFromBase(*store_, pool_, point);
+  const StatusOr<LoadedJournal> loaded = co_await std::move(load);
+  co_return loaded.ok() ? loaded->damage : loaded.status();
+}
+
+void History::ReportDamage(const Status& error, int64_t point) const {
+  if (report_damage_ && IsUnreadable(error) && state_.window.CanReplay(point)) report_damage_(point);
+}
+
 env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   DOHLE_CO_ASSIGN_OR_RETURN(const PointSummary located, Locate(query));
   const NamedTopic named(*this, query.topic);
   const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
   const NamedTopic shares(*this, query.group_offsets ? kafka::kShareGroupStateTopic : query.topic);
   std::optional<SelectedPoint> partial;
+  Status replayed;
+  if (located.unreplayable) replayed = co_await TryReplay(located.sequence, query.allow_partial);
+  if (!replayed.ok() && !IsUnreadable(replayed)) co_return replayed;
   for (auto point = points_.rbegin(); point != points_.rend(); ++point) {
-    if (!partial && point->sequence != located.sequence) continue;
-    if (partial) {
+    if (point->sequence > located.sequence || (point->sequence == located.sequence && !replayed.ok()))
+      continue;
+    if (point->sequence < located.sequence) {
       if (query.point || std::abs(located.time_ms - point->time_ms) > kMaxFallbackMs ||
           named.At(*point) != named.At(located) || HasResetBetween(state_.window, *point, located))
         break;
-      if (query.topic.empty() && !point->complete()) continue;
+      if (point->unreplayable || (query.topic.empty() && !point->complete())) continue;
     }
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(*store_, kCommitPrefix, point->sequence);
+    ReportDamage(commit.status(), point->sequence);
     if (!commit.ok())
       co_return co_await WithUsable(commit.status(), point->sequence, point->sequence - 1, {});
     SelectedPoint selected{.topic_id = named.At(*point).value_or(TopicId())};
@@ -214,8 +233,9 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
     if (selected.stale.empty()) co_return selected;
     if (!partial) partial = std::move(selected);
   }
+  if (query.allow_partial && partial) co_return *partial;
+  if (!replayed.ok()) co_return WithNearest(replayed, located.time_ms, query.topic);
   DOHLE_CHECK(partial.has_value() && !partial->stale.empty());
-  if (query.allow_partial) co_return *partial;
   co_return WithNearest(FailedPreconditionError(
                             "The restore point {} lacks the newest records of {} of the selected partitions. "
                             "Choose another point, or allow a partial restore.",
@@ -227,6 +247,7 @@ env::Task<StatusOr<Catalog>> History::Load(int64_t point) const {
   DOHLE_CO_RETURN_IF_ERROR(CheckInWindow(state_.window, point));
   StatusOr<LoadedJournal> loaded = LoadedJournal{state_};
   if (point != state_.last.sequence) loaded = co_await LoadJournalAt(*store_, pool_, point);
+  ReportDamage(loaded.ok() ? loaded->damage : loaded.status(), point);
   if (!loaded.ok()) co_return co_await WithUsable(loaded.status(), point, -1, {});
   if (!loaded->damage.ok())
     co_return co_await WithUsable(loaded->damage, point, loaded->state.last.sequence, {});

@@ -6,9 +6,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/archive/journal/journal_format.h"
@@ -60,8 +62,12 @@ class History {
   // Returns the topics of all points, including deleted topics, in the order of their last points.
   std::vector<TopicLife> Topics() const;
 
-  // Takes the last point at or before the time. If that is stale for a selected topic, it takes one from the
-  // preceding minute that is not. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
+  // Makes Select() and Load() call `report`, on their executor, with each point that they cannot replay although the
+  // window does not know that.
+  void ReportDamageTo(std::function<void(int64_t point)> report) { report_damage_ = std::move(report); }
+
+  // Takes the last point at or before the time. If that is stale for a selected topic or cannot be replayed, it takes
+  // one from the preceding minute that is usable. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
   // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`.
   env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
   // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
@@ -78,6 +84,10 @@ class History {
 
   // Returns the point that `query` asks for, whether or not it is stale.
   StatusOr<PointSummary> Locate(const PointQuery& query) const;
+  // Succeeds if a point that the window calls unreplayable can be loaded nevertheless, because its objects have been
+  // restored. A checkpoint may be deleted during the restore, so it counts only with `allow_partial`.
+  env::Task<Status> TryReplay(int64_t point, bool allow_partial) const;
+  void ReportDamage(const Status& error, int64_t point) const;
   // Adds the complete point that is nearest to `time_ms`, and that has `topic` unless that is empty.
   Status WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const;
   // Implements ExplainDamage(). The points up to the sequence `intact` predate the damaged objects.
@@ -88,6 +98,7 @@ class History {
   JournalState state_;
   Status damage_;
   std::vector<PointSummary> points_;
+  std::function<void(int64_t)> report_damage_;
 };
 
 // Returns the verified bytes of `range`, or kDataLoss if its pack is missing or damaged.

@@ -102,9 +102,10 @@ class HistoryTest : public JournalFixture {
     DOHLE_ASSIGN_OR_RETURN(const Catalog catalog, Await(history.Load(point)).value());
     return Await(VerifyPoint(history, catalog, options)).value();
   }
-  Status VerifyWindow() {
+  Status VerifyWindow(bool only_complete = false) {
     const History history = Open();
     for (const PointSummary& point : history.points()) {
+      if (only_complete && !point.complete()) continue;
       const Status status = Verify(point.sequence).status();
       if (!status.ok() && Open().state().window.HasPoint(point.sequence)) return status;
     }
@@ -256,6 +257,68 @@ TEST_F(HistoryTest, DamageNamesAnUnaffectedPoint) {
   const int64_t later = Points(15).sequence;  // A new base follows the damage.
   EXPECT_TRUE(Verify(later).ok());
   EXPECT_THAT(Verify(last), FailsAndNamesPoint(kDataLoss, intact));
+}
+
+TEST_F(HistoryTest, ExactlyThePointsThatNeedALostCommitAreNotComplete) {
+  const RestorePoint intact = Points(2);
+  const RestorePoint lost = Points(1);
+  const RestorePoint dependent = Points(1);
+  const int64_t later = Points(15).sequence;
+  const auto original = objects_;
+  EraseCommit(lost.sequence);
+  History reader = Open();
+  reader.ReportDamageTo([&](int64_t point) { journal().SuspectPoint(point); });
+  EXPECT_EQ(Await(reader.Load(dependent.sequence)).value().status().code(), kDataLoss);
+  Wait(5);
+  FailOver();
+  EXPECT_EQ(VerifyWindow(/*only_complete=*/true), OkStatus());
+  const std::vector<Period> periods = Open().Periods();
+  ASSERT_EQ(periods.size(), 3u);
+  EXPECT_EQ(periods[0].last.sequence, intact.sequence);
+  EXPECT_EQ(periods[2].last.sequence, later);
+  EXPECT_EQ(Selected({.time_ms = dependent.time_ms}), intact.sequence);
+  EXPECT_THAT(Select({.point = dependent.sequence}), FailsAndNamesPoint(kDataLoss, intact.sequence));
+
+  objects_.insert(*original.find(JournalKey(kCommitPrefix, lost.sequence)));
+  EXPECT_EQ(Selected({.point = dependent.sequence}), dependent.sequence);
+  Wait(20);
+  EXPECT_EQ(Open().Periods().size(), 1u);
+}
+
+TEST_F(HistoryTest, TheStatusNamesNoPointBehindALostCommit) {
+  options_.check_in_background = true;
+  options_.rules.complete_only_replayable = false;
+  FailOver();
+  const int64_t first = Points(1).sequence;
+  const int64_t last = Points(2).sequence;
+  EraseCommit(first);
+  Wait(30);
+  EXPECT_EQ(journal().Restorable()->last_complete.sequence, last);
+  EXPECT_EQ(VerifyWindow(/*only_complete=*/true).code(), kDataLoss);
+  options_.rules.complete_only_replayable = true;
+  FailOver();
+  EXPECT_EQ(journal().Restorable()->last_complete.sequence, -1);
+  const int64_t next = Points(1).sequence;
+  EXPECT_EQ(journal().Restorable()->first_complete.sequence, next);
+  EXPECT_EQ(VerifyWindow(/*only_complete=*/true), OkStatus());
+}
+
+TEST_F(HistoryTest, ALostBaseMattersOnlyBehindOtherDamage) {
+  const int64_t first = Points(1).sequence;
+  Points(25);
+  const Window window = Open().state().window;
+  ASSERT_GE(window.spans.size(), 3u);
+  for (const bool copy : {false, true})
+    objects_.at(JournalKey(kBasePrefix, window.spans[1]->base, copy))[9] ^= 1;
+  journal().CheckWindow(/*full=*/true);
+  Wait(5);
+  EXPECT_EQ(Open().Periods().size(), 1u);
+  EXPECT_EQ(VerifyWindow(), OkStatus());
+  EraseCommit(first);
+  journal().CheckWindow(/*full=*/false);
+  Wait(5);
+  EXPECT_EQ(journal().Restorable()->first_complete.sequence, window.spans[2]->points.at(0).sequence);
+  EXPECT_EQ(VerifyWindow(/*only_complete=*/true), OkStatus());
 }
 
 TEST_F(HistoryTest, AFullVerificationCoversEveryByteOfAChunk) {

@@ -2,7 +2,7 @@ dohle_library(broker_archive_journal PROFILE broker_compact
   SRCS active_journal.cc archive_anchor.cc catalog_feed.cc catalog_messages.cc catalog_replica.cc
        garbage_collector.cc journal.cc
        journal_format.cc journal_reader.cc journal_rules.cc journal_term.cc
-       journal_writer.cc object_checker.cc proposals.cc
+       journal_writer.cc object_checker.cc proposals.cc replay_checker.cc
        takeover.cc window.cc window_keeper.cc
   DEPS broker_archive_chunk broker_controller object_store)
 

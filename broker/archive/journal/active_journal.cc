@@ -122,14 +122,17 @@ env::Task<Status> ActiveJournal::StageProposals() {
   if (!term_.running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();
   const RestoreDemands demands = options_.restore_demands(*metadata);
-  JournalCommit commit{.header = NextHeader(), .findings = checker_.TakeFindings()};
+  JournalCommit commit{.header = NextHeader(),
+                       .findings = checker_.TakeFindings(),
+                       .span_damage = replay_checker_.TakeFindings()};
   // With a backup, only a round removes topics, because its point may still have them.
   if (!options_.backup_retention && !demands.metadata_incomplete)
     commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
   AcceptProposals(proposals, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
   const bool window_changes = window_->Prepare(demands, commit);
   const bool needed = window_changes || commit.point || !commit.changes.empty() || !commit.findings.empty() ||
-                      !commit.removed_topics.empty() || writer_.needs_commit() || collector_->needs_commit();
+                      !commit.span_damage.empty() || !commit.removed_topics.empty() ||
+                      writer_.needs_commit() || collector_->needs_commit();
   const Status staged = needed ? writer_.Stage(commit) : OkStatus();
   if (!staged.ok()) term_.EndCommit(/*decided=*/false);
   co_return staged;
@@ -217,8 +220,11 @@ env::Task<void> ActiveJournal::CheckLoop() {
       co_await changed->SleepFor(absl::InfiniteDuration());
       continue;
     }
-    const env::MonotonicTime next = co_await checker_.Step();
+    const env::MonotonicTime next_object = co_await checker_.Step();
     if (checker_.has_findings()) wake_.Notify();
+    const env::MonotonicTime next_span = co_await replay_checker_.Step(window_->needs_base());
+    if (replay_checker_.has_findings()) wake_.Notify();
+    const env::MonotonicTime next = std::min(next_object, next_span);
     co_await wake_checker_.WaitFor(std::max(next - env_.clock.Now(), absl::ZeroDuration()));
   }
 }
@@ -358,6 +364,18 @@ void ActiveJournal::OnDamage(const Status& damage) {
   if (term_.state() != JournalTerm::State::kServing) return;
   writer_.OnDamage(damage);
   wake_.Notify();
+}
+
+void ActiveJournal::SuspectPoint(int64_t point) {
+  if (term_.state() != JournalTerm::State::kServing) return;
+  replay_checker_.Suspect(point);
+  wake_checker_.Notify();
+}
+
+void ActiveJournal::CheckWindow(bool full) {
+  if (term_.state() != JournalTerm::State::kServing) return;
+  replay_checker_.SuspectAll(full);
+  wake_checker_.Notify();
 }
 
 env::Task<void> ActiveJournal::WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline) {

@@ -11,6 +11,7 @@
 #include "broker/archive/journal/catalog_feed.h"
 #include "broker/archive/journal/journal_term.h"
 #include "broker/archive/journal/object_checker.h"
+#include "broker/archive/journal/replay_checker.h"
 #include "broker/archive/journal/takeover.h"
 #include "broker/archive/journal/window_keeper.h"
 #include "broker/metadata/metadata_log.h"
@@ -31,7 +32,8 @@ class ActiveJournal {
         env_(env),
         writer_(store, env.blocking_pool, options.rules),
         takeover_(options, store, env),
-        checker_(options, store, writer_, env) {}
+        replay_checker_(options, store, writer_, env.clock),
+        checker_(options, store, writer_, replay_checker_, env) {}
 
   // The owner runs all loops. The second one writes checkpoints and collects garbage, and the third one checks
   // objects, so that commits never wait for that.
@@ -55,6 +57,8 @@ class ActiveJournal {
   StatusOr<PointHold> Hold(int64_t point);
   void Suspect(UnusableObject entry);
   void OnDamage(const Status& damage);
+  void SuspectPoint(int64_t point);
+  void CheckWindow(bool full);
 
  private:
   using Loop = JournalTerm::Attempt::Loop;
@@ -95,6 +99,7 @@ class ActiveJournal {
   env::Env& env_;
   JournalWriter writer_;
   Takeover takeover_;
+  ReplayChecker replay_checker_;
   ObjectChecker checker_;
   Status unusable_objects_;  // It describes the catalog of `writer_`.
   std::optional<WindowKeeper> window_;

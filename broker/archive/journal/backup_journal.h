@@ -77,6 +77,10 @@ class BackupJournal {
   virtual void Suspect(UnusableObject entry) = 0;
   // Reports that a reader cannot reach the end of the journal. A new base then makes the later points restorable.
   virtual void OnDamage(const Status& damage) = 0;
+  // Reports that a reader cannot replay the journal up to `point`. The journal checks that, and records the finding.
+  virtual void SuspectPoint(int64_t point) = 0;
+  // Starts a check of the commits and bases of all points. Unless it is `full`, it only finds missing objects.
+  virtual void CheckWindow(bool full) = 0;
 };
 
 }  // namespace dohle::archive

@@ -227,6 +227,9 @@ void Fields(auto& codec, MaybeConst<WindowSpan> auto& span) {
   codec(span.base, span.begin_age_ms, span.expiry_age_ms, span.oldest_upload, span.points,
         span.deleted_topics);
 }
+void Fields(auto& codec, MaybeConst<SpanDamage> auto& damage) {
+  codec(damage.base, damage.base_unreadable, damage.unreadable_commit);
+}
 void Fields(auto& codec, MaybeConst<CatalogReset> auto& reset) {
   codec(reset.sequence, reset.point, reset.requested_time_ms, reset.cluster_id);
 }

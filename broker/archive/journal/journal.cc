@@ -61,6 +61,14 @@ void Journal::OnDamage(const Status& damage) {
   if (active_ != nullptr) active_->OnDamage(damage);
 }
 
+void Journal::SuspectPoint(int64_t point) {
+  if (active_ != nullptr) active_->SuspectPoint(point);
+}
+
+void Journal::CheckWindow(bool full) {
+  if (active_ != nullptr) active_->CheckWindow(full);
+}
+
 env::Task<void> Journal::OnLeaderChange(metadata::QuorumLeader leader) {
   if (leader.is_local && leader.epoch == active_epoch_) co_return;  // Only the endpoints have changed.
   EndTerm();

@@ -34,6 +34,8 @@ class Journal : public BackupJournal, public metadata::QuorumListener, public me
   StatusOr<PointHold> Hold(int64_t point) override;
   void Suspect(UnusableObject entry) override;
   void OnDamage(const Status& damage) override;
+  void SuspectPoint(int64_t point) override;
+  void CheckWindow(bool full) override;
 
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   std::string_view name() const override { return "journal"; }

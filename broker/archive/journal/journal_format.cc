@@ -33,6 +33,7 @@ enum class RecordType : int64_t {
   kUnusableObject = 13,
   kIntactObject = 14,
   kChunkReplacement = 15,  // It is a LogChange, followed by LogChange::replaces.
+  kSpanDamage = 16,
 };
 
 std::string WithChecksum(std::string bytes) {
@@ -149,6 +150,8 @@ class RecordReplayer {
       case RecordType::kIntactObject:
         findings_.intact.push_back(DecodeValue<PackId>(decode));
         return OkStatus();
+      case RecordType::kSpanDamage:
+        return Apply(DecodeValue<SpanDamage>(decode));
     }
     return NewerFormatError();
   }
@@ -159,6 +162,7 @@ class RecordReplayer {
     ApplyFindings(catalog_, findings_);
     if (!is_checkpoint) RetireUnusableObjects(catalog_, state_.stray_topics, window_.start(), has_reset_);
     if (catalog_.unusable != before) window_.broken = BrokenRuns(catalog_.unusable.get());
+    window_.UpdateDamage(span_damage_);
   }
 
  private:
@@ -191,6 +195,13 @@ class RecordReplayer {
     if (!IsWellFormed(entry.object))
       return DataLossError("The description of an unusable object is malformed.");
     findings_.unusable.push_back(std::move(entry));
+    return OkStatus();
+  }
+
+  Status Apply(const SpanDamage& damage) {
+    if (!IsPlausible(damage.base) || damage.unreadable_commit <= damage.base)
+      return DataLossError("The description of the journal's damage is malformed.");
+    span_damage_.push_back(damage);
     return OkStatus();
   }
 
@@ -228,6 +239,7 @@ class RecordReplayer {
   OwnBackups* const own_;
   const std::shared_ptr<WindowSpan> span_ = std::make_shared<WindowSpan>();
   Findings findings_;
+  std::vector<SpanDamage> span_damage_;
   bool has_reset_ = false;
 };
 
@@ -261,6 +273,7 @@ std::string EncodeCommit(const JournalCommit& commit) {
   EncodeEach(encode, RecordType::kTopicLife, commit.topic_lives);
   EncodeEach(encode, RecordType::kUnusableObject, commit.findings.unusable);
   EncodeEach(encode, RecordType::kIntactObject, commit.findings.intact);
+  EncodeEach(encode, RecordType::kSpanDamage, commit.span_damage);
   if (commit.is_base)
     encode(RecordType::kSpan, kRecordVersion, WindowSpan{commit.header.sequence, commit.header.age_ms});
   if (commit.window_start) encode(RecordType::kWindowStart, kRecordVersion, *commit.window_start);
@@ -278,6 +291,7 @@ StatusOr<std::string> EncodeCheckpoint(const JournalState& state) {
   if (state.catalog.point != nullptr) encode(RecordType::kPoint, kRecordVersion, *state.catalog.point);
   for (const auto& [id, life] : state.window.topics) encode(RecordType::kTopicLife, kRecordVersion, life);
   for (const auto& span : state.window.spans) encode(RecordType::kSpan, kRecordVersion, *span);
+  EncodeEach(encode, RecordType::kSpanDamage, state.window.damage);
   if (state.catalog.unusable != nullptr) {
     for (const auto& [id, entry] : *state.catalog.unusable)
       encode(RecordType::kUnusableObject, kRecordVersion, entry);

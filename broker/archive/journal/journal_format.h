@@ -55,6 +55,7 @@ struct JournalCommit {
   std::optional<CatalogReset> reset;
   Catalog reset_catalog;
   Findings findings;
+  std::vector<SpanDamage> span_damage;  // Each entry replaces what is known about its span.
 };
 
 // The result of all commits up to `last`.

@@ -172,6 +172,11 @@ env::Task<StatusOr<LoadedJournal>> LoadJournalAt(ObjectStore& store, env::Blocki
   co_return co_await LoadFrom(store, pool, std::move(checkpoints), sequence);
 }
 
+env::Task<StatusOr<LoadedJournal>> LoadJournalFromBase(ObjectStore& store, env::BlockingPool* pool,
+                                                       int64_t sequence) {
+  return LoadFrom(store, pool, {}, sequence);
+}
+
 env::Task<StatusOr<LoadedJournal>> SalvageJournal(ObjectStore& store, env::BlockingPool* pool,
                                                   JournalState known) {
   DOHLE_CO_ASSIGN_OR_RETURN(auto checkpoints, co_await ListSequences(store, kCheckpointPrefix));

@@ -71,6 +71,9 @@ env::Task<StatusOr<JournalState>> ReadState(object_store::ObjectStore& store, en
 // Replays the journal up to `sequence`, which must be in the window.
 env::Task<StatusOr<LoadedJournal>> LoadJournalAt(object_store::ObjectStore& store, env::BlockingPool* pool,
                                                  int64_t sequence);
+// Like LoadJournalAt(), but it begins at a base even if a checkpoint is newer.
+env::Task<StatusOr<LoadedJournal>> LoadJournalFromBase(object_store::ObjectStore& store,
+                                                       env::BlockingPool* pool, int64_t sequence);
 // Replays the journal up to the highest sequence of any commit or checkpoint. It continues from `known`, unless a
 // checkpoint is newer.
 env::Task<StatusOr<LoadedJournal>> SalvageJournal(object_store::ObjectStore& store, env::BlockingPool* pool,

@@ -57,6 +57,8 @@ class JournalWriter {
   int64_t checkpoint() const { return checkpoint_; }
   // Returns whether the last checkpoint is missing, damaged or far behind, and a new one can be written.
   bool needs_checkpoint() const;
+  // Returns the sequence up to which the writer has met damage, or -1.
+  int64_t damaged_sequence() const { return damaged_sequence_; }
   // Returns whether a repair waits for a commit, because a damaged object occupies the current sequence.
   bool needs_commit() const { return damaged_sequence_ >= state_.last.sequence; }
 

@@ -242,10 +242,12 @@ env::Task<void> ObjectChecker::QueueRetired(Sweep& sweep) {
   if (sequence < 0 && !window.spans.empty()) {
     const int64_t base = window.spans[env_.random.Below(window.spans.size())]->base;
     StatusOr<JournalState> state = co_await ReadState(store_, &env_.blocking_pool, kBasePrefix, base);
+    if (IsUnreadable(state.status())) replay_checker_.Suspect(base + 1);
     advanced = state.ok();
     if (advanced) replayed_ = *std::move(state);
   } else if (sequence >= window.start() && sequence < writer_.state().last.sequence) {
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, sequence + 1);
+    if (IsUnreadable(commit.status())) replay_checker_.Suspect(sequence + 1);
     auto replay = [&]() -> std::vector<StoredObject> {
       if (!commit.ok()) return {};
       return RetiredBy(replayed_, replayed_packs_, commit->bytes).value_or(std::vector<StoredObject>());

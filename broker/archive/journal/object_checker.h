@@ -17,6 +17,7 @@
 
 #include "broker/archive/journal/journal_rules.h"
 #include "broker/archive/journal/journal_writer.h"
+#include "broker/archive/journal/replay_checker.h"
 #include "lib/env/env.h"
 
 namespace dohle::archive {
@@ -25,8 +26,8 @@ class ObjectChecker {
  public:
   // The references must outlive this object.
   ObjectChecker(const JournalOptions& options, object_store::ObjectStore& store, JournalWriter& writer,
-                env::Env& env)
-      : options_(options), store_(store), writer_(writer), env_(env) {}
+                ReplayChecker& replay_checker, env::Env& env)
+      : options_(options), store_(store), writer_(writer), replay_checker_(replay_checker), env_(env) {}
 
   // Requests a check of an object in use. It accepts any id, and ignores the request if the object has just been
   // checked or too many requests are waiting. The caller therefore repeats it while its suspicion lasts.
@@ -71,6 +72,7 @@ class ObjectChecker {
   const JournalOptions& options_;
   object_store::ObjectStore& store_;
   JournalWriter& writer_;
+  ReplayChecker& replay_checker_;  // It learns of the commits and bases that the sweeps cannot read.
   env::Env& env_;
   std::set<PackId> suspects_;
   std::deque<UnusableObject> urgent_;            // The suspects that have been looked up in the catalog.

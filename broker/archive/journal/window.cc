@@ -1,8 +1,19 @@
 #include "broker/archive/journal/window.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
 
 namespace dohle::archive {
+namespace {
+
+bool IsInRun(const std::vector<PointRun>& runs, int64_t sequence) {
+  const auto run = std::ranges::upper_bound(runs, sequence, {}, &PointRun::end);
+  return run != runs.end() && run->after < sequence;
+}
+
+}  // namespace
 
 bool Window::HasPoint(int64_t sequence) const {
   return std::ranges::any_of(spans, [&](const auto& span) {
@@ -21,9 +32,41 @@ std::vector<PointRun> BrokenRuns(const UnusableObjects* objects) {
   return runs;
 }
 
+int64_t Window::EndOfSpan(int64_t base) const {
+  for (const auto& span : spans) {
+    if (span->base > base) return span->base;
+  }
+  return kEndlessSequence;
+}
+
+SpanDamage Window::DamageOf(int64_t base) const {
+  const auto found = std::ranges::find(damage, base, &SpanDamage::base);
+  return found == damage.end() ? SpanDamage{.base = base} : *found;
+}
+
+void Window::UpdateDamage(const std::vector<SpanDamage>& findings) {
+  if (damage.empty() && findings.empty()) return;
+  std::vector<SpanDamage> updated;
+  unreplayable.clear();
+  bool reaches_base = false;  // True if the spans so far lead to the next base, which is then not needed.
+  for (size_t i = 0; i < spans.size(); ++i) {
+    const auto found = std::ranges::find(findings, spans[i]->base, &SpanDamage::base);
+    const SpanDamage span = found == findings.end() ? DamageOf(spans[i]->base) : *found;
+    if (!span.intact()) updated.push_back(span);
+    const int64_t first = span.base_unreadable && !reaches_base ? span.base + 1 : span.unreadable_commit;
+    reaches_base = first == kEndlessSequence;
+    if (!reaches_base)
+      unreplayable.push_back({first - 1, i + 1 < spans.size() ? spans[i + 1]->base + 1 : kEndlessSequence});
+  }
+  damage = std::move(updated);
+  DOHLE_CHECK(unreplayable.size() <= damage.size());
+}
+
+bool Window::CanReplay(int64_t sequence) const { return !IsInRun(unreplayable, sequence); }
+
 PointSummary Window::Assess(PointSummary point) const {
-  const auto run = std::ranges::upper_bound(broken, point.sequence, {}, &PointRun::end);
-  point.broken = run != broken.end() && run->after < point.sequence;
+  point.unreplayable = !CanReplay(point.sequence);
+  point.broken = point.unreplayable || IsInRun(broken, point.sequence);
   return point;
 }
 

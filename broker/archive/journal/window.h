@@ -22,8 +22,9 @@ struct PointSummary {
   int64_t sequence = -1;
   int64_t time_ms = 0;
   int32_t stale_partitions = 0;
-  // True if the point may need an unusable object. It is not stored, and only Window::Assess() sets it.
-  bool broken = false;
+  // These flags are not stored, and only Window::Assess() sets them.
+  bool broken = false;        // True if the point may need an unusable object, or is unreplayable.
+  bool unreplayable = false;  // True unless Window::CanReplay() holds.
 };
 
 // The points with sequences above `after` and below `end`.
@@ -58,6 +59,17 @@ struct WindowSpan {
   std::vector<TopicLife> deleted_topics;
 };
 
+// The objects of one span that the controller has found to be missing, damaged or undecryptable in both copies.
+struct SpanDamage {
+  bool intact() const { return !base_unreadable && unreadable_commit == kEndlessSequence; }
+
+  int64_t base = 0;
+  bool base_unreadable = false;                  // It is also true if the base has never been written.
+  int64_t unreadable_commit = kEndlessSequence;  // The first such commit of the span.
+
+  friend bool operator==(const SpanDamage&, const SpanDamage&) = default;
+};
+
 // Records that a cluster restore has reset the catalog.
 struct CatalogReset {
   int64_t sequence = 0;
@@ -77,7 +89,16 @@ struct Window {
   // Returns the sequence of the first base, or kEndlessSequence if nothing is kept.
   int64_t start() const { return spans.empty() ? kEndlessSequence : spans.front()->base; }
   bool HasPoint(int64_t sequence) const;
-  // Returns a point of `spans` with its flag `broken`.
+  // Returns the last commit of the span that follows `base`, or kEndlessSequence for the last span.
+  int64_t EndOfSpan(int64_t base) const;
+  SpanDamage DamageOf(int64_t base) const;
+  // Replaces the damage of the spans in `findings`, and forgets that of expired spans. It must also be called after
+  // each change of `spans`.
+  void UpdateDamage(const std::vector<SpanDamage>& findings);
+  // Returns false if known damage lies between the commit `sequence` and the last readable base before it. Checkpoints
+  // do not count, because they are deleted long before the points expire.
+  bool CanReplay(int64_t sequence) const;
+  // Returns a point of `spans` with its flags. This alone decides whether a point is complete.
   PointSummary Assess(PointSummary point) const;
   RestorablePeriod Restorable() const;
   // An object with a lower sequence belongs to a state in the window only if the first base names it.
@@ -87,6 +108,8 @@ struct Window {
   metadata::PersistentMap<TopicId, TopicLife> topics;  // The topics of the last point.
   std::vector<CatalogReset> resets;                    // They never expire.
   std::vector<PointRun> broken;                        // It is derived from Catalog::unusable.
+  std::vector<SpanDamage> damage;      // It has the spans that are not intact, in their order.
+  std::vector<PointRun> unreplayable;  // It is derived from `damage`.
 };
 
 struct WindowLimits {

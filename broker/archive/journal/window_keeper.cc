@@ -66,12 +66,13 @@ bool WindowKeeper::Prepare(const RestoreDemands& demands, JournalCommit& commit)
     const bool is_old =
         commit.point && header.age_ms - span.begin_age_ms >= retention_ms / kMinSpansPerRetention;
     // Later points must not depend on a damaged commit.
-    commit.is_base = is_old || header.sequence - span.base >= kMaxCommitsPerSpan || writer_.needs_commit();
+    commit.is_base = is_old || header.sequence - span.base >= kMaxCommitsPerSpan || writer_.needs_commit() ||
+                     !window.CanReplay(header.sequence);
   } else {
     commit.is_base = true;
     commit.window_start = header.sequence;
   }
-  return commit.window_start.has_value();
+  return commit.window_start.has_value() || !window.CanReplay(header.sequence);
 }
 
 void WindowKeeper::OnCommit() {

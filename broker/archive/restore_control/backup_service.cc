@@ -193,12 +193,16 @@ env::Task<Status> BackupService::Perform(Job& job) {
   }
   object_store::ObjectStore* const store = request.bucket ? foreign.get() : context_.stores.own;
   DOHLE_CHECK(store != nullptr);
-  const StatusOr<History> opened = co_await History::Open(*store, &context_.env.blocking_pool);
+  StatusOr<History> opened = co_await History::Open(*store, &context_.env.blocking_pool);
   // Callers take kNotFound to mean that the topic is unknown.
   if (absl::IsNotFound(opened.status())) co_return FailedPreconditionError("{}", Message(opened.status()));
   if (!opened.ok()) co_return opened.status();
   const History& history = *opened;
-  if (!request.bucket && !history.damage().ok()) context_.journal->OnDamage(history.damage());
+  if (!request.bucket) {
+    if (!history.damage().ok()) context_.journal->OnDamage(history.damage());
+    opened->ReportDamageTo([this](int64_t point) { context_.journal->SuspectPoint(point); });
+    if (request.operation == Operation::kVerify) context_.journal->CheckWindow(request.read_data);
+  }
   if (request.operation == Operation::kList) {
     DOHLE_CO_ASSIGN_OR_RETURN(job.response, co_await ListPoints(context_.env, history, request));
     co_return OkStatus();

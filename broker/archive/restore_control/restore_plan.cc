@@ -149,8 +149,12 @@ env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& h
         {first.sequence, last.sequence, first.time_ms, last.time_ms, first.complete()});
   request.allow_partial = true;
   // The list must show the points that remain usable when the end of the journal is damaged.
-  if (!history.damage().ok() && !history.points().empty() && request.point < 0 && request.time_ms < 0)
-    request.point = history.points().back().sequence;
+  const std::vector<PointSummary>& points = history.points();
+  const auto usable = std::find_if(points.rbegin(), points.rend(),
+                                   [](const PointSummary& point) { return !point.unreplayable; });
+  if (usable != points.rend() && (!history.damage().ok() || usable != points.rbegin()) && request.point < 0 &&
+      request.time_ms < 0)
+    request.point = usable->sequence;
   DOHLE_CO_ASSIGN_OR_RETURN(const LoadedPoint loaded, co_await LoadPoint(env, history, request));
   response.plan = DescribePoint(loaded);
   co_return response;

@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "lib/base/text_list.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -48,6 +50,7 @@ void BucketDamage::AfterFault(const Copies& volumes, int64_t now_ms) {
   const std::map<std::string, std::string>& objects = world_.bucket().objects();
   for (const auto& [key, content] : before_fault_) {
     if (const auto now = objects.find(key); now != objects.end() && now->second == content) continue;
+    has_hit_records_ |= key.find("/chunks/") != key.npos || key.find("/packs/") != key.npos;
     const std::optional<Copies> chunk =
         CopiesInChunk(history_, key, originals_.emplace(key, content).first->second);
     if (!chunk) continue;
@@ -78,6 +81,21 @@ void BucketDamage::FollowAdvice(std::string_view advice) {
     world_.bucket().objects()[entry.first] = entry.second;
     return true;
   });
+}
+
+Status BucketDamage::KeepCompletePoints(std::vector<int64_t>& times_ms) {
+  const CommandResult listed = world_.RunCommand({"dohle", "backup", "list", "-o", "json"});
+  const k8s::Json list = k8s::Json::parse(listed.output, nullptr, /*allow_exceptions=*/false);
+  if (listed.exit_code != 0 || !list.contains("periods"))
+    return UnavailableError("The restore points cannot be listed: {}", listed.output);
+  std::erase_if(times_ms, [&](int64_t ms) {
+    for (const k8s::Json& period : k8s::FindList(list, "periods")) {
+      if (k8s::FindInt(period, "from", 0) <= ms && ms <= k8s::FindInt(period, "to", 0))
+        return !k8s::FindBool(period, "complete", false);
+    }
+    return true;
+  });
+  return OkStatus();
 }
 
 }  // namespace dohle::product::promises

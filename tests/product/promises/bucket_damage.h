@@ -4,10 +4,12 @@
 // whose records are still on a volume has no older version, because the brokers must upload such a chunk again.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tests/product/promises/copies.h"
 #include "tests/product/promises/history.h"
@@ -30,8 +32,12 @@ class BucketDamage {
 
   // Returns whether any object has ever been damaged.
   bool has_occurred() const { return has_occurred_; }
+  // Returns whether any chunk or pack has ever been damaged.
+  bool has_hit_records() const { return has_hit_records_; }
   // Restores the objects that have an older version, if `advice` names a damaged object or the journal.
   void FollowAdvice(std::string_view advice);
+  // Removes the times that `dohle backup list` shows in no complete period.
+  Status KeepCompletePoints(std::vector<int64_t>& times_ms);
 
  private:
   World& world_;
@@ -40,6 +46,7 @@ class BucketDamage {
   std::map<std::string, std::string> originals_;  // The intact content of the damaged objects, by key.
   std::set<std::string> replaceable_;             // The keys of the chunks whose records were on a volume.
   bool has_occurred_ = false;
+  bool has_hit_records_ = false;
 };
 
 }  // namespace dohle::product::promises

@@ -451,12 +451,13 @@ Status Observer::Restore(const Step& step) {
   const std::string& source = step.words[0];
   // The first point that the status names may be older than the topic.
   int64_t earliest_ms = history_.topics[source].seen_ms;
-  if (administrator_.bucket_damage().has_occurred()) {
-    // The checks in the background may take hours, so only the points after a verification must be right.
+  if (BucketDamage& damage = administrator_.bucket_damage(); damage.has_occurred()) {
+    // The checks in the background may take hours. A verification covers the whole journal, but only the latest records.
     DOHLE_RETURN_IF_ERROR(script_.Run("try run dohle backup verify\n"));
     world_.RunFor(kDamageNoticed);
     DOHLE_RETURN_IF_ERROR(administrator_.Recover());
-    earliest_ms = NowMs();
+    if (damage.has_hit_records()) earliest_ms = NowMs();
+    if (!damage.has_hit_records()) DOHLE_RETURN_IF_ERROR(damage.KeepCompletePoints(restore_points_ms_));
   }
   const auto has_point = [&] {
     std::erase_if(restore_points_ms_, [&](int64_t ms) { return ms < earliest_ms; });

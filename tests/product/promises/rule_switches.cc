@@ -16,6 +16,7 @@ void DisableRule(Script& script) {
   SafetyRules& brokers = script.world().safety_rules();
   resources::OperatorRules& control = script.world().operator_options().rules;
   const std::map<std::string, bool*> switches{
+      {"complete_only_replayable", &brokers.archive.complete_only_replayable},
       {"drop_only_committed", &brokers.archive.drop_only_committed},
       {"record_unusable_objects", &brokers.archive.record_unusable_objects},
       {"refill_from_archive", &brokers.archive.refill_from_archive},
