@@ -6,7 +6,7 @@ dohle_library(broker_raft_json PROFILE plain
 dohle_library(broker_raft
   SRCS candidate_state.cc divergence.cc election.cc election_delays.cc epoch_limit.cc follower_state.cc
        leader_state.cc membership.cc message_validator.cc own_voter_entry.cc pending_requests.cc replica_tracker.cc
-       types.cc voter_changes.cc raft.cc
+       role_machine.cc types.cc voter_changes.cc raft.cc
   DEPS base broker_raft_json)
 
 dohle_library(broker_raft_sim
