@@ -53,6 +53,8 @@ nav:
           - how-to/grant-access.md
           - how-to/deploy-operator.md
           - how-to/gitops.md
+          - how-to/standby.md
+          - how-to/move-cluster.md
           - how-to/migrate-from-kafka.md
           - how-to/coming-from-strimzi.md
       - Handle more load:

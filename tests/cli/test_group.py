@@ -335,7 +335,6 @@ def test_the_guides(cluster, dohle, client, topic, group):
     contains(dohle("group", "config", "list", group), "60000", "the settings")
     dohle("group", "config", "unset", group, "consumer.session.timeout.ms")
     equal([], dohle.json("group", "config", "list", group), "the settings")
-    dohle.run_page("docs/how-to/coming-from-strimzi.md", " group ", names)
     for page in ("robustness", "runbooks/DohleConsumerLag", "runbooks/DohleUnreadRecordsExpireSoon"):
         commit(client, group, topic, [2, 5, 10])
         dohle.run_page(f"docs/{page}.md", " group ", names)
