@@ -1,4 +1,5 @@
 #include "operator/api/reference.h"
+#include "absl/strings/str_replace.h"
 
 #include <fmt/format.h>
 
@@ -180,7 +181,10 @@ std::string Section(const Kind& kind, Homes& homes) {
       fmt::format("{}\n\n{}{}\nThe API server rejects an invalid resource with one of these messages:\n\n",
                   intro, kHead, Table(name, reference.rows, homes));
   for (const std::string& rule_message : reference.rule_messages) text += fmt::format("- {}\n", rule_message);
-  return text + fmt::format("\n{}{}\n", kStatusHead, Table(name, status_reference.rows, homes));
+  // The introduction states this once for all figures.
+  const std::string status = absl::StrReplaceAll(Table(name, status_reference.rows, homes),
+                                                 {{" It is absent while it is unknown.", ""}});
+  return text + fmt::format("\n{}{}\n", kStatusHead, status);
 }
 
 }  // namespace
@@ -190,7 +194,8 @@ std::string CrdReference() {
       "# Custom resources: every field\n\n"
       "`dohle-crd` generates this file from operator/api, so do not edit it. The definitions are in\n"
       "manifests/crds/*.yaml, with the group `dohle.dev` and the version `v1alpha1`.\n"
-      "`kubectl explain cluster.spec` shows the same descriptions.\n\n";
+      "`kubectl explain cluster.spec` shows the same descriptions. A figure in a status is absent while it "
+      "is unknown.\n\n";
   Homes homes;
   for (const Kind& kind : Kinds()) text += Section(kind, homes);
   text.pop_back();
