@@ -202,8 +202,8 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
             shard->set_rebalance_observer(observer);
             return shard;
           })),
-      offsets_(*shards_, parts.topics, std::move(parts.restore_barrier)),
-      share_requests_(*shards_, parts.topics, parts.share_persister) {
+      offsets_(*shards_, parts.topics, std::move(parts.restore_barrier), import_gate_),
+      share_requests_(*shards_, parts.topics, parts.share_persister, import_gate_) {
   shards_->Resize(config.offsets_topic_num_partitions);
 }
 
@@ -502,7 +502,7 @@ env::Task<bool> GroupCoordinator::HasStreamsReader(std::string topic, std::set<P
   co_return reader.has_value();
 }
 
-env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
+env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor, std::set<PartitionIndex>* examined) {
   const auto all = shards_->All();
   for (GroupDriver* shard : *all) {
     std::vector<std::string> ids;
@@ -523,6 +523,7 @@ env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor) {
       error = co_await shard->Inspect(std::move(visit));
       co_await env::Yield();
     }
+    if (examined != nullptr && error == ErrorCode::kNone) examined->insert(shard->partition());
   }
 }
 

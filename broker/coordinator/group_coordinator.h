@@ -132,6 +132,8 @@ class GroupCoordinator {
   const OffsetRequests& offsets() const { return offsets_; }
   // Serves the heartbeats of share groups and the requests for their start offsets.
   const ShareRequests& share_requests() const { return share_requests_; }
+  // Sets the function that delays the offsets of mirrors. Call it before any request arrives.
+  void set_import_gate(ImportGate gate) { import_gate_ = std::move(gate); }
   // Describes each distinct group once, in no particular order. The caller must fill in
   // authorized_operations. Once the response has reached its size limit, the remaining groups get
   // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
@@ -152,9 +154,10 @@ class GroupCoordinator {
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);
 
   // Calls `visitor` for every group of every loaded shard, including empty groups. The visitor runs in the
-  // shard's lane and should only copy data. The task regularly leaves the lane and yields its executor.
+  // shard's lane and should only copy data. The task regularly leaves the lane and yields its executor. It adds
+  // the shards that it has visited completely to `examined`, unless that is null.
   using GroupVisitor = std::function<void(PartitionIndex partition, const GroupView& group)>;
-  env::Task<void> VisitGroups(GroupVisitor visitor);
+  env::Task<void> VisitGroups(GroupVisitor visitor, std::set<PartitionIndex>* examined = nullptr);
 
   // Returns true if GroupShard::FindStreamsReader() finds a group in a loaded shard, and logs its id. It adds the
   // loaded shards to `examined`.
@@ -170,6 +173,7 @@ class GroupCoordinator {
   const TopicLookup& topics_;
   const std::shared_ptr<GroupBudget> budget_;
   const std::unique_ptr<ShardSet<GroupShard>> shards_;
+  ImportGate import_gate_;
   const OffsetRequests offsets_;
   const ShareRequests share_requests_;
 };

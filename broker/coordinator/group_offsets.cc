@@ -98,6 +98,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
                           std::shared_ptr<const TransactionalWrite> transaction) {
   const bool transactional = transaction != nullptr;
   GroupGrowth growth{.address = call.client_host, .group_full_error = ErrorCode::kInvalidCommitOffsetSize};
+  growth.unsolicited = call.from_link;  // The source must not use up the memory of the local groups.
   ErrorCode error = ToGroupError(ErrorCode::kRecordListTooLarge);
   if (EstimateRecordBytes(request) <= kMaxCommitRecordBytes) {
     growth.offset_bytes = CommitGrowthBytes(request, transactional);
@@ -114,6 +115,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   std::vector<Record> records;
   ShardCore::KeyedOffsets staged;
   CommittedOffset offset;
+  offset.imported = call.from_link;
   offset.commit_timestamp_ms = core_.now.wall_ms;
   offset.expire_timestamp_ms = ExpiryTimestampMs(core_.now.wall_ms, request.retention_time_ms);
   const auto max_metadata = static_cast<size_t>(core_.config.offset_metadata_max_bytes);
@@ -161,6 +163,98 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   }
   if (!records.empty()) core_.AppendRecords(std::move(records));
   core_.RespondWhenCommitted(call.id, std::move(response));
+}
+
+std::optional<TopicLookup::Topic> GroupOffsets::FindMirror(std::string_view name) const {
+  const std::optional<TopicLookup::Topic> found = topics_ != nullptr ? topics_->Find(name) : std::nullopt;
+  return found && found->mirror ? found : std::nullopt;
+}
+
+const CommittedOffset* GroupOffsets::LatestOf(std::string_view group, std::string_view topic, const Uuid& id,
+                                              int32_t partition) const {
+  const CommittedOffset* offset = core_.offsets.Latest(group, topic, partition);
+  return offset != nullptr && (offset->topic_id.is_zero() || offset->topic_id == id) ? offset : nullptr;
+}
+
+bool GroupOffsets::HasOwnOffset(std::string_view group, std::string_view topic, const Uuid& id,
+                                int32_t partition) const {
+  const CommittedOffset* offset = LatestOf(group, topic, id, partition);
+  return (offset != nullptr && !offset->imported) || core_.offsets.pending().Has(group, topic, partition);
+}
+
+bool GroupOffsets::HasOwnOffsetOfMirror(std::string_view group) const {
+  for (const OffsetKey& key : core_.offsets.pending().KeysOf(group)) {
+    if (FindMirror(key.topic)) return true;
+  }
+  const OffsetStore::Topics* topics = core_.offsets.Find(group);
+  return topics != nullptr && std::ranges::any_of(*topics, [&](const auto& topic) {
+           const std::optional<TopicLookup::Topic> mirror = FindMirror(topic.first);
+           return mirror && std::ranges::any_of(topic.second, [&](const auto& partition) {
+                    return HasOwnOffset(group, topic.first, mirror->id, partition.first);
+                  });
+         });
+}
+
+void GroupOffsets::Import(RequestId request, const MirrorOffsets& source, ImportResult* result) {
+  const std::optional<TopicLookup::Topic> mirror = FindMirror(source.topic);
+  const Group* group = core_.FindGroup(source.group);
+  if (group != nullptr && !group->StoresOffsets()) result->error = ErrorCode::kGroupIdNotFound;
+  if (!mirror || mirror->id != source.topic_id) result->error = ErrorCode::kUnknownTopicId;
+  if (result->error != ErrorCode::kNone) return core_.Respond(request, kafka::OffsetCommitResponse());
+  result->moved = HasOwnOffsetOfMirror(source.group);
+  const bool may_expire = group != nullptr && group->AllowsExpiry() && !group->IsSubscribedTo(source.topic);
+  kafka::OffsetCommitRequest commit;
+  commit.group_id = source.group;
+  auto& topic = commit.topics.emplace_back();
+  topic.name = source.topic;
+  topic.topic_id = source.topic_id;
+  Tombstones tombstones;
+  for (int32_t index = 0; index < std::ssize(source.partitions); ++index) {
+    if (HasOwnOffset(source.group, source.topic, source.topic_id, index)) continue;
+    const MirrorOffsets::Partition& partition = source.partitions[static_cast<size_t>(index)];
+    const CommittedOffset* present = LatestOf(source.group, source.topic, source.topic_id, index);
+    const int64_t imported = present != nullptr ? present->offset : -1;
+    const int64_t offset = DecideImport(partition, imported, result);
+    const bool has_new_metadata =
+        present != nullptr && offset == partition.offset && present->metadata != partition.metadata;
+    if (offset != imported || has_new_metadata) {
+      // The source's leader epoch is left out, because a consumer would wait until the mirror has reached it.
+      topic.partitions.push_back({index, offset, -1, Own(partition.metadata)});
+    } else if (partition.offset < 0 && !partition.unknown && present != nullptr && may_expire &&
+               IsExpired(*present, *group)) {
+      Erase({source.group, source.topic, index}, tombstones);
+    }
+  }
+  Flush(tombstones);
+  if (!topic.partitions.empty())
+    return Commit({.id = request, .from_restore = true, .from_link = true}, commit);
+  // The result may depend on offsets that are not replicated yet, so it has an entry for the error of their write.
+  kafka::OffsetCommitResponse unchanged;
+  unchanged.topics.emplace_back().partitions.emplace_back();
+  core_.RespondWhenCommitted(request, std::move(unchanged));
+}
+
+std::vector<AwaitedMirror> GroupOffsets::FindAwaitedMirrors(const FetchGroupRequest& request) const {
+  DOHLE_CHECK(request.topics.has_value());
+  std::vector<AwaitedMirror> awaited;
+  for (const auto& topic : *request.topics) {
+    const std::optional<TopicLookup::Topic> mirror = FindMirror(topic.name);
+    if (!mirror) continue;
+    bool needs_import = false, lacks_offset = false;
+    for (const int32_t index : topic.partition_indexes) {
+      if (HasOwnOffset(request.group_id, topic.name, mirror->id, index)) continue;
+      needs_import = true;
+      lacks_offset |= LatestOf(request.group_id, topic.name, mirror->id, index) == nullptr;
+    }
+    if (needs_import) awaited.push_back({std::string(topic.name.view()), lacks_offset});
+  }
+  return awaited;
+}
+
+bool GroupOffsets::KeepsImports(std::string_view topic) const {
+  if (FindMirror(topic)) return true;
+  const std::optional<int64_t> since_ms = topics_ != nullptr ? topics_->PromotionTimeMs(topic) : std::nullopt;
+  return since_ms && *since_ms > core_.now.wall_ms - core_.config.offsets_retention_minutes * int64_t{60'000};
 }
 
 void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable) {
@@ -330,7 +424,8 @@ bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
     for (const auto& [index, slot] : partitions) {
       const CommittedOffset* offset = slot.Latest();
       if (offset == nullptr) continue;
-      if (!subscribed && IsExpired(*offset, group) && !core_.offsets.pending().Has(id, topic, index)) {
+      if (!subscribed && IsExpired(*offset, group) && !core_.offsets.pending().Has(id, topic, index) &&
+          !(offset->imported && KeepsImports(topic))) {
         expired.push_back({id, topic, index});
       } else {
         all_expired = false;

@@ -6,10 +6,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "broker/coordinator/state/growth_announcements.h"
+#include "broker/coordinator/state/offset_import.h"
+#include "broker/coordinator/state/partition_log.h"
 #include "lib/base/uuid.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_delete_request.h"
@@ -26,13 +29,20 @@ struct DeletedTopic {
 
 class GroupOffsets {
  public:
-  // All arguments must outlive this object.
-  GroupOffsets(ShardCore& core, GrowthAnnouncements& growth) : core_(core), growth_(growth) {}
+  // All arguments must outlive this object. `topics` identifies the mirrors, and may be null.
+  GroupOffsets(ShardCore& core, GrowthAnnouncements& growth, const TopicLookup* topics = nullptr)
+      : core_(core), growth_(growth), topics_(topics) {}
 
   // The caller must have filled in both the name and the ID of each topic, in every request version. With
   // `transaction`, the offsets stay pending until the transaction's marker arrives.
   void Commit(const Call& call, const kafka::OffsetCommitRequest& request,
               std::shared_ptr<const TransactionalWrite> transaction = nullptr);
+  // Commits those of the source's offsets that have changed, and sets `result` before it returns. An imported offset
+  // of a mirror expires only here, if the source no longer has it. Responds with an OffsetCommitResponse, which has
+  // the errors of the commit.
+  void Import(RequestId request, const MirrorOffsets& source, ImportResult* result);
+  // Returns the mirrors of `request`, whose topics must have their names, that need an import first.
+  std::vector<AwaitedMirror> FindAwaitedMirrors(const FetchGroupRequest& request) const;
   // Topics must be resolved as for Commit(). Responds with the offsets whose records are replicated. If
   // `require_stable` is true, it responds with the newest offsets instead, once their records are replicated.
   // A partition that has an offset in an open transaction then gets UNSTABLE_OFFSET_COMMIT.
@@ -63,6 +73,14 @@ class GroupOffsets {
                            size_t metadata_size, bool transactional) const;
   bool ExpireGroup(Group& group, Tombstones& tombstones);
   bool IsExpired(const CommittedOffset& offset, const Group& group) const;
+  // Returns whether the imported offsets of `topic` must not expire. Their retention begins with the promotion.
+  bool KeepsImports(std::string_view topic) const;
+  std::optional<TopicLookup::Topic> FindMirror(std::string_view name) const;
+  // Returns the newest offset, or null if there is none or it belongs to a deleted topic with the same name.
+  const CommittedOffset* LatestOf(std::string_view group, std::string_view topic, const Uuid& id,
+                                  int32_t partition) const;
+  bool HasOwnOffset(std::string_view group, std::string_view topic, const Uuid& id, int32_t partition) const;
+  bool HasOwnOffsetOfMirror(std::string_view group) const;
   void FetchSome(const FetchGroupRequest& request, const OffsetStore::Topics* offsets, bool stable,
                  FetchedGroup& fetched_group) const;
   void FetchAll(std::string_view group_id, const OffsetStore::Topics* offsets, bool stable,
@@ -78,6 +96,7 @@ class GroupOffsets {
 
   ShardCore& core_;
   GrowthAnnouncements& growth_;
+  const TopicLookup* const topics_;
 };
 
 }  // namespace dohle::coordinator

@@ -46,6 +46,7 @@ GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const Top
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       growth_(core_, topics),
       children_(core_, topics),
+      offsets_(core_, growth_, topics),
       share_(core_, metadata),
       consumers_(core_, membership_, children_, metadata),
       streams_(core_, metadata),
@@ -197,6 +198,14 @@ Effects GroupShard::PlanShareRepair(const Call& call, ShareStateJob* job, Instan
   return SettleAndTakeEffects(job->group_id);
 }
 
+Effects GroupShard::PlanShareRelease(const Call& call, const std::vector<std::string>& mirrors,
+                                     ShareStateJob* job, Instant now) {
+  core_.now = now;
+  const EpochKind::MetadataPin pin(share_);
+  share_states_.PlanRelease(call, mirrors, job);
+  return SettleAndTakeEffects(job->group_id);
+}
+
 Effects GroupShard::FinishShareJob(const Call& call, const ShareStateJob& job, Instant now) {
   core_.now = now;
   share_states_.Finish(call, job);
@@ -217,6 +226,13 @@ Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& r
   if (classic != nullptr && classic->Is(GroupState::kStable) && !children_.WaitsOf(*classic).empty())
     membership_.Rebalance(*classic, "a restore has moved its offsets below a barrier");
   return SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::Import(RequestId request, const MirrorOffsets& source, ImportResult* result,
+                           Instant now) {
+  core_.now = now;
+  offsets_.Import(request, source, result);
+  return SettleAndTakeEffects(source.group);
 }
 
 Effects GroupShard::WriteMarker(RequestId request, const kafka::TransactionMarker& marker, Instant now) {

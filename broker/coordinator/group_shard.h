@@ -54,7 +54,7 @@ class GroupShard final : public ReplayTarget {
  public:
   using Response = coordinator::Response;
 
-  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growths and restores.
+  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growths, restores and mirrors.
   // If `budget` is null, the shard has a budget of its own. `metadata` must outlive the shard too. If it is null,
   // consumer groups see no topics.
   GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
@@ -98,12 +98,22 @@ class GroupShard final : public ReplayTarget {
   Effects PlanShareDeletion(const Call& call, bool all_topics, ShareStateJob* job, Instant now);
   std::optional<ShareStateJob> TakeShareCheck(std::string_view group_id, Instant now);
   Effects PlanShareRepair(const Call& call, ShareStateJob* job, Instant now);
+  std::vector<AwaitedMirror> TakeAwaitedMirrors(std::string_view group_id) {
+    return share_states_.TakeAwaitedMirrors(group_id);
+  }
+  Effects PlanShareRelease(const Call& call, const std::vector<std::string>& mirrors, ShareStateJob* job,
+                           Instant now);
   Effects FinishShareJob(const Call& call, const ShareStateJob& job, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is
   // written, and the group must not be reserved.
   Effects Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
                  std::shared_ptr<const TransactionalWrite> transaction = nullptr);
+  // group_offsets.h describes these two methods.
+  Effects Import(RequestId request, const MirrorOffsets& source, ImportResult* result, Instant now);
+  std::vector<AwaitedMirror> FindAwaitedMirrors(const FetchGroupRequest& request) const {
+    return offsets_.FindAwaitedMirrors(request);
+  }
   // Writes `marker`, and responds with a MarkerResponse when it is committed and has taken effect.
   Effects WriteMarker(RequestId request, const kafka::TransactionMarker& marker, Instant now);
   Effects Fetch(const Call& call, const FetchGroupRequest& request, bool require_stable, Instant now);
@@ -193,7 +203,7 @@ class GroupShard final : public ReplayTarget {
   ShardCore core_;
   GrowthAnnouncements growth_;
   ChildGate children_;
-  GroupOffsets offsets_{core_, growth_};
+  GroupOffsets offsets_;
   GroupReplay replay_{core_};
   TimerId expiry_timer_ = kNoTimer;
 

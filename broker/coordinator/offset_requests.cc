@@ -353,10 +353,11 @@ kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t 
   return response;
 }
 
-// Resolves the topic names in `request` and removes the topics that are unknown, unauthorized or being restored. Returns the
-// error entries for the removed topics.
+// Resolves the topic names in `request` and removes the topics that are unknown, unauthorized, being restored or
+// `held`. Returns the error entries for the removed topics.
 std::vector<FetchedTopic> TakeUnreadable(FetchGroupRequest& request, int16_t version,
-                                         const TopicLookup& topics, const TopicFilter& may_describe) {
+                                         const TopicLookup& topics, const TopicFilter& may_describe,
+                                         const std::vector<std::string>& held = {}) {
   std::vector<FetchedTopic> unreadable;
   std::vector<RequestedTopic> readable;
   for (auto& topic : *request.topics) {
@@ -368,7 +369,8 @@ std::vector<FetchedTopic> TakeUnreadable(FetchGroupRequest& request, int16_t ver
       error = ErrorCode::kUnknownTopicId;
     } else if (!Allowed(may_describe, topic.name)) {
       error = ErrorCode::kTopicAuthorizationFailed;
-    } else if (const auto found = topics.Find(topic.name); found && found->restoring) {
+    } else if (const auto found = topics.Find(topic.name);
+               (found && found->restoring) || std::ranges::count(held, topic.name.view()) > 0) {
       // A consumer that finds no offset would reset its position.
       error = ErrorCode::kUnstableOffsetCommit;
     }
@@ -401,12 +403,13 @@ void KeepDescribable(FetchedGroup& fetched, int16_t version, const TopicLookup& 
 }
 
 env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics, FetchGroupRequest request,
-                                   int16_t version, bool require_stable, const TopicFilter* may_describe) {
+                                   int16_t version, bool require_stable, const TopicFilter* may_describe,
+                                   const std::vector<std::string>& held) {
   const bool all = !request.topics;
   std::vector<FetchedTopic> unreadable;
   if (!all) RemoveRepeatedPartitions(*request.topics);
   const FetchGroupRequest original = request;
-  if (!all) unreadable = TakeUnreadable(request, version, topics, *may_describe);
+  if (!all) unreadable = TakeUnreadable(request, version, topics, *may_describe, held);
   const auto is_unstable = [](const FetchedTopic& topic) {
     return !topic.partitions.empty() &&
            topic.partitions[0].error_code == Code(ErrorCode::kUnstableOffsetCommit);
@@ -437,22 +440,55 @@ bool LacksOffset(const FetchedTopic& topic) {
   });
 }
 
-// A consumer that finds no offset resets its position. It may have learned of a restored topic from a broker whose
-// metadata is newer, so that answer needs current metadata.
+// A consumer that finds no offset resets its position. It may have learned of a restored topic or a mirror from a
+// broker whose metadata is newer, so that answer needs current metadata.
 env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicLookup& topics,
-                                                const RestoreBarrier& barrier,
+                                                const RestoreBarrier& barrier, const ImportGate& gate,
                                                 const FetchGroupRequest& request, int16_t version,
                                                 bool require_stable, const TopicFilter* may_describe) {
-  FetchedGroup fetched = co_await FetchGroup(shard, topics, request, version, require_stable, may_describe);
-  if (!barrier || !request.topics || std::ranges::none_of(fetched.topics, LacksOffset)) co_return fetched;
-  const bool knows_topics = std::ranges::all_of(fetched.topics, [&topics](const FetchedTopic& topic) {
-    if (!LacksOffset(topic)) return true;
-    const std::optional<TopicLookup::Topic> known = topics.Find(topic.name);
-    return known && !known->may_be_replaced;
-  });
-  const bool current = co_await barrier(knows_topics);
-  if (!current) co_return GroupFailed(request, ErrorCode::kCoordinatorLoadInProgress, version);
-  co_return co_await FetchGroup(shard, topics, request, version, require_stable, may_describe);
+  std::vector<std::string> held;
+  FetchedGroup fetched =
+      co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held);
+  if (!request.topics || fetched.error_code != 0) co_return fetched;
+  const bool needs_barrier = barrier && std::ranges::any_of(fetched.topics, LacksOffset);
+  if (needs_barrier) {
+    const bool knows_topics = std::ranges::all_of(fetched.topics, [&topics](const FetchedTopic& topic) {
+      if (!LacksOffset(topic)) return true;
+      const std::optional<TopicLookup::Topic> known = topics.Find(topic.name);
+      return known && !known->may_be_replaced;
+    });
+    const bool current = co_await barrier(knows_topics);
+    if (!current) co_return GroupFailed(request, ErrorCode::kCoordinatorLoadInProgress, version);
+  }
+  // The final import of a promotion may have followed the first read, so a former mirror is read again too.
+  const bool linked = gate && std::ranges::any_of(fetched.topics, [&topics](const FetchedTopic& topic) {
+                        return topics.Find(topic.name).value_or(TopicLookup::Topic()).linked;
+                      });
+  if (!needs_barrier && !linked) co_return fetched;
+  std::vector<AwaitedMirror> awaited;
+  if (linked) {
+    FetchGroupRequest readable = request;
+    RemoveRepeatedPartitions(*readable.topics);
+    TakeUnreadable(readable, version, topics, *may_describe);
+    absl::AnyInvocable<void(const GroupShard&)> find = [&](const GroupShard& groups) {
+      awaited = groups.FindAwaitedMirrors(readable);
+    };
+    const ErrorCode error = co_await shard.Inspect(std::move(find));
+    if (error != ErrorCode::kNone) co_return GroupFailed(request, error, version);
+  }
+  std::string group(request.group_id.view());
+  if (!awaited.empty()) held = co_await gate(std::move(group), /*is_share_group=*/false, std::move(awaited));
+  co_return co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held);
+}
+
+ErrorCode FirstErrorOfCommit(const GroupDriver::OperationResult& outcome) {
+  if (outcome.error != ErrorCode::kNone) return outcome.error;
+  const auto& response = std::get<kafka::OffsetCommitResponse>(*outcome.response);
+  if (response.topics.empty()) return ErrorCode::kUnknownTopicId;
+  for (const auto& partition : response.topics[0].partitions) {
+    if (partition.error_code != 0) return static_cast<ErrorCode>(partition.error_code);
+  }
+  return ErrorCode::kNone;
 }
 
 }  // namespace
@@ -490,13 +526,17 @@ env::Task<ErrorCode> OffsetRequests::Import(const kafka::OffsetCommitRequest& re
     return refused;
   };
   const auto outcome = co_await shards_.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
-  if (outcome.error != ErrorCode::kNone) co_return outcome.error;
-  const auto& response = std::get<kafka::OffsetCommitResponse>(*outcome.response);
-  if (response.topics.empty()) co_return ErrorCode::kUnknownTopicId;
-  for (const auto& partition : response.topics[0].partitions) {
-    if (partition.error_code != 0) co_return static_cast<ErrorCode>(partition.error_code);
-  }
-  co_return ErrorCode::kNone;
+  co_return FirstErrorOfCommit(outcome);
+}
+
+env::Task<ImportResult> OffsetRequests::Import(const MirrorOffsets& source) const {
+  ImportResult result;
+  GroupDriver::Operation operation = [&](GroupShard& shard, RequestId id, Instant now) {
+    return shard.Import(id, source, &result, now);
+  };
+  const auto outcome = co_await shards_.For(source.group).Execute(std::move(operation), /*writes=*/true);
+  if (result.error == ErrorCode::kNone) result.error = FirstErrorOfCommit(outcome);
+  co_return result;
 }
 
 env::Task<kafka::OffsetDeleteResponse> OffsetRequests::Delete(const kafka::OffsetDeleteRequest& request,
@@ -574,7 +614,7 @@ env::Task<kafka::OffsetFetchResponse> OffsetRequests::Fetch(const kafka::OffsetF
     }
     GroupDriver& shard = shards_.For(group.group_id);
     const bool require_stable = request.require_stable && version >= kFirstFetchWithUnstableOffsets;
-    FetchedGroup fetched = co_await FetchGroupBehindBarrier(shard, topics_, barrier_, group, version,
+    FetchedGroup fetched = co_await FetchGroupBehindBarrier(shard, topics_, barrier_, gate_, group, version,
                                                             require_stable, &may_describe);
     const size_t bytes = FetchedBytes(fetched);
     response_bytes += bytes;

@@ -5,6 +5,7 @@
 // The rules of GroupCoordinator for threads, lifetimes and errors apply here too.
 #pragma once
 
+#include "broker/coordinator/state/offset_import.h"
 #include "broker/coordinator/state/request_origin.h"
 #include "lib/kafka/messages/declarations.h"
 
@@ -23,8 +24,9 @@ using RestoreBarrier = std::function<env::Task<bool>(bool knows_topics)>;
 class OffsetRequests {
  public:
   // The references must outlive this object. `barrier` may be null if the metadata is always current.
-  OffsetRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics, RestoreBarrier barrier)
-      : shards_(shards), topics_(topics), barrier_(std::move(barrier)) {}
+  OffsetRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics, RestoreBarrier barrier,
+                 const ImportGate& gate)
+      : shards_(shards), topics_(topics), barrier_(std::move(barrier)), gate_(gate) {}
 
   // The caller must authorize access to the group. The methods authorize topics by calling `may_read`.
   env::Task<kafka::OffsetCommitResponse> Commit(const kafka::OffsetCommitRequest& request, int16_t version,
@@ -38,6 +40,8 @@ class OffsetRequests {
   // A group, topic or partition that the request repeats appears in the response only once.
   // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
   // A partition is reported to have no offset only after the barrier, and otherwise gets a retriable error.
+  // The same holds for the gate and a named partition of a mirror in which the group has no own offset. A request for
+  // all offsets comes from a tool, and may concern no mirror, so it gets the last import without a delay.
   env::Task<kafka::OffsetFetchResponse> Fetch(const kafka::OffsetFetchRequest& request, int16_t version,
                                               TopicFilter may_describe_group, TopicFilter may_describe,
                                               ResponseGate may_hold = nullptr) const;
@@ -49,11 +53,15 @@ class OffsetRequests {
   // UNKNOWN_TOPIC_ID unless that topic is being restored. Until the restore has ended, clients that commit or fetch
   // offsets of the topic get retriable errors.
   env::Task<kafka::ErrorCode> Import(const kafka::OffsetCommitRequest& request) const;
+  // Imports the offsets of a mirror, even if their group has members. `source` must outlive the task.
+  env::Task<ImportResult> Import(const MirrorOffsets& source) const;
+  const RestoreBarrier& barrier() const { return barrier_; }
 
  private:
   const ShardSet<GroupShard>& shards_;
   const TopicLookup& topics_;
   const RestoreBarrier barrier_;
+  const ImportGate& gate_;
 };
 
 }  // namespace dohle::coordinator

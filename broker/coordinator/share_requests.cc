@@ -96,6 +96,22 @@ env::Task<void> RepairShareStates(std::shared_ptr<GroupDriver> driver, share::Sh
   co_await PerformShareJob(*driver, persister, job, std::move(plan));
 }
 
+// Initialises those of the mirrors whose start offsets are current. A later heartbeat tries the others again.
+env::Task<void> ReleaseMirrors(std::shared_ptr<GroupDriver> driver, share::SharePersister* persister,
+                               ImportGate gate, std::string group_id, std::vector<AwaitedMirror> awaited) {
+  std::vector<std::string> held, released;
+  if (gate) held = co_await gate(group_id, /*is_share_group=*/true, awaited);
+  for (const AwaitedMirror& mirror : awaited) {
+    if (std::ranges::count(held, mirror.topic) == 0) released.push_back(mirror.topic);
+  }
+  if (released.empty()) co_return;
+  ShareStateJob job{.group_id = group_id};
+  GroupDriver::Operation plan = [&](GroupShard& shard, RequestId id, Instant now) {
+    return shard.PlanShareRelease({.id = id}, released, &job, now);
+  };
+  co_await PerformShareJob(*driver, persister, job, std::move(plan));
+}
+
 // Lists the partitions that have a state, without the topics that the client may not describe.
 env::Task<void> ListInitializedPartitions(GroupDriver& driver, const TopicLookup& topics,
                                           const TopicFilter& may_describe, DescribedShareGroup& group) {
@@ -105,8 +121,11 @@ env::Task<void> ListInitializedPartitions(GroupDriver& driver, const TopicLookup
   };
   const ErrorCode error = co_await driver.Inspect(std::move(copy));
   group.error_code = Code(error);
-  for (const auto& [id, topic] : listed) {
+  for (auto& [id, topic] : listed) {
     const std::optional<std::string> name = topics.NameOf(id);
+    // An imported state is not listed as initialised until a member subscribes to its topic.
+    if (name && topics.Find(*name).value_or(TopicLookup::Topic()).linked)
+      AddPartitionIndexes(topic.initializing, &topic.initialized);
     if (!name || topic.initialized.empty() || (may_describe && !may_describe(*name))) continue;
     auto& partitions = group.topics.emplace_back().partitions;
     group.topics.back().topic_name = Own(*name);
@@ -209,10 +228,13 @@ env::Task<kafka::ShareGroupHeartbeatResponse> ShareRequests::Heartbeat(
   GroupDriver& driver = shards_.For(request.group_id);
   std::optional<ShareStateJob> job;
   std::optional<ShareStateJob> check;
+  std::vector<AwaitedMirror> awaited;
   const auto heartbeat = [&](GroupShard& shard, RequestId id, Instant now) {
     if (persister_ != nullptr && request.member_epoch >= 0)
       check = shard.TakeShareCheck(request.group_id, now);
-    return shard.ShareHeartbeat({id, 1, origin.client_id, origin.client_host}, request, now, &job);
+    Effects effects = shard.ShareHeartbeat({id, 1, origin.client_id, origin.client_host}, request, now, &job);
+    awaited = shard.TakeAwaitedMirrors(request.group_id);
+    return effects;
   };
   GroupDriver::Operation operation = std::cref(heartbeat);  // A reference needs no allocation.
   auto outcome = co_await driver.Execute(std::move(operation), /*writes=*/true);
@@ -225,6 +247,10 @@ env::Task<kafka::ShareGroupHeartbeatResponse> ShareRequests::Heartbeat(
   if (check)
     env::Spawn(driver.executor(),
                RepairShareStates(driver.shared_from_this(), persister_, *std::move(check)));
+  if (!awaited.empty()) {
+    env::Spawn(driver.executor(), ReleaseMirrors(driver.shared_from_this(), persister_, gate_,
+                                                 std::string(request.group_id.view()), std::move(awaited)));
+  }
   co_return response;
 }
 
@@ -339,6 +365,43 @@ env::Task<ErrorCode> ShareRequests::Import(const kafka::AlterShareGroupOffsetsRe
     }
   }
   co_return ErrorCode::kNone;
+}
+
+env::Task<ImportResult> ShareRequests::Import(const MirrorOffsets& source) const {
+  GroupDriver& driver = shards_.For(source.group);
+  ShareTopic listed;
+  absl::AnyInvocable<void(const GroupShard&)> copy = [&](const GroupShard& shard) {
+    const ShareGroup* group = shard.FindShareGroup(source.group);
+    if (group != nullptr && group->state_topics().contains(source.topic_id))
+      listed = group->state_topics().at(source.topic_id);
+  };
+  ImportResult result;
+  result.error = co_await driver.Inspect(std::move(copy));
+  if (persister_ == nullptr) result.error = ErrorCode::kCoordinatorNotAvailable;
+  result.moved = !listed.initialized.empty();
+  if (result.error != ErrorCode::kNone || result.moved) co_return result;
+  std::vector<share::SharePartitionKey> keys;
+  for (int32_t index = 0; index < std::ssize(source.partitions); ++index)
+    keys.push_back({source.group, source.topic_id, PartitionIndex(index)});
+  const std::vector<share::PersisterResult> stored = co_await persister_->ReadSummary(std::move(keys));
+  ShareStateJob job{.group_id = source.group};
+  job.topics.push_back({source.topic_id, source.topic});
+  for (size_t i = 0; i < stored.size(); ++i) {
+    if (stored[i].error != ErrorCode::kNone) co_return ImportResult{stored[i].error};
+    const auto index = static_cast<int32_t>(i);
+    const int64_t imported =
+        std::ranges::binary_search(listed.initializing, index) ? stored[i].state.start_offset.value() : -1;
+    const int64_t offset = std::max<int64_t>(DecideImport(source.partitions[i], imported, &result), 0);
+    if (offset != imported)
+      job.topics[0].partitions.push_back({index, ShareStateJob::Action::kImport, Offset(offset)});
+  }
+  if (job.topics[0].partitions.empty()) co_return result;
+  GroupDriver::Operation plan = [&job](GroupShard& shard, RequestId id, Instant now) {
+    return shard.PlanShareAlteration({.id = id, .from_restore = true, .from_link = true}, &job, now);
+  };
+  const ShareJobResponse done = co_await PerformShareJob(driver, persister_, job, std::move(plan));
+  result.error = done.error_code != 0 ? static_cast<ErrorCode>(done.error_code) : job.topics[0].error.code;
+  co_return result;
 }
 
 env::Task<kafka::DeleteShareGroupOffsetsResponse> ShareRequests::DeleteOffsets(

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/state/offset_import.h"
 #include "broker/coordinator/state/request_origin.h"
 #include "lib/base/ids.h"
 #include "lib/kafka/messages/declarations.h"
@@ -35,8 +36,8 @@ class ShareRequests {
   // All arguments must outlive this object. The initialisation that a heartbeat starts runs in the background, so
   // `persister` must remain valid until the executors have stopped. If it is null, no state can be changed or read.
   ShareRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics,
-                share::SharePersister* persister)
-      : shards_(shards), topics_(topics), persister_(persister) {}
+                share::SharePersister* persister, const ImportGate& gate)
+      : shards_(shards), topics_(topics), persister_(persister), gate_(gate) {}
 
   // The caller must check that the client may describe the topics that it names.
   env::Task<kafka::ShareGroupHeartbeatResponse> Heartbeat(
@@ -59,6 +60,9 @@ class ShareRequests {
   // are replicated, and otherwise the first error. It writes nothing and returns UNKNOWN_TOPIC_ID unless the topics are
   // being restored, and GROUP_ID_NOT_FOUND if the group is of another kind.
   env::Task<kafka::ErrorCode> Import(const kafka::AlterShareGroupOffsetsRequest& request) const;
+  // Imports the start offsets of a mirror, unless the group has begun to consume it here. A partition for which the
+  // source has no start offset begins at 0, so that no record is skipped. `source` must outlive the task.
+  env::Task<ImportResult> Import(const MirrorOffsets& source) const;
 
  private:
   env::Task<kafka::AlterShareGroupOffsetsResponse> Alter(RequestOrigin origin,
@@ -68,6 +72,7 @@ class ShareRequests {
   const ShardSet<GroupShard>& shards_;
   const TopicLookup& topics_;
   share::SharePersister* const persister_;
+  const ImportGate& gate_;
 };
 
 }  // namespace dohle::coordinator

@@ -10,6 +10,7 @@
 
 #include "broker/coordinator/membership/member_group.h"
 #include "broker/coordinator/membership/partitions.h"
+#include "broker/coordinator/state/offset_import.h"
 
 namespace dohle::coordinator {
 
@@ -60,6 +61,8 @@ class ShareGroup final : public MemberGroup<ShareMember> {
     // If this equals the hash of the cached topics, all their partitions are initialised.
     std::optional<int64_t> initialized_hash;
     bool target_is_checked = false;  // True if the target was compared with the initialised partitions.
+    std::vector<AwaitedMirror>
+        awaited;  // The subscribed mirrors that need an import before their initialisation.
   };
 
   explicit ShareGroup(std::string id) : MemberGroup(kType, kRecordTypes, std::move(id)) {}

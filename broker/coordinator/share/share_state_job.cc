@@ -23,7 +23,8 @@ bool NoteShareFailure(const ShareJobStep& step, const share::PersisterResult& re
 std::optional<share::SharePersister::Initialization> DecideInitialization(
     share::SharePartitionKey key, const ShareStateJob::Partition& partition, const share::ShareState& stored,
     int32_t state_epoch) {
-  if (partition.action == ShareStateJob::Action::kReplace) {
+  if (partition.action == ShareStateJob::Action::kReplace ||
+      partition.action == ShareStateJob::Action::kImport) {
     // A higher epoch makes the leader discard the state that it has read.
     const int32_t above_stored = stored.state_epoch == INT32_MAX ? INT32_MAX : stored.state_epoch + 1;
     return {{std::move(key), std::max(state_epoch, above_stored), partition.start_offset}};

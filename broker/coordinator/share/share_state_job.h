@@ -27,6 +27,9 @@ struct ShareStateJob {
     // heartbeat from mistaking the partition for one that was added to its topic.
     kReserve,
     kReplace,  // Replaces the state with one that has the given start offset.
+    // Works like kReplace, but the group does not list the partition as initialised. No member can therefore consume
+    // it, and the link may replace the state again.
+    kImport,
     kDelete,
   };
   struct Partition {

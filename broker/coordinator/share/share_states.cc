@@ -16,10 +16,11 @@ constexpr int64_t kShareJobTimeoutMs = 60'000;
 constexpr int64_t kShareJobRetryDelayMs = 1'000;
 constexpr int64_t kShareCheckIntervalMs = 10'000;
 
-// Returns the partitions that the group lists as initialised if `topic` succeeds.
-std::vector<int32_t> ListedPartitions(const ShareStateJob::Topic& topic) {
+// Returns the partitions that the group lists as initialised if `topic` succeeds, and optionally the imported ones.
+std::vector<int32_t> ListedPartitions(const ShareStateJob::Topic& topic, bool with_imported = false) {
   std::vector<int32_t> indexes;
   for (const ShareStateJob::Partition& partition : topic.partitions) {
+    if (partition.action == ShareAction::kImport && !with_imported) continue;
     if (partition.action != ShareAction::kReserve) indexes.push_back(partition.index);
   }
   return indexes;
@@ -30,7 +31,7 @@ ShareTopics WithInitializing(ShareTopics topics, const ShareStateJob& job) {
     ShareTopic& listed = topics[topic.id];
     listed.name = topic.name;
     listed.deleting = false;
-    AddPartitionIndexes(ListedPartitions(topic), &listed.initializing);
+    AddPartitionIndexes(ListedPartitions(topic, /*with_imported=*/true), &listed.initializing);
   }
   return topics;
 }
@@ -64,7 +65,13 @@ bool ShareStates::IsRestoring(std::string_view topic) const {
   return found && found->restoring;
 }
 
-std::optional<ShareStateJob> ShareStates::PlanInitialization(const Call& call, ShareGroup& group) {
+bool ShareStates::AcceptsImport(const ShareTopics& listed, std::string_view topic, const TopicId& id) const {
+  const std::optional<TopicLookup::Topic> found = topics_ != nullptr ? topics_->Find(topic) : std::nullopt;
+  return found && found->mirror && found->id == id && !HasInitialized(listed, id);
+}
+
+std::optional<ShareStateJob> ShareStates::PlanInitialization(const Call& call, ShareGroup& group,
+                                                             const std::vector<std::string>& released) {
   ShareGroup::Activity& activity = group.activity;
   const int64_t hash = membership_.RefreshTopics(group);
   if (activity.initialized_hash == hash) {
@@ -75,6 +82,7 @@ std::optional<ShareStateJob> ShareStates::PlanInitialization(const Call& call, S
   if (IsBusy(group) || core_.now.monotonic < activity.retry_at) return std::nullopt;
   ShareStateJob job{.group_id = group.id()};
   bool complete = true;
+  activity.awaited.clear();
   for (const auto& [name, topic] : group.cache.topics) {
     // A topic succeeds as a whole, so its missing partitions are new if it has any initialised ones.
     const Offset start_offset = HasInitialized(group.state_topics(), topic.id) ? Offset(0) : kNoOffset;
@@ -85,6 +93,12 @@ std::optional<ShareStateJob> ShareStates::PlanInitialization(const Call& call, S
     }
     if (missing.empty()) continue;
     complete = false;
+    if (AcceptsImport(group.state_topics(), name, topic.id) && std::ranges::count(released, name) == 0) {
+      const auto listed = group.state_topics().find(topic.id);
+      activity.awaited.push_back({name, listed == group.state_topics().end() ||
+                                            listed->second.initializing.size() < missing.size()});
+      continue;
+    }
     // The restore may still import the group's start offsets.
     if (!IsRestoring(name)) job.topics.push_back({topic.id, name, std::move(missing)});
   }
@@ -110,6 +124,25 @@ void ShareStates::StartInitialization(ShareGroup& group, ShareStateJob* job) {
   Accept(group, job);
 }
 
+std::vector<AwaitedMirror> ShareStates::TakeAwaitedMirrors(std::string_view group_id) {
+  ShareGroup* group = core_.Find<ShareGroup>(group_id);
+  return group == nullptr ? std::vector<AwaitedMirror>() : std::exchange(group->activity.awaited, {});
+}
+
+void ShareStates::PlanRelease(const Call& call, const std::vector<std::string>& mirrors, ShareStateJob* job) {
+  ShareGroup* group = core_.Find<ShareGroup>(job->group_id);
+  if (group == nullptr) return core_.Respond(call.id, ShareJobResponse());
+  group->activity.retry_at = core_.now.monotonic;
+  if (std::optional<ShareStateJob> planned = PlanInitialization(call, *group, mirrors)) {
+    *job = *std::move(planned);
+    ShareGroupWriter writer(core_, *group);
+    membership_.UpdateEpoch(writer, /*force=*/true);
+    writer.Append();
+    StartInitialization(*group, job);
+  }
+  core_.RespondWhenCommitted(call.id, ShareJobResponse());
+}
+
 std::optional<MemberError> ShareStates::CheckChange(const Call& call, std::string_view group_id,
                                                     const Group* any) const {
   const auto* group = GroupAs<const ShareGroup>(any);
@@ -132,6 +165,8 @@ void ShareStates::PlanAlteration(const Call& call, ShareStateJob* job) {
   const std::shared_ptr<const TopicSnapshot> snapshot = membership_.Topics();
   for (ShareStateJob::Topic& topic : job->topics) {
     // The check runs in the lane, so that a late import cannot replace the progress of a consumer.
+    if (call.from_link && AcceptsImport(before, topic.name, topic.id)) continue;
+    if (call.from_link) return Refuse(call, {ErrorCode::kUnknownTopicId});
     if (call.from_restore && !IsRestoring(topic.name)) return Refuse(call, {ErrorCode::kUnknownTopicId});
     if (!call.from_restore && IsRestoring(topic.name)) {
       return Refuse(call,

@@ -20,6 +20,7 @@ struct CommittedOffset {
   int64_t record_offset = kNotWrittenYet;  // The position of this commit's record in the log.
   Uuid topic_id;                           // Zero if the topic ID is unknown.
   int32_t leader_epoch = -1;
+  bool imported = false;  // True if the link has copied the offset from its source.
   std::string metadata;
 };
 

@@ -21,6 +21,7 @@ struct Call {
   std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
   // True for a commit that imports archived offsets, whatever members the group has.
   bool from_restore = false;
+  bool from_link = false;  // True if, in addition, the offsets come from the source of a mirror.
 };
 
 struct NewestRecord {

@@ -43,6 +43,7 @@ StatusOr<DecodedOffset> DecodeOffsetAs(Offset offset, std::string_view key_bytes
     committed.leader_epoch = value.leader_epoch;
     committed.expire_timestamp_ms = value.expire_timestamp;
     committed.topic_id = value.topic_id;
+    committed.imported = value.imported;
   }
   return record;
 }
@@ -90,6 +91,7 @@ Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t p
   value.commit_timestamp = offset.commit_timestamp_ms;
   value.expire_timestamp = offset.expire_timestamp_ms;
   value.topic_id = offset.topic_id;
+  value.imported = offset.imported;
   const int16_t version =
       offset.expire_timestamp_ms == kNoExpiry ? kOffsetValueVersion : kOffsetValueVersionWithExpiry;
   return MakeRecord(OffsetKeyBytes(group_id, topic, partition),

@@ -34,9 +34,13 @@ class TopicLookup {
     bool restoring = false;        // True while a restore may still import offsets for the topic.
     bool may_be_replaced = false;  // True if a restore has announced that it will replace the topic.
     bool keeps_key_order = false;  // True if FindOrdered() finds the topic.
+    bool mirror = false;           // True while the link copies the topic from another cluster.
+    bool linked = false;           // True if the topic is a mirror, or was one.
   };
   virtual std::optional<Topic> Find(std::string_view name) const = 0;
   virtual std::optional<std::string> NameOf(const Uuid& id) const = 0;
+  // Returns the wall time at which a mirror became writable, or nullopt for any other topic. It is slower than Find().
+  virtual std::optional<int64_t> PromotionTimeMs(std::string_view /*name*/) const { return std::nullopt; }
 
   struct OrderedTopic : Topic {
     kafka::KeyGrowths growths;

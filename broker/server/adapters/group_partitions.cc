@@ -7,7 +7,9 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_offsets.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/restore_properties.h"
+#include "lib/link/messages.h"
 
 namespace dohle::server {
 namespace {
@@ -21,9 +23,22 @@ class PinnedTopicLookup final : public coordinator::TopicLookup {
     if (topic == nullptr) return std::nullopt;
     const metadata::ConfigMap& settings = image_->configs.Topic(name);
     const auto partitioner = settings.find(kafka::kPartitionerProperty);
-    return Topic{topic->id, topic->partition_count(), settings.contains(kafka::kRestoreSourceProperty),
+    const bool mirror = settings.contains(kafka::kLinkSourceProperty);
+    return Topic{topic->id,
+                 topic->partition_count(),
+                 settings.contains(kafka::kRestoreSourceProperty),
                  settings.contains(kafka::kRestorePendingProperty),
-                 partitioner != settings.end() && kafka::KeyOrder::IsEnabledBy(partitioner->second)};
+                 partitioner != settings.end() && kafka::KeyOrder::IsEnabledBy(partitioner->second),
+                 mirror,
+                 mirror || settings.contains(kafka::kLinkResultProperty)};
+  }
+
+  std::optional<int64_t> PromotionTimeMs(std::string_view name) const override {
+    const metadata::ConfigMap& settings = image_->configs.Topic(name);
+    const auto result = settings.find(kafka::kLinkResultProperty);
+    const auto promotion =
+        result == settings.end() ? std::nullopt : link::Parse<link::Promotion>(result->second);
+    return promotion ? std::optional(promotion->time_ms) : std::nullopt;
   }
 
   std::optional<OrderedTopic> FindOrdered(std::string_view name) const override {
@@ -50,6 +65,10 @@ std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::strin
 
 std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
   return PinnedTopicLookup(metadata_.Current()).NameOf(id);
+}
+
+std::optional<int64_t> ImageTopicLookup::PromotionTimeMs(std::string_view name) const {
+  return PinnedTopicLookup(metadata_.Current()).PromotionTimeMs(name);
 }
 
 std::optional<coordinator::TopicLookup::OrderedTopic> ImageTopicLookup::FindOrdered(

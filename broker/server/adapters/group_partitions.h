@@ -30,6 +30,7 @@ class ImageTopicLookup : public coordinator::TopicLookup {
 
   std::optional<Topic> Find(std::string_view name) const override;
   std::optional<std::string> NameOf(const Uuid& id) const override;
+  std::optional<int64_t> PromotionTimeMs(std::string_view name) const override;
   std::optional<OrderedTopic> FindOrdered(std::string_view name) const override;
   bool HoldsNoRecord(const coordinator::ParentRange& range) const override {
     return holds_no_record_ && holds_no_record_(range);
