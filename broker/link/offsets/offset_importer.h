@@ -1,0 +1,100 @@
+// OffsetImporter copies the offsets of the source's groups that this broker coordinates. While mirrors exist, it imports
+// all groups every few seconds. It also imports a single group whenever that group asks for an offset of a mirror and
+// has no own one. import_rules.h has the decisions, and broker/coordinator/state/offset_import.h the part of the shards.
+//
+// The methods must be called on the first executor.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/coordinator/group_coordinator.h"
+#include "broker/link/source_access.h"
+#include "broker/metadata/publisher.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/running_tasks.h"
+#include "lib/env/stop_signal.h"
+#include "lib/kafka/client/group_admin.h"
+#include "lib/link/rules.h"
+
+namespace dohle::link {
+
+class OffsetImporter final : public metadata::MetadataPublisher {
+ public:
+  // The references must outlive the importer, and the functions are called on the first executor.
+  struct Parts {
+    NodeId node_id;
+    const metadata::MetadataCache& cache;
+    SourceAccess& source;
+    coordinator::GroupCoordinator& groups;
+    coordinator::EndOffsetReader end_offsets;
+    std::function<std::string()> group_pattern;             // Returns the current value of dohle.link.groups.
+    std::function<env::Task<void>()> create_offsets_topic;  // Attempts to create __consumer_offsets.
+  };
+  // Installs the coordinator's ImportGate, so the importer must exist for as long as requests are served.
+  OffsetImporter(env::Env& env, Parts parts);
+
+  void Start();
+  env::Task<void> Stop();
+
+  std::string_view name() const override { return "link offsets"; }
+  env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
+
+  // Returns the result of the last import of all groups.
+  const ImportReport& Report() const { return report_; }
+
+ private:
+  struct Group;
+  struct Target;
+  using Groups = std::vector<std::shared_ptr<Group>>;
+  using Targets = std::map<std::string, Target>;
+  using SourceOffsets = StatusOr<std::vector<kafka::client::CommittedOffset>>;
+
+  env::Task<void> Run(env::RunningTasks::Hold);
+  env::Task<ImportReport> ImportAll(metadata::ImagePtr image, std::set<std::string> mirrors, bool promoting);
+  // Updates `groups_` for the led `shards`, and removes the shards that are not loaded. `source_status` is the result
+  // of the last request to the source. Returns an error if some of the source's groups may be missing.
+  env::Task<Status> FindGroups(std::set<PartitionIndex>* shards, bool promoting, Status source_status);
+  env::Task<void> DescribeAndImport(Groups groups);
+  // Either all or none of `groups` must be share groups.
+  env::Task<void> Import(Groups groups);
+  // Compares those of `topics` that are mirrors with the source.
+  env::Task<StatusOr<Targets>> Verify(std::set<std::string> topics);
+  env::Task<void> ReadEnds(Targets* targets);
+  env::Task<void> Store(Group& group, uint64_t ticket, const SourceOffsets& offsets, const Targets& targets);
+  void NoteFailure(Group& group, uint64_t ticket, env::MonotonicTime started, const Status& error);
+  Problem ExplainFailure(const std::string& subject, const Status& error) const;
+
+  // Implements coordinator::ImportGate.
+  env::Task<std::vector<std::string>> Hold(std::string id, bool share,
+                                           std::vector<coordinator::AwaitedMirror> awaited);
+  env::Task<void> ImportOnDemand(std::shared_ptr<Group> group, env::RunningTasks::Hold);
+  const std::shared_ptr<Group>& GroupOf(const std::string& id, bool share);
+  // Returns true for every group while the pattern is invalid.
+  bool Selects(const std::string& group) const { return !selection_.ok() || selection_->HasGroup(group); }
+  void RefreshSelection();
+
+  env::Env& env_;
+  const Parts parts_;
+  const std::unique_ptr<kafka::client::ClusterClient> client_;
+  kafka::client::GroupAdmin admin_{*client_};
+  std::string pattern_;
+  StatusOr<Selection> selection_ = Selection();
+  std::map<std::pair<std::string, bool>, std::shared_ptr<Group>> groups_;  // The flag marks share groups.
+  std::set<PartitionIndex> listed_shards_;  // `groups_` has had all of the source's groups for these shards.
+  size_t asked_bytes_ = 0;  // The memory that requests have added to `groups_` since the last round.
+  uint64_t tickets_ = 0;    // Each read takes the next number when it begins.
+  ImportReport report_;
+  bool stopped_ = false;
+  env::AutoResetEvent wake_;
+  env::RunningTasks running_;
+};
+
+}  // namespace dohle::link
