@@ -12,4 +12,9 @@ namespace dohle::link {
 //   kNotFound, kFailedPrecondition   A topic does not allow the operation. The message names it and the reason.
 env::Task<StatusOr<LinkStatus>> Call(kafka::client::ClusterClient& cluster, Request request);
 
+// Returns whether the topic is read-only because the link has not promoted it.
+inline bool IsMirror(const TopicStatus& topic) {
+  return topic.phase != Phase::kPromoted && topic.phase != Phase::kNotCopied;
+}
+
 }  // namespace dohle::link
