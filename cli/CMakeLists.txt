@@ -9,9 +9,11 @@ set(parts
   core
   direct
   doctor
+  export
   group
   kafka_scripts
   kubernetes
+  link
   log
   managed
   plugin

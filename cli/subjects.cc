@@ -5,7 +5,9 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/core/completion.h"
 #include "cli/doctor/doctor_commands.h"
+#include "cli/export/export_command.h"
 #include "cli/group/group_commands.h"
+#include "cli/link/link_commands.h"
 #include "cli/log/log_commands.h"
 #include "cli/plugin/plugin_commands.h"
 #include "cli/plugin/resource_commands.h"
@@ -30,6 +32,8 @@ std::vector<Subject> AllSubjects() {
   subjects.push_back(ClientMetricsCommands());
   subjects.push_back(TransactionCommands());
   subjects.push_back(BackupCommands());
+  subjects.push_back(LinkCommands());
+  subjects.push_back(ExportCommands());
   subjects.push_back(LogCommands());
   subjects.push_back(DoctorCommands());
   subjects.push_back(UiCommands());

@@ -1,0 +1,277 @@
+// Implements `dohle link check`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "cli/configs/admin_calls.h"
+#include "cli/link/link_status.h"
+#include "cli/link/source_command.h"
+#include "cli/transaction/transaction_requests.h"
+#include "lib/base/parse_number.h"
+#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/config_requests.h"
+#include "lib/kafka/client/security_admin.h"
+#include "lib/kafka/link_properties.h"
+#include "lib/kafka/record_batch.h"
+#include "lib/kafka/reserved_topics.h"
+#include "lib/link/source.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::SecurityAdmin;
+
+// A shorter delete.retention.ms may expire during the first copy, or during an ordinary outage.
+constexpr int64_t kSafeDeleteRetentionMs = 6 * 3600 * 1000;
+
+// Joins the first few of `names`.
+std::string SomeNames(const std::vector<std::string>& names) {
+  constexpr size_t kShown = 10;
+  const auto end = names.begin() + static_cast<ptrdiff_t>(std::min(names.size(), kShown));
+  return fmt::format("{}{}", fmt::join(names.begin(), end, ", "),
+                     end == names.end() ? "" : fmt::format(" and {} more", names.end() - end));
+}
+
+class LinkCheck {
+ public:
+  // `source` must be connected.
+  LinkCheck(Session& source, link::Selection selection, LinkFindings& findings)
+      : source_(source),
+        client_(*source.SharedClient()),
+        selection_(std::move(selection)),
+        findings_(findings) {}
+
+  // `taken` has the topics of the destination that the link has not created.
+  Report Run(const link::SourceListing& listing, const std::set<std::string>& taken) {
+    std::vector<std::string> left_out;
+    for (const auto& [name, topic] : listing.topics) {
+      if (!kafka::IsReservedTopic(name)) (selection_.HasTopic(name) ? topics_ : left_out).push_back(name);
+    }
+    if (topics_.empty()) Problem("topics", "No visible topic is selected. Check the patterns and the ACLs.");
+    if (!left_out.empty()) Warn("topics", fmt::format("The patterns leave out {}.", SomeNames(left_out)));
+    const auto effective = source_.Wait(link::DescribeSourceSettings(client_, topics_));
+    const auto own = source_.Wait(admin_.DescribeTopicConfigs(topics_));
+    for (size_t i = 0; i < topics_.size(); ++i) {
+      const std::string object = "topic " + topics_[i];
+      if (taken.contains(topics_[i]))
+        Problem(object,
+                "The destination has another topic of this name. Delete that one, or leave this one out.");
+      CheckSettings(object, own[i].ok() ? effective[i] : own[i].status(),
+                    own[i].value_or(kafka::ConfigMap()));
+      const Status read = CheckRecords(topics_[i]);
+      if (absl::IsPermissionDenied(read)) {
+        Problem(object, "The login may not read it. Grant Read on the topic, or leave it out.");
+      } else if (!read.ok()) {
+        Problem(object, std::string(Message(read)));
+      }
+    }
+    const int64_t bytes = MeasureLogs(listing);
+    const size_t groups = CheckGroups();
+    CheckSecurity();
+    return {{{"source_cluster_id", listing.cluster_id},
+             {"topics", topics_.size()},
+             {"groups", groups},
+             {"size_of_one_replica", OrUnknown(Cell::Bytes(bytes))}}};
+  }
+
+ private:
+  void Problem(std::string object, std::string text) { findings_.Add(LinkFindings::kProblem, object, text); }
+  void Warn(std::string object, std::string text) { findings_.Add(LinkFindings::kWarning, object, text); }
+
+  void CheckSettings(const std::string& object, const StatusOr<kafka::ConfigMap>& effective,
+                     const kafka::ConfigMap& own) {
+    if (absl::IsPermissionDenied(effective.status()))
+      return Problem(object, "The login may not read its settings. Grant DescribeConfigs on the topic.");
+    StatusOr<kafka::ConfigMap> copied = effective.ok() ? link::MirrorSettings(*effective) : effective;
+    if (!copied.ok())
+      return Problem(object, std::string(Message(WithAction("copy its settings", copied.status()))));
+    std::vector<std::string> lost;
+    for (const auto& [key, value] : own) {
+      if (!kafka::IsCopiedSetting(key) && !key.starts_with("dohle.link.")) lost.push_back(key + "=" + value);
+    }
+    if (!lost.empty())
+      Warn(object,
+           fmt::format("The link does not copy {}. `dohle export` puts them into a Topic.", SomeNames(lost)));
+    if (const auto tiered = effective->find("remote.storage.enable");
+        tiered != effective->end() && tiered->second == "true")
+      Warn(object, "Its tiered records are copied too, but the size omits them. Plan the space for them.");
+    const auto retention_ms = ParseNumber<int64_t>((*copied)["delete.retention.ms"]);
+    if (kafka::ListContains((*copied)["cleanup.policy"], "compact") && retention_ms < kSafeDeleteRetentionMs)
+      Warn(object,
+           "Its mirror stops if it is behind for longer than the short delete.retention.ms. Raise that.");
+  }
+
+  // Reads the oldest batch of each partition, because an upgraded cluster has its old formats there.
+  Status CheckRecords(const std::string& name) {
+    TopicClient topic(source_, name);
+    DOHLE_RETURN_IF_ERROR(topic.Open());
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> partitions, topic.Select({}));
+    OffsetByPartition starts;
+    DOHLE_RETURN_IF_ERROR(topic.FindOffsets(partitions, TopicClient::kStart, starts));
+    std::vector<std::string> old, open;
+    for (const auto& [partition, start] : starts) {
+      const StatusOr<FetchedBatches> first = FetchBatches(source_, topic, partition, start, /*max_bytes=*/1);
+      if (absl::IsOutOfRange(first.status())) continue;  // The retention has just deleted the batch.
+      DOHLE_RETURN_IF_ERROR(first.status());
+      if (absl::IsUnimplemented(kafka::RecordBatchView::Parse(first->bytes).status()))
+        old.push_back(std::to_string(partition));
+      if (first->last_stable_offset >= 0 && first->last_stable_offset < first->high_watermark)
+        open.push_back(std::to_string(partition));
+    }
+    if (!open.empty())
+      Warn("topic " + name,
+           fmt::format("A promotion waits for the open transactions in partition {}. `{} transaction "
+                       "find-hanging` shows those that never end.",
+                       SomeNames(open), source_.options().program));
+    if (old.empty()) return OkStatus();
+    return FailedPreconditionError(
+        "The link cannot copy the format of Kafka 0.10 or older in partition {}. Let those records expire, "
+        "or "
+        "remove them with `{} topic trim`.",
+        SomeNames(old), source_.options().program);
+  }
+
+  // Returns the size of the selected topics, or -1. The log directories also reveal the topics that the listing hides.
+  int64_t MeasureLogs(const link::SourceListing& listing) {
+    const kafka::client::LogDirs described = source_.Wait(admin_.DescribeLogDirs());
+    if (absl::IsPermissionDenied(described.status)) {
+      findings_.Add(
+          LinkFindings::kUnknown, "topics and groups",
+          "Those that the login may not describe are invisible, and will not arrive. Grant Describe on "
+          "the cluster to see them and the size.");
+    } else {
+      Unknown("topics", "measure them or search for hidden ones", described.status);
+    }
+    std::map<std::pair<std::string, int32_t>, int64_t> sizes;
+    std::set<std::string> hidden;
+    for (const auto& dir : described.dirs) {
+      for (const auto& [topic, partition, bytes] : dir.replicas) {
+        if (!selection_.HasTopic(topic)) continue;
+        if (!listing.topics.contains(topic)) hidden.insert(topic);
+        int64_t& size = sizes[{topic, partition}];
+        size = std::max(size, bytes);
+      }
+    }
+    for (const std::string& topic : hidden)
+      Problem("topic " + topic, "The login cannot see it. Grant Read and DescribeConfigs, or leave it out.");
+    int64_t total = 0;
+    for (const auto& [partition, bytes] : sizes) total += std::min(bytes, INT64_MAX - total);
+    return described.status.ok() ? total : -1;
+  }
+
+  // Returns the number of groups whose offsets would be copied.
+  size_t CheckGroups() {
+    std::vector<std::string> copied, left_out;
+    for (const Group& group : ReadSourceGroups(source_, selection_, findings_)) {
+      if (std::ranges::any_of(group.topics,
+                              [&](const std::string& name) { return selection_.HasTopic(name); }))
+        (selection_.HasGroup(group.id) ? copied : left_out).push_back(group.id);
+    }
+    if (!left_out.empty())
+      Warn("groups",
+           fmt::format("The pattern leaves out {}, which read copied topics.", SomeNames(left_out)));
+    constexpr int8_t kSetForGroup = 8;  // This is a value of ConfigSource.
+    const auto visit = [&](size_t index, const kafka::client::DescribedConfigs& described) {
+      for (const auto& config : described.configs) {
+        if (config.config_source != kSetForGroup) continue;
+        Warn("group " + copied[index],
+             fmt::format("The link does not copy {}={}. Repeat it with `dohle group config set`.",
+                         config.name.view(), config.value ? config.value->view() : ""));
+      }
+    };
+    const kafka::client::ConfigQuery query{.type = static_cast<int8_t>(kafka::ConfigResource::kGroup),
+                                           .names = copied};
+    Status failure;
+    for (const Status& status : source_.Wait(DescribeResourceConfigs(client_, query, visit))) {
+      // Groups have no settings before Kafka 4.0.
+      if (kafka::client::KafkaError(status) != kafka::ErrorCode::kInvalidRequest) failure.Update(status);
+    }
+    Unknown("groups", "read their settings", failure);
+    return copied.size();
+  }
+
+  void CheckSecurity() {
+    const auto count = [&](const char* object, const auto& listed, std::string_view remedy) {
+      Unknown(object, "list them", listed.status());
+      if (listed.ok() && !listed->empty())
+        Warn(object,
+             fmt::format("The source has {}, which the link does not copy. {}", listed->size(), remedy));
+    };
+    SecurityAdmin admin(client_);
+    const auto acls = source_.Wait(admin.DescribeAcls());
+    const bool restricted = kafka::client::KafkaError(acls.status()) != kafka::ErrorCode::kSecurityDisabled;
+    if (restricted) count("ACLs", acls, "`dohle export` turns them into Users.");
+    count("quotas", source_.Wait(admin.DescribeQuotas()), "`dohle export` turns them into Users.");
+    count("SCRAM users", source_.Wait(admin.DescribeScramUsers()),
+          "Passwords cannot be read, so create the users again.");
+    count("transactional ids", ReadTransactions(source_, {}),
+          "Let each producer end its transaction before it moves. Stop Flink with a savepoint.");
+    if (!restricted) return;
+    findings_.Add(LinkFindings::kUnknown, "transactional ids",
+                  "Those that the login may not describe are invisible.");
+  }
+
+  void Unknown(std::string object, std::string_view action, const Status& status) {
+    if (!status.ok())
+      findings_.Add(LinkFindings::kUnknown, object, std::string(Message(WithAction(action, status))));
+  }
+
+  Session& source_;
+  kafka::client::ClusterClient& client_;
+  kafka::client::Admin admin_{client_};
+  const link::Selection selection_;
+  LinkFindings& findings_;
+  std::vector<std::string> topics_;  // The selected topics.
+};
+
+// Stores the status of the destination's link, and returns the topics that the link has not created.
+StatusOr<std::set<std::string>> ReadTakenNames(Session& destination, const std::string& source_id,
+                                               link::LinkStatus& status) {
+  DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, destination.Connect());
+  DOHLE_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, destination.Wait(client->View()));
+  if (view.cluster_id == source_id)
+    return FailedPreconditionError(
+        "The destination has the cluster id of the source. Select another cluster.");
+  DOHLE_ASSIGN_OR_RETURN(status, CallLink(destination));
+  DOHLE_ASSIGN_OR_RETURN(const auto topics, QueryAdmin(destination, "list the destination's topics",
+                                                       &kafka::client::TopicAdmin::ListTopics));
+  std::set<std::string> taken;
+  for (const auto& topic : topics) taken.insert(topic.name);
+  for (const link::TopicStatus& topic : status.topics) {
+    if (status.source_cluster_id == source_id && (IsMirror(topic) || topic.promotion))
+      taken.erase(topic.name);
+  }
+  return taken;
+}
+
+}  // namespace
+
+Status CheckLink(const Invocation& invocation, Session& source, Session& destination) {
+  StatusOr<link::SourceListing> listing;
+  DOHLE_RETURN_IF_ERROR(
+      RetryAction(source, "list the source's topics", [&](kafka::client::ClusterClient& client) {
+        listing = source.Wait(link::ListSource(client));
+        return listing.status();
+      }));
+  LinkFindings findings;
+  link::LinkStatus status;
+  const auto taken = ReadTakenNames(destination, listing->cluster_id, status);
+  if (!taken.ok()) {
+    const bool named = invocation.Has("--bootstrap-server") || invocation.Has("--cluster");
+    if (named) return taken.status();
+    const std::string_view reason = Message(taken.status());
+    findings.Add(
+        LinkFindings::kUnknown, "destination",
+        fmt::format("It was not searched for topics with the same names. Select it with -b or --cluster. {}",
+                    reason.substr(0, reason.find('\n'))));
+  }
+  DOHLE_ASSIGN_OR_RETURN(link::Selection selection, ReadLinkSelection(invocation, destination, status));
+  LinkCheck check(source, std::move(selection), findings);
+  return findings.Print(destination, check.Run(*listing, taken.value_or(std::set<std::string>())),
+                        "Some records or offsets would not arrive.");
+}
+
+}  // namespace dohle::cli
