@@ -12,6 +12,7 @@
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
+#include "lib/link/client.h"
 
 namespace dohle::cli {
 namespace {
@@ -49,6 +50,7 @@ class Examination {
       view_ = *std::move(view);
     }
     if (auto diagnosis = CheckBrokers()) return diagnosis;
+    ReadLink();
     for (const std::string& topic : invocation_.Values("--topic")) {
       if (auto diagnosis = CheckTopic(topic)) return diagnosis;
     }
@@ -77,6 +79,16 @@ class Examination {
     if (observed_.stale()) return FindOutage(observed_, /*writes=*/true);
     checks_.rows.pop_back();
     return std::nullopt;
+  }
+
+  // The problems of the link stop no client, so they are warnings.
+  void ReadLink() {
+    const StatusOr<link::LinkStatus> status = session_.Wait(link::Call(*session_.SharedClient(), {}));
+    if (status.ok()) link_ = *status;
+    if (IsTransient(status.status()))
+      checks_.rows.push_back({"link", "", "unknown", Message(status.status())});
+    for (const link::Problem& problem : link_.problems)
+      checks_.rows.push_back({"link", link::Name(problem.reason), "warning", problem.message});
   }
 
   // Reports the remaining problems. They make the doctor fail only if it was asked about all topics.
@@ -197,9 +209,17 @@ class Examination {
     }
     if (!status.ok()) return Unhealthy(status);
     const bool read = Allows(topic.topic_authorized_operations, AclOperation::kRead);
-    const bool write = Allows(topic.topic_authorized_operations, AclOperation::kWrite);
+    bool write = Allows(topic.topic_authorized_operations, AclOperation::kWrite);
     if (!write && invocation_.Has("--write")) return Denied("Write", "topic", name);
     if (!read && (!write || invocation_.Has("--group"))) return Denied("Read", "topic", name);
+    const auto linked = std::ranges::find(link_.topics, name, &link::TopicStatus::name);
+    if (linked != link_.topics.end() && link::IsMirror(*linked)) write = false;
+    if (!write && invocation_.Has("--write")) {
+      return Diagnosis{"topic",
+                       FailedPreconditionError("the topic {} is a read-only mirror of the link", name),
+                       fmt::format("Promote it. `{} link status` shows what a promotion would wait for.",
+                                   session_.options().program)};
+    }
     const health::Observation part = OnlyTopic(name);
     if (part.topics.empty()) return Unhealthy(absl::UnavailableError("the topic has only just appeared"));
     if (auto diagnosis = FindOutage(part, write)) return diagnosis;
@@ -261,6 +281,7 @@ class Examination {
   std::optional<kafka::client::ClusterView> view_;  // The metadata from the first bootstrap address.
   health::Observation observed_;
   health::Deployment deployment_;
+  link::LinkStatus link_;  // It is empty if it cannot be read.
   Table checks_{{"check", "target", "result", "details"}};
 };
 

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/link/link_status.h"
 #include "cli/plugin/events.h"
 #include "cli/plugin/plugin.h"
 #include "cli/ui/snapshot.h"
@@ -54,15 +55,17 @@ void Collector::SetAccess(const StatusOr<cli::Access>& access) {
 }
 
 env::Task<std::string> Collector::Snapshot() {
-  for (Part* part : {&cluster_, &lag_, &operator_}) {
+  for (Part* part : {&cluster_, &lag_, &link_, &operator_}) {
     if (!part->running && env_.clock.Now() >= part->due) env::Spawn(*env_.executors[0], Refresh(part));
   }
-  for (int i = 0; i < kRefreshPolls && (cluster_.running || lag_.running || operator_.running); ++i)
+  for (int i = 0;
+       i < kRefreshPolls && (cluster_.running || lag_.running || link_.running || operator_.running); ++i)
     co_await env::Sleep(kRefreshPoll);
-  co_return fmt::format(R"({{"name":{},"namespace":{},"managed":{},"cluster":{},"lag":{},"operator":{}}})",
-                        Quoted(api_ ? api_->cluster : observation_.cluster_id),
-                        Quoted(api_ && api_->local_directory.empty() ? api_->ns : ""), api_.has_value(),
-                        JsonOf(cluster_), JsonOf(lag_), JsonOf(operator_));
+  co_return fmt::format(
+      R"({{"name":{},"namespace":{},"managed":{},"cluster":{},"lag":{},"link":{},"operator":{}}})",
+      Quoted(api_ ? api_->cluster : observation_.cluster_id),
+      Quoted(api_ && api_->local_directory.empty() ? api_->ns : ""), api_.has_value(), JsonOf(cluster_),
+      JsonOf(lag_), JsonOf(link_), JsonOf(operator_));
 }
 
 env::Task<void> Collector::Refresh(Part* part) {
@@ -94,6 +97,13 @@ env::Task<std::string> Collector::CollectLag() {
   if (!meter_) co_return std::string();
   const kafka::lag::ClusterLag lag = co_await meter_->Measure(kBrokerPatience);
   co_return LagJson(lag);
+}
+
+env::Task<std::string> Collector::CollectLink() {
+  if (client_ == nullptr) co_return std::string();
+  const StatusOr<link::LinkStatus> status = co_await link::Call(*client_, link::Request());
+  co_return status.ok() ? cli::Render(cli::LinkReport(*status), /*json=*/true)
+                        : ErrorJson(Message(status.status()));
 }
 
 env::Task<std::string> Collector::CollectOperator() {

@@ -1,7 +1,7 @@
 // Collector observes the cluster for any number of browser tabs. It works only while a tab asks for
 // snapshots.
 //
-// The health, the lag and the operator's status are collected independently, so a frozen broker or an
+// The health, the lag, the link and the operator's status are collected independently, so a frozen broker or an
 // unreachable API server delays only its own part. A part that is too old is null in the snapshot, which the
 // page shows as unknown.
 //
@@ -50,6 +50,7 @@ class Collector {
   std::string JsonOf(const Part& part) const;
   env::Task<std::string> CollectCluster();
   env::Task<std::string> CollectLag();
+  env::Task<std::string> CollectLink();
   env::Task<std::string> CollectOperator();
 
   env::Env& env_;
@@ -61,7 +62,7 @@ class Collector {
   std::optional<kafka::health::Observer> observer_;
   std::optional<kafka::lag::ClusterLagMeter> meter_;
   kafka::health::Observation observation_;
-  Part cluster_{&Collector::CollectCluster}, lag_{&Collector::CollectLag},
+  Part cluster_{&Collector::CollectCluster}, lag_{&Collector::CollectLag}, link_{&Collector::CollectLink},
       operator_{&Collector::CollectOperator};
   std::string key_order_json_ = "null";
   env::MonotonicTime topics_due_;  // The time at which the Topics are listed again.

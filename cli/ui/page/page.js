@@ -1,6 +1,7 @@
 // Polls the snapshot, and shows it. The server judges the health and the lag. A part of the snapshot that is
 // missing is shown as unknown, and never with its earlier values.
 import { get } from "./api.js";
+import { showLink } from "./link.js";
 import { drawMap, showMap } from "./map.js";
 import { showOperator } from "./operator.js";
 import { groups, topics } from "./tables.js";
@@ -65,6 +66,7 @@ function show(snapshot, failure) {
   showHealth(cluster, failure);
   showFigures(cluster, lag);
   showOperator(operator);
+  showLink(snapshot?.link?.data);
   showMap(cluster, operator);
   drawTables();
 }
