@@ -116,6 +116,9 @@ nav:
       - runbooks/DohleDamagedReplicas.md
       - runbooks/DohleInvalidSettings.md
       - runbooks/DohleLastStableOffsetStuck.md
+      - runbooks/DohleLinkLag.md
+      - runbooks/DohleLinkProblem.md
+      - runbooks/DohleLinkSourceWritten.md
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNamespaceIgnored.md
       - runbooks/DohleNoActiveController.md

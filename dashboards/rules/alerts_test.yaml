@@ -500,6 +500,40 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohlePlanStuck", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c"}', value: 1}
+  - name: DohleLinkProblem and DohleLinkSourceWritten
+    interval: 1m
+    input_series:
+      - {series: 'dohle_link_problems{namespace="n", dohle_cluster="c", reason="LoginRefused"}', values: "0 1x10"}
+      - {series: 'dohle_link_problems{namespace="n", dohle_cluster="c", reason="SourceUnreachable"}', values: "0 1 1 0x8"}
+      - {series: 'dohle_link_problems{namespace="n", dohle_cluster="c", reason="SourceWritten"}', values: "0 0 1x9"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m}
+      - expr: ALERTS{alertname="DohleLinkSourceWritten", alertstate="firing"}
+        eval_time: 2m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleLinkSourceWritten", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c"}', value: 1}]
+      - expr: ALERTS{alertname="DohleLinkProblem", alertstate="firing"}
+        eval_time: 9m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleLinkProblem", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", reason="LoginRefused"}', value: 1}]
+  - name: DohleLinkLag
+    interval: 1m
+    input_series:
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="slow", phase="Copying"}', values: "1x15"}
+      - {series: 'dohle_link_lag_seconds{namespace="n", dohle_cluster="slow", topic="t"}', values: "400x15"}
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="partly-unknown", phase="Copying"}', values: "2x15"}
+      - {series: 'dohle_link_lag_seconds{namespace="n", dohle_cluster="partly-unknown", topic="t"}', values: "0x15"}
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="unknown", phase="Copying"}', values: "1x15"}
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="current", phase="Copying"}', values: "1x15"}
+      - {series: 'dohle_link_lag_seconds{namespace="n", dohle_cluster="current", topic="t"}', values: "0x15"}
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="promoted", phase="Copying"}', values: "0x15"}
+      - {series: 'dohle_link_topics{namespace="n", dohle_cluster="promoted", phase="Promoted"}', values: "1x15"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleLinkLag", alertstate="firing"}', eval_time: 9m}
+      - expr: ALERTS{alertname="DohleLinkLag", alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleLinkLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="slow"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleLinkLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="partly-unknown"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleLinkLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="unknown"}', value: 1}
   - name: good health
     interval: 1m
     input_series:

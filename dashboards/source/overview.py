@@ -368,6 +368,46 @@ def _backup():
     ]
 
 
+def _link():
+    optional = {"missing": "No link or no data", "width": 6, "height": 6}
+    return [
+        "Does the link keep up?",
+        graph(
+            "Lag of the link",
+            "The records of this period would be lost in a failover. A gap means that the lag is unknown, "
+            "because the source or a leader does not respond.",
+            styles.LAG,
+            Series(f"topk(10, {largest('dohle_link_lag_seconds', by='topic')})", "{{topic}}"),
+            link="topic",
+            **optional,
+        ),
+        graph(
+            "Copied bytes",
+            "The bytes that the brokers copy from the source. If the line is flat while the lag grows, the "
+            "throttle or the network is the limit.",
+            styles.BYTE_RATE,
+            Series(rate("dohle_link_copied_bytes_total"), "Copied", color="blue"),
+            **optional,
+        ),
+        graph(
+            "Topics of the link",
+            "The topics in each phase. A topic that stays in Promoting waits for something, which "
+            "`dohle link status` names.",
+            styles.COUNT,
+            Series(largest("dohle_link_topics", by="phase"), "{{phase}}"),
+            **optional,
+        ),
+        graph(
+            "Problems of the link",
+            "Any problem may stop records or offsets from arriving. `dohle link status` shows the remedy.",
+            styles.COUNT,
+            Series(total("dohle_link_problems"), "All", dashed=True),
+            Series(f"{largest('dohle_link_problems', by='reason')} > 0", "{{reason}}"),
+            **optional,
+        ),
+    ]
+
+
 def build():
     return board(
         "dohle-overview",
@@ -389,4 +429,5 @@ def build():
         ["Which topics cause the load?", shared.topic_table(USER_TOPICS)],
         _transactions(),
         _backup(),
+        _link(),
     )

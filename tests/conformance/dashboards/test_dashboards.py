@@ -191,6 +191,8 @@ WITHOUT_SERIES |= {
 }
 # This family needs a fault. broker/archive/rounds/round_member_test.cc checks it.
 WITHOUT_SERIES |= {"dohle_backup_problem"}
+# These families need a link.
+WITHOUT_SERIES |= {"dohle_link_problems", "dohle_link_lag_seconds", "dohle_link_topics"}
 # This family needs a loss of records. tests/backup/test_lost_records.py checks it.
 WITHOUT_SERIES |= {"dohle_partition_losses"}
 # This family needs a namespace that exceeds its share. tests/robustness/test_hostile_tenant.py checks it.
@@ -323,7 +325,7 @@ spec:
 # The values of the dashboards' variables when the user selects one item of each.
 CHOICES = {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}
 NEEDS_SCENARIO = re.compile(
-    r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total"
+    r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total|dohle_link_"
 )
 # The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
