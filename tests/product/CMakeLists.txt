@@ -9,9 +9,9 @@ dohle_library(product_world PROFILE operator_unoptimised
 dohle_library(product_promises PROFILE operator_unoptimised
   SRCS promises/administrator.cc promises/application.cc promises/bucket_damage.cc promises/checker.cc
     promises/commands.cc promises/copies.cc promises/generator.cc promises/key_order_checker.cc
-    promises/key_order_generator.cc promises/keyed_producer.cc promises/reader.cc promises/writer.cc
-    promises/zone_generator.cc
-  DEPS product_world kafka_loss_admin sim_shares)
+    promises/key_order_generator.cc promises/keyed_producer.cc promises/link_checker.cc
+    promises/reader.cc promises/writer.cc promises/zone_generator.cc
+  DEPS product_world kafka_loss_admin link_client sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised
   SRCS cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc cluster/kubernetes_commands.cc
@@ -19,8 +19,8 @@ dohle_library(product_cluster PROFILE operator_unoptimised
   DEPS product_world)
 
 dohle_test(product_test
-  SRCS extensions.cc promises/checker_test.cc promises/random_test.cc promises/reverted_fixes_test.cc
-    promises/rule_switches.cc scenario_test.cc script_test.cc
+  SRCS extensions.cc promises/checker_test.cc promises/link_checker_test.cc promises/random_test.cc
+    promises/reverted_fixes_test.cc promises/rule_switches.cc scenario_test.cc script_test.cc
   DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
   TIMEOUT 3600)

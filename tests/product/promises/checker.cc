@@ -90,6 +90,7 @@ Checker::Checker(const History& history) : h_(history) {
     int index = 0;
     for (const sim::WrittenRecord& record : transaction.records) {
       const RecordId id{number, index++};
+      if (h_.IsSentToStandby(record) != h_.is_standby) continue;
       Write& write = writes_[id] = {id, &transaction, &record};
       partitions_[record.partition].push_back(&write);
       if (!h_.topics.at(record.partition.topic).compacted || !write.may_be_committed()) continue;
@@ -314,6 +315,10 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
       Violate("An aborted record is served",
               fmt::format("the group {} has received {}", name, Describe(write)));
     if (write.sent_ms() < group.from_ms || write.committed_ms() >= group.until_ms) continue;
+    if (group.left_at) {
+      const auto left = group.left_at->find(partition.partition.value());
+      if (left == group.left_at->end() || write.record->offset >= left->second) continue;
+    }
     // A stopped group owes nothing until it starts again.
     int64_t ready_ms = write.committed_ms();
     for (const GroupStop& stop : group.stops) {

@@ -95,6 +95,8 @@ struct Group {
   std::vector<WaitingSample> waiting;
   std::vector<GroupStop> stops;
   std::vector<OffsetReset> resets;
+  // It is set once the group has left for the standby. Here, it owes only the records below these offsets.
+  std::optional<std::map<int32_t, int64_t>> left_at;
 };
 
 // The time that a client needed for one operation, including its retries.
@@ -157,10 +159,19 @@ struct LagReading {
 };
 
 struct History {
+  // Returns whether a producer has sent `record` to the standby.
+  bool IsSentToStandby(const sim::WrittenRecord& record) const {
+    const auto moved = producers_moved_ms.find(record.partition.topic);
+    return moved != producers_moved_ms.end() && record.times.sent_ms >= moved->second;
+  }
+
   int64_t began_ms = 0;
   int64_t ended_ms = 0;
   // A batch of an idempotent producer counts as a transaction without an id, which its acknowledgement commits.
   sim::TransactionHistory writes;
+  // `writes` covers both clusters of a link. From these times on, the writes to a topic go to the standby.
+  std::map<std::string, int64_t> producers_moved_ms;
+  bool is_standby = false;  // Whether the rest of the history describes the standby.
   std::map<std::string, TopicSettings> topics;
   std::map<std::string, std::string> topic_names;  // The keys are the ids that the clients have seen.
   std::deque<KeyedSend> keyed_sends;               // They are in the order of sending.
