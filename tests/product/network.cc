@@ -7,6 +7,7 @@
 #include "lib/env/sleep.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
+#include "tests/product/world.h"
 
 namespace dohle::product {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 constexpr const char* kBucketHost = "bucket";
 
 bool IsNamed(const Network::Host& host, const std::string& name) {
-  return host.name == name || host.node == name;
+  return host.name == name || host.node == name || (!host.node.empty() && IsPartOf(host.name, name));
 }
 
 bool IsEndpointOf(const k8s::Json& service, const k8s::Json& pod) {
@@ -96,7 +97,7 @@ void Network::RemoveHost(const std::string& address) {
 
 bool Network::Knows(const std::string& name) const {
   return api_.Get(k8s::kNodes, {"", name}) != nullptr ||
-         std::ranges::any_of(hosts_, [&](const Host& host) { return host.name == name; });
+         std::ranges::any_of(hosts_, [&](const Host& host) { return IsNamed(host, name); });
 }
 
 env::Env& Network::NewEnv(env::SimNode& node, std::unique_ptr<env::FileSystem> files) {

@@ -21,7 +21,8 @@ class Network {
     std::string name;       // The name of the Pod, of the client, or "operator".
     std::string node = {};  // Only a Pod has a Node.
   };
-  // `one` and `other` are names of hosts or Nodes, or "bucket". An empty `other` stands for all remaining hosts.
+  // `one` and `other` are names of hosts, Clusters or Nodes, or "bucket". An empty `other` stands for all remaining
+  // hosts.
   struct Cut {
     std::string one, other;
   };

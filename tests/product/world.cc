@@ -27,6 +27,11 @@ std::string ConditionSummary(const k8s::Json& condition) {
 
 }  // namespace
 
+bool IsPartOf(std::string_view name, std::string_view cluster) {
+  if (name.starts_with("data-")) name.remove_prefix(std::string_view("data-").size());
+  return name.starts_with(cluster) && (name.size() == cluster.size() || name[cluster.size()] == '-');
+}
+
 // The members are destroyed in reverse order, and each one first crashes the nodes that use it.
 struct World::Parts {
   struct Client {

@@ -47,8 +47,9 @@ struct Event {
 
 // The comments begin with the command of a scenario (script.h). POD is the name of a Pod. NODE is the name of a
 // Node, or of a Pod that stands for its current Node. VOLUME is the name of a claim, or of a Pod that stands for all
-// of its claims. A HOST is a POD, a NODE, "operator", the name of a client, or "bucket". The faults power-cut,
-// stop-kubelet and isolate also accept the name of a zone, which stands for each of its Nodes.
+// of its claims. A HOST is a POD, a NODE, "operator", the name of a client, "bucket", or the name of a Cluster, which
+// stands for all of its Pods together. The faults power-cut, stop-kubelet and isolate also accept the name of a zone,
+// which stands for each of its Nodes.
 enum class FaultKind {
   // These faults are over at once.
   kCrash,         // crash POD: Kills the process, which the kubelet restarts.
@@ -98,6 +99,9 @@ struct FaultRecord {
 std::string_view NameOf(FaultKind kind);
 // Returns whether a fault of this kind lasts until it is ended.
 bool Lasts(FaultKind kind);
+
+// Returns whether `name` is the name of `cluster`, of one of its Pods, or of one of its claims for the volume "data".
+bool IsPartOf(std::string_view name, std::string_view cluster);
 
 // A PersistentVolume. Its log directory is /log.
 struct Volume {

@@ -11,6 +11,7 @@
 #include "lib/kafka/client/loss_admin.h"
 #include "operator/api/decode.h"
 #include "operator/k8s/object.h"
+#include "operator/local/object_fields.h"
 
 namespace dohle::product::promises {
 namespace {
@@ -54,23 +55,25 @@ bool IsTrue(const api::ClusterStatus& status, std::string_view type) {
   return condition != nullptr && condition->status == "True";
 }
 
-Administrator::Administrator(Script& script, History& history, std::function<void()> stop_applications)
+Administrator::Administrator(Script& script, std::string name, History& history,
+                             std::function<void()> stop_applications)
     : script_(script),
       world_(script.world()),
+      name_(std::move(name)),
       history_(history),
       stop_applications_(std::move(stop_applications)),
       env_(world_.ClientEnv("administrator")),
-      cluster_(env_.transport, *env_.executors.front(), world_.Bootstrap(), {}) {}
+      cluster_(env_.transport, *env_.executors.front(), world_.Bootstrap(name_), {}) {}
 
 Status Administrator::Recover() {
   const absl::Duration deadline = world_.now() + kMaxRecovery;
   absl::Duration next_action = world_.now() + kPatience;
   for (int steady = 0; steady < kSteadySeconds; world_.RunFor(absl::Seconds(1))) {
     DOHLE_RETURN_IF_ERROR(world_.failure());
-    const Object cluster = world_.Get("Cluster", "main");
-    if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
+    const Object cluster = world_.Get("Cluster", name_);
+    if (cluster == nullptr) return FailedPreconditionError("The Cluster {} does not exist.", name_);
     const api::ClusterStatus status = api::DecodeClusterStatus(*cluster);
-    const Status health = script_.Check(Step{.name = "healthy"});
+    const Status health = script_.Check(Step{.name = "healthy", .words = {name_}});
     // The brokers report a problem with the bucket only some seconds after their start.
     const api::Condition* bucket = api::FindCondition(status.conditions, "ObjectStorageReady");
     const bool known = bucket == nullptr || bucket->status != "Unknown";
@@ -96,6 +99,18 @@ void Administrator::Try(const std::string& command) {
   script_.Run("try " + command + "\n").IgnoreError();
 }
 
+void Administrator::TryPatch(const std::string& spec) {
+  Try(fmt::format("patch Cluster/{} {{spec: {{{}}}}}", name_, spec));
+}
+
+std::vector<Object> Administrator::Owned(std::string_view kind) const {
+  std::vector<Object> objects = world_.List(kind);
+  std::erase_if(objects, [this](const Object& object) {
+    return local::MapEntry(*object, "metadata.labels", "dohle.dev/cluster") != name_;
+  });
+  return objects;
+}
+
 Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   const std::string reason = IsTrue(status, "Degraded") ? degraded->reason : "";
@@ -105,28 +120,31 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   RunQuotedCommands(advice);
   for (const api::PlanStep& step : status.plan) {
     if (Mentions(step.blocked_by, "delete its claims if their data is not needed"))
-      Try("delete PersistentVolumeClaim/data-main-" + step.object.substr(step.object.find('/') + 1));
+      Try(fmt::format("delete PersistentVolumeClaim/data-{}-{}", name_,
+                      step.object.substr(step.object.find('/') + 1)));
   }
   for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
   if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
     GiveUpDestroyedVolumes();
   if (status.quorum_recovery && !status.quorum_recovery->plan.empty())
-    Try("annotate Cluster/main dohle.dev/approve=" + status.quorum_recovery->plan);
+    Try("annotate Cluster/" + name_ + " dohle.dev/approve=" + status.quorum_recovery->plan);
   if (const api::Condition* throttle = api::FindCondition(status.conditions, "ThrottleOverridden")) {
-    if (Mentions(throttle->message, "`dohle cluster throttle off`")) Try("run dohle cluster throttle off");
+    if (Mentions(throttle->message, "`dohle cluster throttle off`"))
+      Try("run dohle cluster throttle off --cluster " + name_);
     if (Mentions(throttle->message, "`dohle cluster config unset`"))
       Try("run dohle cluster config unset leader.replication.throttled.rate "
-          "follower.replication.throttled.rate");
+          "follower.replication.throttled.rate --cluster " +
+          name_);
   }
   const api::Condition* restored = api::FindCondition(status.conditions, "Restored");
   if (restored != nullptr && restored->reason == "TakeoverNeedsConsent")
-    Try(fmt::format(R"(patch Cluster/main {{spec: {{restore: {{takeOverFrom: "{}"}}}}}})", backup_.owner));
+    TryPatch(fmt::format(R"(restore: {{takeOverFrom: "{}"}})", backup_.owner));
   for (const api::BrokerStatus& broker : status.brokers) {
     if (reason == "VolumeUnwritable" && Mentions(advice, broker.pod))
-      Try(fmt::format("run dohle restart main {}", broker.id));
+      Try(fmt::format("run dohle restart {} {}", name_, broker.id));
     if ((reason == "DataDamaged" && Mentions(advice, broker.pod)) ||
-        Mentions(advice, fmt::format("`kubectl dohle replace-volumes main {}`", broker.id)))
-      Try(fmt::format("run dohle replace-volumes main {}", broker.id));
+        Mentions(advice, fmt::format("`kubectl dohle replace-volumes {} {}`", name_, broker.id)))
+      Try(fmt::format("run dohle replace-volumes {} {}", name_, broker.id));
   }
   if (IsTrue(status, "TransactionHanging")) AbortHangingTransactions();
   if (IsTrue(status, "RecordsLost") && IsTrue(status, "Ready") && AbortHangingTransactions())
@@ -141,19 +159,19 @@ void Administrator::RunQuotedCommands(std::string_view message) {
     if (k8s::ReadyStatus(*node) != "True" && Mentions(message, "Node " + name)) Try("delete Node/" + name);
   }
   if (Mentions(message, "out of a zone; raise spec.brokers")) {
-    const Object cluster = world_.Get("Cluster", "main");
+    const Object cluster = world_.Get("Cluster", name_);
     const int64_t brokers = k8s::FindInt(*cluster, "spec.brokers", 1) + 1;
     const std::string limits =
         k8s::Find(*cluster, "spec.autoscaling") == nullptr
             ? ""
             : fmt::format(", autoscaling: {{minBrokers: {0}, maxBrokers: {0}}}", brokers);
-    Try(fmt::format("patch Cluster/main {{spec: {{brokers: {}{}}}}}", brokers, limits));
+    TryPatch(fmt::format("brokers: {}{}", brokers, limits));
   }
-  if (Mentions(message, "to spec.rack.zones again"))
-    Try("patch Cluster/main {spec: {rack: {zones: [zone-a, zone-b, zone-c]}}}");
-  if (Mentions(message, "`kubectl delete configmap main-healing`")) Try("delete ConfigMap/main-healing");
+  if (Mentions(message, "to spec.rack.zones again")) TryPatch("rack: {zones: [zone-a, zone-b, zone-c]}");
+  if (Mentions(message, "`kubectl delete configmap " + name_ + "-healing`"))
+    Try("delete ConfigMap/" + name_ + "-healing");
   if (Mentions(message, "remove the annotation dohle.dev/unverified-copies")) {
-    for (const Object& claim : world_.List("PersistentVolumeClaim"))
+    for (const Object& claim : Owned("PersistentVolumeClaim"))
       Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
                       k8s::FindString(*claim, "metadata.name")));
   }
@@ -161,14 +179,13 @@ void Administrator::RunQuotedCommands(std::string_view message) {
   constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";
   if (const size_t found = message.find(kTakeOver); found != std::string_view::npos && recreated_) {
     const std::string_view rest = message.substr(found + kTakeOver.size());
-    Try(fmt::format(R"(patch Cluster/main {{spec: {{objectStorage: {{takeOverFrom: "{}"}}}}}})",
-                    rest.substr(0, rest.find(' '))));
+    TryPatch(fmt::format(R"(objectStorage: {{takeOverFrom: "{}"}})", rest.substr(0, rest.find(' '))));
   }
-  constexpr std::string_view kRestart = "`kubectl dohle restart main ";
-  if (const size_t at = message.find(kRestart);
+  const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);
+  if (const size_t at = message.find(restart);
       at != std::string_view::npos && Mentions(message, "no other broker")) {
-    const std::string_view rest = message.substr(at + kRestart.size());
-    Try(fmt::format("run dohle restart main {}", rest.substr(0, rest.find('`'))));
+    const std::string_view rest = message.substr(at + restart.size());
+    Try(fmt::format("run dohle restart {} {}", name_, rest.substr(0, rest.find('`'))));
   }
 }
 
@@ -194,8 +211,8 @@ bool Administrator::AbortHangingTransactions() {
   constexpr int kMaxTransactions = 20;
   for (int i = 0; i < kMaxTransactions; ++i) {
     const CommandResult found =
-        world_.RunCommand({"dohle", "transaction", "find-hanging", "--older-than", "0s"});
-    const size_t at = found.output.find("dohle transaction abort ");
+        world_.RunCommand({"dohle", "transaction", "find-hanging", "--older-than", "0s", "--cluster", name_});
+    const size_t at = found.output.find(fmt::format("dohle --cluster {} transaction abort ", name_));
     if (at == std::string::npos) return found.exit_code == 0;
     Try("run " + found.output.substr(at, found.output.find('`', at) - at));
   }
@@ -203,11 +220,11 @@ bool Administrator::AbortHangingTransactions() {
 }
 
 Status Administrator::DeleteCluster(k8s::Json* spec) {
-  const Object cluster = world_.Get("Cluster", "main");
-  if (cluster == nullptr) return FailedPreconditionError("The Cluster main does not exist.");
+  const Object cluster = world_.Get("Cluster", name_);
+  if (cluster == nullptr) return FailedPreconditionError("The Cluster {} does not exist.", name_);
   *spec = *k8s::Find(*cluster, "spec");
-  DOHLE_RETURN_IF_ERROR(script_.Run("delete Cluster/main\n"));
-  const auto gone = [&] { return world_.Get("Cluster", "main") == nullptr && world_.List("Pod").empty(); };
+  DOHLE_RETURN_IF_ERROR(script_.Run("delete Cluster/" + name_ + "\n"));
+  const auto gone = [&] { return world_.Get("Cluster", name_) == nullptr && Owned("Pod").empty(); };
   return world_.RunUntil(gone, kMaxRecovery) ? OkStatus()
                                              : UnavailableError("The deleted Cluster does not disappear.");
 }
@@ -217,7 +234,7 @@ Status Administrator::RecreateCluster() {
   DOHLE_RETURN_IF_ERROR(DeleteCluster(&spec));
   recreated_ = true;
   world_.RunFor(absl::Seconds(5));
-  return script_.Run(Step{.name = "cluster", .words = {"main"}, .block = k8s::WriteJson(spec)});
+  return script_.Run(Step{.name = "cluster", .words = {name_}, .block = k8s::WriteJson(spec)});
 }
 
 // Follows the section "All volumes are lost" of docs/how-to/restore.md.
@@ -226,9 +243,9 @@ Status Administrator::ReplaceCluster() {
   world_.Note("The administrator follows the advice.");
   k8s::Json spec;
   DOHLE_RETURN_IF_ERROR(DeleteCluster(&spec));
-  for (const Object& claim : world_.List("PersistentVolumeClaim"))
+  for (const Object& claim : Owned("PersistentVolumeClaim"))
     Try("delete PersistentVolumeClaim/" + k8s::FindString(*claim, "metadata.name"));
-  if (!world_.RunUntil([&] { return world_.List("PersistentVolumeClaim").empty(); }, kMaxRecovery))
+  if (!world_.RunUntil([&] { return Owned("PersistentVolumeClaim").empty(); }, kMaxRecovery))
     return UnavailableError("The deleted claims do not disappear.");
   const int64_t now_ms = env_.clock.WallTimeMs();
   if (backup_.last_point_ms > 0) {
@@ -236,9 +253,9 @@ Status Administrator::ReplaceCluster() {
   } else {
     history_.fresh_starts_ms.push_back(now_ms);
     if (spec.contains("objectStorage"))
-      spec["objectStorage"]["url"] = fmt::format("s3://bucket/main-{}", now_ms);
+      spec["objectStorage"]["url"] = fmt::format("s3://bucket/{}-{}", name_, now_ms);
   }
-  return script_.Run(Step{.name = "cluster", .words = {"main"}, .block = k8s::WriteJson(spec)});
+  return script_.Run(Step{.name = "cluster", .words = {name_}, .block = k8s::WriteJson(spec)});
 }
 
 Status Administrator::AcknowledgeLosses() {

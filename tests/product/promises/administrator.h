@@ -1,9 +1,11 @@
-// A simulated administrator of the Cluster "main", who does what its status and the guides advise, and nothing else.
+// A simulated administrator of one Cluster, who does what its status and the guides advise, and nothing else.
 // Beyond the status, the administrator knows which machines and disks are permanently lost.
 #pragma once
 
 #include <functional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/cluster.h"
@@ -27,7 +29,7 @@ bool IsTrue(const api::ClusterStatus& status, std::string_view type);
 class Administrator {
  public:
   // `script` and `history` must outlive this object. `stop_applications` is called before the Cluster is replaced.
-  Administrator(Script& script, History& history, std::function<void()> stop_applications);
+  Administrator(Script& script, std::string name, History& history, std::function<void()> stop_applications);
 
   // Follows the advice until the Cluster is healthy. Returns an error after kMaxRecovery.
   Status Recover();
@@ -39,6 +41,9 @@ class Administrator {
   void OnBackup(const api::BackupStatus& backup) { backup_ = backup; }
   const api::BackupStatus& backup() const { return backup_; }
   BucketDamage& bucket_damage() { return bucket_damage_; }
+  kafka::client::ClusterClient& client() { return cluster_; }
+  // Runs a command of a scenario. A failure is only noted, because the advice may be outdated.
+  void Try(const std::string& command);
 
  private:
   Status FollowAdvice(const api::ClusterStatus& status);
@@ -50,12 +55,15 @@ class Administrator {
   // Deletes the Cluster, waits until its Pods are gone, and sets `spec` to its last spec.
   Status DeleteCluster(k8s::Json* spec);
   Status ReplaceCluster();
-  // Runs a command of a scenario. A failure is only noted, because the advice may be outdated.
-  void Try(const std::string& command);
+  // Returns the Cluster's Pods or claims.
+  std::vector<Object> Owned(std::string_view kind) const;
+  // Applies a merge patch whose only member is `spec`, as Try() does.
+  void TryPatch(const std::string& spec);
   env::Task<Status> ListAndAcknowledge();
 
   Script& script_;
   World& world_;
+  const std::string name_;  // The name of the Cluster.
   History& history_;
   const std::function<void()> stop_applications_;
   env::Env& env_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/parse_number.h"
 #include "tests/product/promises/reader.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
@@ -23,6 +24,32 @@ constexpr int kRefreshesForConsumers = 3;
 
 }  // namespace
 
+StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words) {
+  const std::map<std::string, GroupKind> groups{{"classic", GroupKind::kClassic},
+                                                {"consumer", GroupKind::kConsumer},
+                                                {"streams", GroupKind::kStreams},
+                                                {"share", GroupKind::kShare}};
+  ApplicationOptions options{.topic = words[0]};
+  for (const std::string& word : words.subspan(1)) {
+    if (groups.contains(word)) {
+      options.group = groups.at(word);
+    } else if (word == "transactional") {
+      options.transactional = true;
+    } else if (word == "keyed") {
+      options.keyed = true;
+    } else if (word == "ordered") {
+      options.ordered = true;
+    } else if (word == "cooperative") {
+      options.cooperative = true;
+    } else if (ParseNumber<int>(word).value_or(0) > 0) {
+      options.members = *ParseNumber<int>(word);
+    } else {
+      return InvalidArgumentError("`clients` does not know the word {}.", word);
+    }
+  }
+  return options;
+}
+
 Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, History& history,
                          ApplicationOptions options, int instance)
     : history_(history),
@@ -30,7 +57,8 @@ Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, Hi
       options_(std::move(options)),
       name_(fmt::format("{}-app{}", options_.topic, instance)),
       random_(env.random.Below(UINT64_MAX)),
-      context_{env, bootstrap, history.writes, control_, kDefaultClient},
+      context_{env, bootstrap, options_.writes != nullptr ? *options_.writes : history.writes, control_,
+               kDefaultClient},
       metadata_(env, bootstrap, name_, kDefaultClient),
       group_{.random = random_,
              .brokers = bootstrap,
@@ -64,6 +92,17 @@ void Application::StopGroup() {
 
 void Application::StartGroup() {
   if (!consumers_.empty() && consumers_.back().stopped) StartConsumers();
+}
+
+void Application::EndGroup() {
+  StopGroup();
+  StopConsumers();
+  options_.group = GroupKind::kNone;
+}
+
+void Application::EndProducers() {
+  StopProducers();
+  options_.produces = false;
 }
 
 void Application::SetLoad(int records_per_batch) {
@@ -105,7 +144,7 @@ Group& Application::GroupRecord() {
 void Application::OnReceived(sim::RecordId id, const TopicPartition& partition) {
   GroupRecord().received_ms.emplace(id, metadata_.wall_ms());
   if (!id.tracked()) return;
-  const sim::Transaction& transaction = history_.writes.transactions.at(static_cast<size_t>(id.transaction));
+  const sim::Transaction& transaction = context_.history.transactions.at(static_cast<size_t>(id.transaction));
   int64_t& newest_ms = newest_received_ms_[partition];
   newest_ms = std::max(newest_ms, transaction.records.at(static_cast<size_t>(id.index)).times.sent_ms);
 }
@@ -127,7 +166,7 @@ env::Task<void> Application::WatchTopic() {
     const StatusOr<TopicShape> shape = co_await LookUpTopic(&metadata_, options_.topic);
     if (shape.ok() && !journal_.killed()) {
       const bool first = partitions_ == 0;
-      const bool picks_partitions = !options_.ordered && !options_.replays;
+      const bool picks_partitions = options_.produces && !options_.ordered && !options_.replays;
       for (; partitions_ < shape->partitions; ++partitions_) {
         if (picks_partitions && !options_.transactional)
           env::Spawn(metadata_.executor(), Produce(partitions_));
@@ -140,7 +179,7 @@ env::Task<void> Application::WatchTopic() {
         group_.topics = queue_.topics = {{{options_.topic, shape->id}}, {{options_.topic, partitions_}}};
       }
       if (first && picks_partitions && options_.transactional) env::Spawn(metadata_.executor(), Transact());
-      if (first && options_.ordered) StartKeyedProducers();
+      if (first && options_.produces && options_.ordered) StartKeyedProducers();
       if (first) StartConsumers();
     }
     co_await env::Sleep(partitions_ == 0 ? kRetryBackoff : kProducerMetadataAge);
@@ -161,8 +200,10 @@ void Application::StartKeyedProducers() {
 
 void Application::StartConsumers() {
   if (options_.group == GroupKind::kNone) return;
-  if (options_.group == GroupKind::kShare)
-    return env::Spawn(metadata_.executor(), worker_.emplace(context_.env, queue_, name_ + "-worker").Run());
+  if (options_.group == GroupKind::kShare) {
+    worker_.emplace(context_.env, queue_, name_ + "-worker");
+    return env::Spawn(metadata_.executor(), CountMember(worker_->Run()));
+  }
   for (int i = 0; i < options_.members; ++i) {
     const std::string name = fmt::format("{}-member{}", name_, consumers_.size());
     consumers_.push_back({{context_.env, group_, name, {.subscription = {.topics = {options_.topic}}}},
@@ -176,8 +217,14 @@ void Application::StartConsumers() {
       consumer.membership = sim::groups::MakeStreamsMembership(consumer.member);
     }
     env::Spawn(metadata_.executor(), KeepMembership(&consumer));
-    env::Spawn(metadata_.executor(), Consume(&consumer));
+    env::Spawn(metadata_.executor(), CountMember(Consume(&consumer)));
   }
+}
+
+env::Task<void> Application::CountMember(env::Task<void> member) {
+  ++running_members_;
+  co_await std::move(member);
+  --running_members_;
 }
 
 std::vector<sim::WrittenRecord> Application::DrawRecords(int32_t partition) {

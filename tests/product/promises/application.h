@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,7 +37,13 @@ struct ApplicationOptions {
   bool cooperative = false;  // Whether a classic group rebalances cooperatively.
   int members = 1;
   int records_per_batch = 1;  // Each partition gets about one batch in a second.
+  bool produces = true;
+  // If it is not null, it replaces History::writes. It must outlive the application.
+  sim::TransactionHistory* writes = nullptr;
 };
+
+// Parses the words of the command `clients`, of which there must be at least one. Returns kInvalidArgument.
+StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words);
 
 class Application {
  public:
@@ -52,6 +59,12 @@ class Application {
   // The members commit and leave, until StartGroup() starts new ones. Both functions may be called repeatedly.
   void StopGroup();
   void StartGroup();
+  // These two stop the clients for good, and remove them from options().
+  void EndGroup();
+  void EndProducers();
+  bool HasMembers() const { return running_members_ > 0; }
+  // Returns whether any operation of a client is in progress.
+  bool IsBusy() const { return journal_.WaitsSince(kNever); }
   // Stops all clients at once, and ends their waits.
   void Kill();
   // Moves the violations that the reused clients have recorded into the history.
@@ -78,6 +91,7 @@ class Application {
   env::Task<void> WatchTopic();
   void StartKeyedProducers();
   void StartConsumers();
+  env::Task<void> CountMember(env::Task<void> member);
   Group& GroupRecord();
   std::vector<sim::WrittenRecord> DrawRecords(int32_t partition);
   env::Task<void> Produce(int32_t index);
@@ -103,6 +117,7 @@ class Application {
   std::deque<Consumer> consumers_;  // It includes the stopped ones.
   std::optional<sim::shares::ShareConsumer> worker_;
   int32_t partitions_ = 0;
+  int running_members_ = 0;
   std::map<TopicPartition, int64_t> newest_received_ms_;  // The values are the times of sending.
   bool consuming_ = true;
 };

@@ -8,10 +8,8 @@
 #include <deque>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <span>
 #include <utility>
 
-#include "lib/kafka/messages/produce_response.h"
 #include "operator/api/decode.h"
 #include "operator/k8s/object.h"
 #include "tests/product/checks.h"
@@ -20,6 +18,7 @@
 #include "tests/product/promises/checker.h"
 #include "tests/product/promises/copies.h"
 #include "tests/product/promises/reader.h"
+#include "tests/product/promises/standby.h"
 #include "tests/sim/consumer.h"
 
 namespace dohle::product::promises {
@@ -39,32 +38,6 @@ int Number(const std::string& word) { return std::atoi(word.c_str()); }
 bool SilencesOperator(const Fault& fault) {
   return fault.kind == FaultKind::kApiOutage || fault.kind == FaultKind::kApiErrors ||
          fault.kind == FaultKind::kStopOperator || fault.target == "operator" || fault.argument == "operator";
-}
-
-StatusOr<ApplicationOptions> ParseApplication(const Step& step) {
-  const std::map<std::string, GroupKind> groups{{"classic", GroupKind::kClassic},
-                                                {"consumer", GroupKind::kConsumer},
-                                                {"streams", GroupKind::kStreams},
-                                                {"share", GroupKind::kShare}};
-  ApplicationOptions options{.topic = step.words[0]};
-  for (const std::string& word : std::span(step.words).subspan(1)) {
-    if (groups.contains(word)) {
-      options.group = groups.at(word);
-    } else if (word == "transactional") {
-      options.transactional = true;
-    } else if (word == "keyed") {
-      options.keyed = true;
-    } else if (word == "ordered") {
-      options.ordered = true;
-    } else if (word == "cooperative") {
-      options.cooperative = true;
-    } else if (Number(word) > 0) {
-      options.members = Number(word);
-    } else {
-      return InvalidArgumentError("`clients` does not know the word {}.", word);
-    }
-  }
-  return options;
 }
 
 // Appends the values that `page` has for the lag of the reading's group and partition.
@@ -88,7 +61,8 @@ class Observer {
         world_(script.world()),
         env_(world_.ClientEnv("auditor")),
         client_(env_, world_.Bootstrap(), "auditor", sim::ClientKind::kDefault),
-        administrator_(script, history_, [this] { KillApplications(); }) {
+        administrator_(script, "main", history_, [this] { KillApplications(); }),
+        standby_(script, history_, running_) {
     history_.began_ms = NowMs();
   }
 
@@ -110,6 +84,7 @@ class Observer {
 
   void OnFault(const Fault& fault, bool done);
   void Observe();
+  Standby& standby() { return standby_; }
 
  private:
   int64_t NowMs() const { return env_.clock.WallTimeMs(); }
@@ -124,9 +99,10 @@ class Observer {
   Status AwaitApplications();
   // Starts the killed applications and the stopped groups, and waits until all clients work.
   Status ResumeApplications();
-  env::Task<Status> WriteOne(std::string topic, int32_t turn, size_t bytes);
-  // Reads all partitions of a topic, and replaces `scans` with the result.
-  env::Task<Status> ScanTopic(std::string topic, std::shared_ptr<std::vector<Scan>> scans);
+  // Returns the client for a word such as "orders" or "standby/orders", and removes the prefix from `topic`.
+  sim::Client* ClientFor(std::string& topic) {
+    return standby_.Claims(topic) ? &standby_.client() : &client_;
+  }
   StatusOr<std::vector<Scan>> ReadSettled(const std::string& topic);
   env::Task<void> ScanRepeatedly(std::string topic);
   env::Task<Status> MeasureLag(Scan scan);
@@ -142,6 +118,7 @@ class Observer {
   Administrator administrator_;
   std::deque<Application> applications_;  // It includes the killed ones, whose coroutines may still run.
   std::map<std::string, Application*> running_;
+  Standby standby_;
   bool killed_ = false;
   bool reading_ = false;  // Whether ReadSettled() is in progress.
   Object cluster_;
@@ -155,51 +132,28 @@ class Observer {
   Copies copies_before_fault_;
 };
 
-env::Task<Status> Observer::WriteOne(std::string topic, int32_t turn, size_t bytes) {
-  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(&client_, topic));
-  const TopicPartition partition{topic, PartitionIndex(turn % shape.partitions)};
-  const kafka::BatchOptions options;
-  kafka::RecordBatchBuilder builder(options);
-  const std::string text = fmt::format("record {} at {}", turn, NowMs());
-  builder.Append(NowMs(), text, bytes == 0 ? text : std::string(bytes, 'x'));
-  const sim::RequestTarget leader = sim::RequestTarget::LeaderOf(partition);
-  kafka::ProduceRequest request = sim::ProduceRequestOf(partition, builder);
-  const auto response = co_await client_.Call<kafka::ProduceResponse>(leader, std::move(request), 12);
-  if (!response.ok()) co_return response.status();
-  const int16_t error = response->message.responses.at(0).partition_responses.at(0).error_code;
-  if (error == 0) co_return OkStatus();
-  client_.Forget(leader);
-  co_return UnavailableError("writing to {} failed with {}", ToString(partition),
-                             kafka::Name(kafka::ErrorFromCode(error)));
-}
-
 Status Observer::Produce(const Step& step) {
-  const bool sized = step.words.back().starts_with("bytes=");
-  const auto bytes = static_cast<size_t>(sized ? Number(step.words.back().substr(6)) : 0);
+  const std::string& last = step.words.back();
+  const bool has_option = last.find('=') != std::string::npos;
+  const auto bytes = static_cast<size_t>(last.starts_with("bytes=") ? Number(last.substr(6)) : 0);
+  const std::string key = last.starts_with("key=") ? last.substr(4) : "";
+  std::string topic = step.words[0];
+  sim::Client* client = ClientFor(topic);
   for (int i = 0; i < Number(step.words[1]); ++i) {
-    const int32_t turn = std::ssize(step.words) - sized > 2 ? Number(step.words[2]) : i;
+    const int32_t turn = std::ssize(step.words) - has_option > 2 ? Number(step.words[2]) : i;
     DOHLE_RETURN_IF_ERROR(
-        Await([this, topic = step.words[0], turn, bytes] { return WriteOne(topic, turn, bytes); }));
+        Await([client, topic, turn, bytes, key] { return WriteOne(client, topic, turn, bytes, key); }));
   }
   return OkStatus();
-}
-
-env::Task<Status> Observer::ScanTopic(std::string topic, std::shared_ptr<std::vector<Scan>> scans) {
-  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(&client_, topic));
-  scans->clear();
-  for (int32_t i = 0; i < shape.partitions; ++i) {
-    const TopicPartition partition{topic, PartitionIndex(i)};
-    DOHLE_CO_ASSIGN_OR_RETURN(Scan scan, co_await ScanPartition(&client_, partition));
-    scans->push_back(std::move(scan));
-  }
-  co_return OkStatus();
 }
 
 StatusOr<std::vector<Scan>> Observer::ReadSettled(const std::string& topic) {
   const int64_t began_ms = NowMs();
   const auto scans = std::make_shared<std::vector<Scan>>();
   reading_ = true;
-  const Status read = Await([this, topic, scans] { return ScanTopic(topic, scans); });
+  std::string name = topic;
+  sim::Client* client = ClientFor(name);
+  const Status read = Await([client, name, scans] { return ScanTopic(client, name, scans); });
   reading_ = false;
   if (!read.ok()) return UnavailableError("The topic {} cannot be read: {}", topic, Message(read));
   // A partition that has disappeared counts as empty.
@@ -255,7 +209,8 @@ Status Observer::AwaitApplications() {
 }
 
 Status Observer::StartApplication(const Step& step) {
-  DOHLE_ASSIGN_OR_RETURN(const ApplicationOptions options, ParseApplication(step));
+  DOHLE_ASSIGN_OR_RETURN(ApplicationOptions options, ParseApplication(step.words));
+  if (standby_.Claims(options.topic)) return standby_.StartLocalClients(options);
   if (running_.contains(options.topic)) return InvalidArgumentError("The topic already has clients.");
   ObserveTopic(options.topic);
   if (options.group != GroupKind::kNone)
@@ -301,14 +256,15 @@ Status Observer::WriteBack() {
 Copies Observer::FindCopies() const {
   Copies copies;
   for (const std::shared_ptr<Volume>& volume : world_.volumes()) {
-    if (!volume->destroyed) copies.AddVolume(FilesOf(*volume->disk, "*.log"));
+    if (!volume->destroyed && !IsPartOf(volume->claim, kStandby))
+      copies.AddVolume(FilesOf(*volume->disk, "*.log"));
   }
   return copies;
 }
 
 void Observer::OnFault(const Fault& fault, bool done) {
-  // The operator's own restarts must not affect any client.
-  if (running_.empty() || fault.kind == FaultKind::kRestartOperator) return;
+  // The operator's own restarts must not affect any client, and neither must the faults of the standby.
+  if (running_.empty() || fault.kind == FaultKind::kRestartOperator || SparesSource(fault)) return;
   if (!done) faults_before_ = world_.faults().size();
   if (done && world_.faults().size() == faults_before_) return;  // The fault has found no target.
   if (done) history_.disturbances.push_back({NowMs(), kNever, SilencesOperator(fault)});
@@ -588,11 +544,18 @@ void AddPromises(Script& script) {
                     [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], false); });
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("fail-zone", 2, [observer](const Step& step) { return observer->FailZone(step); });
-  script.AddCommand("recover", 0, [observer](const Step&) { return observer->Recover(); });
+  script.AddCommand("recover", 0, [observer](const Step&) {
+    const Status recovered = observer->Recover();
+    return recovered.ok() ? observer->standby().Recover() : recovered;
+  });
   script.AddCommand("recreate-cluster", 0, [observer](const Step&) { return observer->RecreateCluster(); });
-  script.AddCommand("audit", 0, [observer](const Step&) { return observer->Audit(); });
+  script.AddCommand("audit", 0, [observer](const Step&) {
+    const Status read = observer->Audit();
+    return read.ok() ? observer->standby().Audit() : read;
+  });
   script.AddCommand("restore", 1, [observer](const Step& step) { return observer->Restore(step); });
   script.AtEnd([observer] { return observer->Finish(); });
+  observer->standby().AddCommands();
   script.world().OnFault([observer](const Fault& fault, bool done) { observer->OnFault(fault, done); });
   script.world().Every(absl::Seconds(1), [observer] { observer->Observe(); });
 }

@@ -76,6 +76,32 @@ env::Task<StatusOr<EndOfEpoch>> FindEndOfEpoch(sim::Client* client, TopicPartiti
   co_return EndOfEpoch{found.leader_epoch, found.end_offset};
 }
 
+// Appends the response to a fetch from `log.end`.
+void AddToLog(const sim::FetchedEntries& fetched, bool read_committed, PartitionLog& log) {
+  std::set<int64_t> committed;
+  for (const sim::LogEntry& entry : sim::WithoutAborted(fetched)) committed.insert(entry.offset);
+  kafka::BatchCursor cursor(fetched.batches);
+  while (const auto batch = cursor.Next()) {
+    StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
+    for (kafka::Record record; reader->Next(&record);) {
+      const int64_t at = record.offset.value();
+      if (at < log.end) continue;
+      log.records[at] = {.timestamp_ms = record.timestamp_ms,
+                         .producer_id = batch->producer_id().value(),
+                         .producer_epoch = batch->producer_epoch().value(),
+                         .base_sequence = batch->base_sequence(),
+                         .transactional = batch->is_transactional(),
+                         .marker = batch->is_control(),
+                         .tombstone = !record.value,
+                         .key = std::string(record.key.value_or("")),
+                         .id = batch->is_control() ? sim::RecordId() : IdOf(record)};
+      if (read_committed && (!batch->is_transactional() || committed.contains(at))) log.committed.insert(at);
+    }
+  }
+  log.end = fetched.next_offset;
+  if (read_committed) log.stable_end = log.end;
+}
+
 }  // namespace
 
 sim::RecordId IdOf(const kafka::Record& record) {
@@ -152,6 +178,35 @@ env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition part
   }
   scan.ended_ms = client->wall_ms();
   co_return scan;
+}
+
+env::Task<Status> ScanTopic(sim::Client* client, std::string topic,
+                            std::shared_ptr<std::vector<Scan>> scans) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(client, topic));
+  scans->clear();
+  for (int32_t i = 0; i < shape.partitions; ++i) {
+    const TopicPartition partition{topic, PartitionIndex(i)};
+    DOHLE_CO_ASSIGN_OR_RETURN(Scan scan, co_await ScanPartition(client, partition));
+    scans->push_back(std::move(scan));
+  }
+  co_return OkStatus();
+}
+
+env::Task<StatusOr<PartitionLog>> ReadWholeLog(sim::Client* client, TopicPartition partition) {
+  PartitionLog log{.read_ms = client->wall_ms()};
+  DOHLE_CO_ASSIGN_OR_RETURN(const int64_t end, co_await sim::ListOffset(client, partition, sim::kLogEnd));
+  DOHLE_CO_ASSIGN_OR_RETURN(log.start, co_await sim::ListOffset(client, partition, sim::kLogStart));
+  log.stable_end = log.end = log.start;
+  sim::FetchOptions options{.partition = partition, .wait_ms = 100};
+  while (log.end < end) {
+    options.offset = log.end;
+    DOHLE_CO_ASSIGN_OR_RETURN(const sim::FetchedEntries fetched, co_await sim::FetchEntries(client, options));
+    AddToLog(fetched, options.read_committed, log);
+    options.read_committed = options.read_committed && log.end < fetched.last_stable_offset;
+    if (client->wall_ms() - log.read_ms > kMaxScanMs)
+      co_return UnavailableError("{} is stuck at offset {} of {}", ToString(partition), log.end, end);
+  }
+  co_return log;
 }
 
 }  // namespace dohle::product::promises

@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "lib/kafka/record.h"
 #include "tests/product/promises/history.h"
+#include "tests/product/promises/link_history.h"
 #include "tests/sim/client.h"
 
 namespace dohle::product::promises {
@@ -41,5 +43,10 @@ env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string gr
 
 // Reads a partition from its start to its last stable offset.
 env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition partition);
+// Scans all partitions of a topic, and replaces `scans` with the result.
+env::Task<Status> ScanTopic(sim::Client* client, std::string topic, std::shared_ptr<std::vector<Scan>> scans);
+
+// Reads a partition with read_committed as far as possible, and the rest with read_uncommitted.
+env::Task<StatusOr<PartitionLog>> ReadWholeLog(sim::Client* client, TopicPartition partition);
 
 }  // namespace dohle::product::promises

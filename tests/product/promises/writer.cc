@@ -1,13 +1,36 @@
 #include "tests/product/promises/writer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "lib/kafka/messages/init_producer_id_request.h"
 #include "lib/kafka/messages/init_producer_id_response.h"
 #include "lib/kafka/messages/produce_response.h"
+#include "tests/product/promises/reader.h"
+#include "tests/sim/producer.h"
 
 namespace dohle::product::promises {
+
+env::Task<Status> WriteOne(sim::Client* client, std::string topic, int32_t turn, size_t bytes,
+                           std::string key) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(client, topic));
+  const TopicPartition partition{topic, PartitionIndex(turn % shape.partitions)};
+  const kafka::BatchOptions options;
+  kafka::RecordBatchBuilder builder(options);
+  const std::string text = fmt::format("record {} at {}", turn, client->wall_ms());
+  builder.Append(client->wall_ms(), key.empty() ? text : key, bytes == 0 ? text : std::string(bytes, 'x'));
+  const sim::RequestTarget leader = sim::RequestTarget::LeaderOf(partition);
+  kafka::ProduceRequest request = sim::ProduceRequestOf(partition, builder);
+  const auto response = co_await client->Call<kafka::ProduceResponse>(leader, std::move(request), 12);
+  if (!response.ok()) co_return response.status();
+  const int16_t error = response->message.responses.at(0).partition_responses.at(0).error_code;
+  if (error == 0) co_return OkStatus();
+  client->Forget(leader);
+  co_return UnavailableError("writing to {} failed with {}", ToString(partition),
+                             kafka::Name(kafka::ErrorFromCode(error)));
+}
 
 Wait* Journal::BeginWait(std::string what) {
   if (killed_) return nullptr;

@@ -13,6 +13,11 @@
 
 namespace dohle::product::promises {
 
+// Makes one attempt to write a record that no history tracks. `turn` selects the partition. The value has the size
+// `bytes`, unless that is 0. An empty `key` stands for a unique one.
+env::Task<Status> WriteOne(sim::Client* client, std::string topic, int32_t turn, size_t bytes,
+                           std::string key);
+
 // Adds the waits and the failures of an application to the history, until the application is killed.
 class Journal {
  public:
