@@ -10,6 +10,7 @@
 
 #include "lib/base/xoshiro.h"
 #include "tests/product/promises/key_order_generator.h"
+#include "tests/product/promises/link_generator.h"
 #include "tests/product/promises/zone_generator.h"
 
 namespace dohle::product::promises {
@@ -484,6 +485,7 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);
   if (extras.accidents) DrawAccidents(seed, drawn);
+  if (extras.link) DrawLink(seed, drawn);
   return drawn;
 }
 

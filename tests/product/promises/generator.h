@@ -24,6 +24,7 @@ struct Extras {
   bool key_order = true;  // Its feature is "key-order".
   bool accidents = true;  // Its features are "damage-journal" and "delete-cluster".
   bool zones = true;      // Its feature is "zones".
+  bool link = true;       // Its feature is "link".
 };
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras = {});

@@ -59,7 +59,8 @@ void SearchRevertedFault(const Step& fix) {
   const auto lists = [&](const char* feature) { return std::ranges::count(fix.words, feature) > 0; };
   const Extras extras{.key_order = lists("key-order"),
                       .accidents = lists("damage-journal") || lists("delete-cluster"),
-                      .zones = lists("zones")};
+                      .zones = lists("zones"),
+                      .link = lists("link")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;
