@@ -4,6 +4,9 @@
 #include <span>
 #include <utility>
 
+#include "lib/base/check.h"
+#include "lib/env/executor.h"
+#include "lib/env/one_shot.h"
 #include "lib/env/with_timeout.h"
 #include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/common/conditions.h"
@@ -58,6 +61,36 @@ std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", p
 void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* addresses) {
   std::stable_partition(addresses->begin(), addresses->end(),
                         [&](const KafkaAddress& address) { return address.bootstrap == responder; });
+}
+
+bool IsUnanswered(const Status& status) {
+  return (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status)) && !IsNoQuorumLeader(status);
+}
+
+// Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
+struct QuorumSurvey {
+  size_t pending = 0;
+  Status doubt;  // The first NoQuorumLeaderError().
+  std::shared_ptr<env::OneShot<Status>> verdict = std::make_shared<env::OneShot<Status>>();
+};
+
+env::Task<void> AskAboutQuorum(KafkaControl* kafka, KafkaAddress broker,
+                               std::shared_ptr<QuorumSurvey> survey) {
+  const Status confirmed = co_await kafka->ConfirmQuorum(std::move(broker));
+  if (IsNoQuorumLeader(confirmed)) survey->doubt.Update(confirmed);
+  if (confirmed.ok()) survey->verdict->Set(OkStatus());
+  if (--survey->pending == 0) survey->verdict->Set(survey->doubt);
+}
+
+// Asks all `brokers` at once. Returns NoQuorumLeaderError() if some respond and none reaches a leader, and otherwise OK.
+env::Task<Status> FindLostQuorum(KafkaControl* kafka, std::vector<KafkaAddress> brokers) {
+  DOHLE_CHECK(!brokers.empty());
+  const auto survey = std::make_shared<QuorumSurvey>();
+  survey->pending = brokers.size();
+  for (KafkaAddress& broker : brokers)
+    env::Spawn(*env::Executor::Current(), AskAboutQuorum(kafka, std::move(broker), survey));
+  const std::optional<Status> verdict = co_await survey->verdict->WaitFor(absl::InfiniteDuration());
+  co_return *verdict;
 }
 
 // Returns true if the Cluster has dedicated controllers, and at most half of them are ready.
@@ -236,6 +269,14 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
       observation->observe_status = topology.status();
     if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
+    // Frozen voters still look ready. Without this question, the timeouts of all attempts would add up.
+    if (looks_healthy && attempt == 0 && IsUnanswered(topology.status())) {
+      const Status lost = co_await FindLostQuorum(&dependencies_.kafka, addresses);
+      if (!lost.ok()) {
+        observation->observe_status = lost;
+        break;
+      }
+    }
     if (!topology.ok()) continue;
     history.duration = context_.env.clock.Now() - start;
     if (quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);

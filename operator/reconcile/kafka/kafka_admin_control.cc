@@ -19,6 +19,9 @@ namespace {
 namespace client = kafka::client;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
+// It exceeds the time in which a quorum replaces a frozen leader. A pass that waits this long after a failed
+// observation also outlasts the grace period of the status, so that no second pass is needed.
+constexpr absl::Duration kQuorumTimeout = absl::Seconds(6);
 
 // Returns true if fetching a setting of a topic failed and must be retried. A deleted topic needs
 // no protection. A missing permission is permanent, so reporting it would block all work on the cluster.
@@ -107,6 +110,15 @@ QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
   return info;
 }
 
+// The broker must just have responded to another request, so that a failure can be blamed on the quorum.
+env::Task<StatusOr<client::QuorumDescription>> DescribeLedQuorum(client::ClusterAdmin& admin) {
+  StatusOr<client::QuorumDescription> quorum = co_await admin.DescribeQuorum();
+  if (absl::IsPermissionDenied(quorum.status())) co_return quorum;
+  if (!quorum.ok()) co_return NoQuorumLeaderError(quorum.status());
+  if (quorum->leader == kNoNode) co_return NoQuorumLeaderError();
+  co_return quorum;
+}
+
 // Returns the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
 // can still report an earlier cluster-wide default.
 env::Task<std::optional<int64_t>> OwnThrottleOf(client::ClusterClient& cluster, NodeId broker) {
@@ -181,15 +193,12 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
 env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap) {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
   DOHLE_CO_ASSIGN_OR_RETURN(const auto description, co_await kafka->cluster_admin.DescribeCluster());
-  const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
-  if (absl::IsPermissionDenied(quorum.status())) co_return quorum.status();
-  if (!quorum.ok()) co_return NoQuorumLeaderError(quorum.status());
-  if (quorum->leader == kNoNode) co_return NoQuorumLeaderError();
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto quorum, co_await DescribeLedQuorum(kafka->cluster_admin));
   DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
-  Topology topology = TopologyOf(description, topics, reassignments, *quorum, dirs);
+  Topology topology = TopologyOf(description, topics, reassignments, quorum, dirs);
   const std::shared_ptr<Cache> cache = CacheOf(bootstrap, topology.cluster_id);
   cache->moves.Observe(clock_.Now(), &topology);
   if (WantsTopicConfigs(topology)) {
@@ -215,10 +224,27 @@ env::Task<StatusOr<std::vector<NodeId>>> KafkaAdminControl::ServingBrokers(Kafka
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
   // This also refreshes the client's view, so that the next observation sends nothing to a frozen broker.
   DOHLE_CO_ASSIGN_OR_RETURN(const client::ClusterView view, co_await client::ServingBrokers(kafka->client));
+  // Without a quorum, no broker is ever fenced, so the list alone would look unchanged.
+  const auto quorum = co_await DescribeLedQuorum(kafka->cluster_admin);
+  if (!quorum.ok()) co_return quorum.status();
   std::vector<NodeId> ids;
   for (const client::BrokerAddress& broker : view.brokers) ids.push_back(broker.id);
   std::ranges::sort(ids);
   co_return ids;
+}
+
+env::Task<Status> KafkaAdminControl::ConfirmQuorum(KafkaAddress broker) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> shared, clusters_.Get(broker));
+  client::ClusterClientOptions options;
+  options.connection.client_id = "dohle-operator";
+  options.connection.connect_timeout = kQuorumTimeout;
+  options.connection.request_timeout = kQuorumTimeout;
+  const std::unique_ptr<client::ClusterClient> own = shared->client.NewClient(std::move(options));
+  client::ClusterAdmin admin(*own);
+  const auto described = co_await admin.DescribeCluster();
+  if (!described.ok()) co_return described.status();
+  const auto quorum = co_await DescribeLedQuorum(admin);
+  co_return quorum.status();
 }
 
 bool HasThrottle(const Topology& topology) {

@@ -30,6 +30,7 @@ class KafkaAdminControl : public KafkaControl {
   KafkaAdminControl(KafkaClients& clusters, const env::Clock& clock) : clusters_(clusters), clock_(clock) {}
   env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) override;
   env::Task<StatusOr<std::vector<NodeId>>> ServingBrokers(KafkaAddress bootstrap) override;
+  env::Task<Status> ConfirmQuorum(KafkaAddress broker) override;
   env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) override;
   env::Task<Features> DescribeFeatures(KafkaAddress bootstrap) override;
   env::Task<StatusOr<std::vector<std::string>>> SelectTieredTopics(KafkaAddress bootstrap,

@@ -43,10 +43,14 @@ class KafkaControl {
   // that does not describe its log directories is marked as `silent`, and is not cordoned. The traffic of the
   // partitions is not measured here (see PartitionInfo::steady_traffic).
   virtual env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) = 0;
-  // Returns the brokers that are not fenced, sorted by ID. It costs far less than Observe().
+  // Returns the brokers that are not fenced, sorted by ID. It costs far less than Observe(). Like that method,
+  // it fails or waits while the quorum has no leader.
   virtual env::Task<StatusOr<std::vector<NodeId>>> ServingBrokers(KafkaAddress /*bootstrap*/) {
     co_return MakeStatus(StatusCode::kUnimplemented, "the brokers cannot be listed");
   }
+  // Succeeds if the broker reaches a leader of the quorum within a few seconds. Returns NoQuorumLeaderError() only if
+  // the broker itself responds. It opens a connection, because the shared one may wait for a forwarded request.
+  virtual env::Task<Status> ConfirmQuorum(KafkaAddress /*broker*/) { co_return OkStatus(); }
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled
   // back.
   virtual env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) = 0;
