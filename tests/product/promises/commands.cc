@@ -71,7 +71,11 @@ class Observer {
   Status StartApplication(const Step& step);
   Status SetLoad(const Step& step);
   Status SetGroupStopped(const std::string& topic, bool stopped);
-  Status WriteBack();
+  Status WriteBack() {
+    for (const std::shared_ptr<Volume>& volume : world_.volumes()) volume->disk->SyncAll();
+    written_back_ms_ = NowMs();
+    return OkStatus();
+  }
   Status FailZone(const Step& step);
   Status Recover();
   Status RecreateCluster() {
@@ -244,12 +248,6 @@ Status Observer::SetGroupStopped(const std::string& topic, bool stopped) {
     stops.back().until_ms = NowMs();
     running_.at(topic)->StartGroup();
   }
-  return OkStatus();
-}
-
-Status Observer::WriteBack() {
-  for (const std::shared_ptr<Volume>& volume : world_.volumes()) volume->disk->SyncAll();
-  written_back_ms_ = NowMs();
   return OkStatus();
 }
 
