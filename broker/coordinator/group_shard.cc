@@ -408,7 +408,7 @@ void GroupShard::List(const GroupFilter& filter,
 std::optional<std::string> GroupShard::FindStreamsReader(std::string_view topic,
                                                          const TopicLookup& topics) const {
   const auto count = [&topics](std::string_view name) {
-    return topics.Find(name).value_or(TopicLookup::Topic()).partition_count;
+    return static_cast<size_t>(topics.Find(name).value_or(TopicLookup::Topic()).partition_count);
   };
   for (const std::string& id : core_.GroupIds()) {
     const Group* group = core_.FindCommittedGroup(id);
@@ -421,7 +421,9 @@ std::optional<std::string> GroupShard::FindStreamsReader(std::string_view topic,
     if (!group->Subscriptions([topic](std::string_view name) { return name == topic; }).empty()) return id;
     const bool hides_inputs = classic != nullptr && classic->member_count() == 0;
     for (const GroupView::Offset& offset : offsets) {
-      if (offset.topic == topic || (hides_inputs && count(offset.topic) >= count(topic))) return id;
+      if (offset.topic == topic ||
+          (hides_inputs && kafka::MayBeHiddenStreamsInput(count(topic), count(offset.topic))))
+        return id;
     }
   }
   return std::nullopt;

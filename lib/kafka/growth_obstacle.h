@@ -1,6 +1,7 @@
 // Describes why adding partitions to a topic could stop an application. client/topic_readers.h finds obstacles.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,12 @@ struct GrowthObstacle {
 // Returns true if a member of a classic group with this assignor and client id belongs to Kafka Streams.
 inline bool IsStreamsMember(std::string_view assignor, std::string_view client_id) {
   return assignor == "stream" || client_id.find("-StreamThread-") != std::string_view::npos;
+}
+
+// A stopped application with the classic protocol reveals only some of its topics. Returns true if a topic with
+// `partitions` may be a further input, which is merged or joined with a revealed topic that has `revealed_partitions`.
+inline bool MayBeHiddenStreamsInput(size_t partitions, size_t revealed_partitions) {
+  return partitions <= revealed_partitions;
 }
 
 // Kafka Streams commits the version 1 or 2 and a timestamp or -1 with each offset, encoded in base64.

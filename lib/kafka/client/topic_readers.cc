@@ -295,7 +295,8 @@ std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, st
   const auto partitions = readers.partitions.find(topic);
   if (partitions == readers.partitions.end())
     return GrowthObstacle{false, "the topic has not been listed yet"};
-  if (partitions->second > readers.partitions.at(readers.largest_of_stopped)) return std::nullopt;
+  if (!MayBeHiddenStreamsInput(partitions->second, readers.partitions.at(readers.largest_of_stopped)))
+    return std::nullopt;
   return GrowthObstacle{
       true,
       fmt::format(
