@@ -178,6 +178,10 @@ class KubernetesWorld(World):
         """Runs `kubectl dohle` and returns its standard output."""
         return self.kubectl("dohle", *words, "-n", self.namespace)[1]
 
+    def shell(self, line):
+        """Runs a command of a guide in `scratch`, and returns its standard output."""
+        return self._run(["sh", "-c", line], self.long_s, cwd=self.scratch)[1]
+
     def helm(self, *words):
         return self._run(["helm", *words], deadlines.HELM + 10)[1]
 

@@ -2,9 +2,11 @@
 
 import collections
 import contextlib
+import json
+import urllib.request
 
 from harness import java, packages
-from harness.process import Child
+from harness.process import Child, Failure
 from harness.scenario import check, equal, eventually
 from interop import drivers, jvm, tools, transactions
 
@@ -151,3 +153,50 @@ class WordCountAndJoin(Instances):
         counts = [f"{word} {count + 1}" for word, total in words.items() for count in range(total)]
         check_output(self._ground, self, self._counts, counts)
         check_output(self._ground, self, self._joined, [f"{value} {value}+{value}" for value in values])
+
+
+def connect_command():
+    """Returns the command of a Connect worker with the file connectors, without its properties."""
+    artifacts = [
+        f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")
+    ]
+    jars = packages.maven_jars("connect-file", [*artifacts, LOGGER])
+    return [*java.with_jars(jars, options=LOGGING), "org.apache.kafka.connect.cli.ConnectDistributed"]
+
+
+def rest(port, path, body=None):
+    """Sends a GET request, or a PUT request with `body`, to a worker of Kafka Connect."""
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{port}/{path}",
+        body and json.dumps(body).encode(),
+        {"Content-Type": "application/json"},
+        method="PUT" if body else "GET",
+    )
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            request, timeout=60
+        ) as response:
+            return json.load(response)
+    except OSError as error:
+        raise Failure(f"{request.full_url}: {error}") from None
+
+
+def worker_properties(directory, bootstrap, port, overrides=None):
+    """Writes the properties of a worker of Kafka Connect, and returns their path."""
+    converter = "org.apache.kafka.connect.storage.StringConverter"
+    properties = {
+        "bootstrap.servers": bootstrap,
+        "group.id": "connect",
+        "listeners": f"http://127.0.0.1:{port}",
+        "exactly.once.source.support": "enabled",
+        "key.converter": converter,
+        "value.converter": converter,
+        **{f"{name}.storage.topic": f"connect-{name}" for name in ("config", "offset", "status")},
+        # These settings only shorten the start of a worker and the wait for a killed one.
+        "plugin.discovery": "service_load",
+        "scheduled.rebalance.max.delay.ms": 0,
+        **(overrides or {}),
+    }
+    path = directory / f"worker-{port}.properties"
+    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+    return path

@@ -5,24 +5,22 @@ The options --kills and --rolling-restarts shorten the tests.
 """
 
 import itertools
-import json
 import random
-import urllib.request
 
 import pytest
 
-from harness import java, packages
 from harness.broker import free_port
 from harness.process import Failure
 from harness.scenario import equal
 from interop import drivers, transactions
 from interop.applications import (
-    LOGGER,
-    LOGGING,
     Instances,
     WordCountAndJoin,
     await_committed_output,
     check_output,
+    connect_command,
+    rest,
+    worker_properties,
 )
 from interop.ground import Ground
 from interop.test_consumer_protocol import DEFAULTS
@@ -108,51 +106,12 @@ def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
             print(f"{len(expected)} records were copied with {instances.counts('aborted')} aborts.")
 
 
-def _rest(port, path, body=None):
-    """Sends a GET request, or a PUT request with `body`, to a worker of Kafka Connect."""
-    request = urllib.request.Request(
-        f"http://127.0.0.1:{port}/{path}",
-        body and json.dumps(body).encode(),
-        {"Content-Type": "application/json"},
-        method="PUT" if body else "GET",
-    )
-    try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-            request, timeout=60
-        ) as response:
-            return json.load(response)
-    except OSError as error:
-        raise Failure(f"{request.full_url}: {error}") from None
-
-
-def _worker_properties(ground, port):
-    converter = "org.apache.kafka.connect.storage.StringConverter"
-    properties = {
-        "bootstrap.servers": ground.cluster.bootstrap,
-        "group.id": "connect",
-        "listeners": f"http://127.0.0.1:{port}",
-        "exactly.once.source.support": "enabled",
-        "key.converter": converter,
-        "value.converter": converter,
-        **{f"{name}.storage.topic": f"connect-{name}" for name in ("config", "offset", "status")},
-        # These settings only shorten the start of a worker and the wait for a killed one.
-        "plugin.discovery": "service_load",
-        "scheduled.rebalance.max.delay.ms": 0,
-    }
-    path = ground.directory / f"worker-{port}.properties"
-    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
-    return path
-
-
 def test_kafka_connect_copies_each_line_once(testbed):
     """An exactly-once source copies a growing file.
 
     The worker that runs its task is the one that is killed.
     """
-    artifacts = [
-        f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")
-    ]
-    jars = packages.maven_jars("connect-file", [*artifacts, LOGGER])
+    worker = connect_command()
     with Ground(testbed, "connect") as ground:
         topic, ports = ground.topic("lines", 1), [free_port(), free_port()]
         path, numbers = ground.directory / "input.txt", itertools.count()
@@ -163,17 +122,13 @@ def test_kafka_connect_copies_each_line_once(testbed):
                 file.writelines(f"{number}\n" for number in itertools.islice(numbers, 20))
 
         def command(i):
-            return [
-                *java.with_jars(jars, options=LOGGING),
-                "org.apache.kafka.connect.cli.ConnectDistributed",
-                _worker_properties(ground, ports[i]),
-            ]
+            return [*worker, worker_properties(ground.directory, ground.cluster.bootstrap, ports[i])]
 
         def worker_of_the_task(_):
             for port in ports:
                 try:
                     return ports.index(
-                        int(_rest(port, "connectors/lines/tasks/0/status")["worker_id"].rpartition(":")[2])
+                        int(rest(port, "connectors/lines/tasks/0/status")["worker_id"].rpartition(":")[2])
                     )
                 except Failure:
                     feed()  # This worker is still starting after an earlier kill.
@@ -188,7 +143,7 @@ def test_kafka_connect_copies_each_line_once(testbed):
         }
         with Instances(ground, command) as instances:
             instances.wait_until(
-                lambda: _rest(ports[0], "connectors/lines/config", connector),
+                lambda: rest(ports[0], "connectors/lines/config", connector),
                 "the connector is created",
                 interval_s=1,
             )
