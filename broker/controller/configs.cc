@@ -14,6 +14,7 @@
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
 
@@ -95,6 +96,18 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
           ErrorCode::kInvalidConfig,
           "Only the controller can change {}. To cancel the restore of a topic, delete the topic.",
           record.name.view());
+    }
+    if (kafka::IsLinkRecord(record.name.view())) {
+      return MakeApiError(ErrorCode::kInvalidConfig,
+                          "Only the controller can change {}. To make a mirror writable, promote it.",
+                          record.name.view());
+    }
+    if (kafka::IsCopiedSetting(record.name.view()) && existing.contains(kafka::kLinkSourceProperty)) {
+      return MakeApiError(
+          ErrorCode::kPolicyViolation,
+          "The topic {} is a mirror, so its {} follows the source. Change it there, or after the "
+          "promotion.",
+          resource.name, record.name.view());
     }
     if (elr && resource.type == ConfigResourceType::kBroker && record.name.view() == kMinIsrProperty) {
       // With eligible leader replicas, all brokers must use the same minimum (KIP-966).
@@ -200,10 +213,11 @@ void Respond(const Resource& resource, const ApiError& error, Response* response
 
 // Returns whether the cluster itself stores the setting, so that a client which replaces all settings of a
 // resource cannot be expected to repeat it.
-bool SurvivesReplacement(const DecisionContext& context, std::string_view name) {
+bool SurvivesReplacement(const DecisionContext& context, const ConfigMap& existing, std::string_view name) {
+  if (kafka::IsCopiedSetting(name)) return existing.contains(kafka::kLinkSourceProperty);
   if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
   return name == kRestartPermit || name == "dohle.object.storage.archive.id" ||
-         kafka::IsRestoreRecord(name) || name == kafka::kRetentionHoldProperty ||
+         kafka::IsRestoreRecord(name) || kafka::IsLinkRecord(name) || name == kafka::kRetentionHoldProperty ||
          name == kafka::kGrowthsProperty || name == kafka::kPartitionerProperty ||
          name == kafka::kLateRecordsProperty;
 }
@@ -352,7 +366,7 @@ Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& contex
             changes.push_back(ConfigChange(named, name, value));
         }
         for (const auto& [name, value] : existing) {
-          if (!wanted.contains(name) && !SurvivesReplacement(context, name))
+          if (!wanted.contains(name) && !SurvivesReplacement(context, existing, name))
             changes.push_back(ConfigChange(named, name, std::nullopt));
         }
         DOHLE_RETURN_IF_API_ERROR(ReviewKeyOrderChanges(context, named, &changes));

@@ -32,8 +32,8 @@ ApiError AlterResource(const DecisionContext& context, const metadata::ConfigRes
 void AppendClearElr(const DecisionContext& context, RecordList* records);
 
 // These functions accept or reject each resource independently. AlterConfigs replaces all settings of a
-// resource, except for a restart permit, the archive's id, the settings that a restore or a growth has stored, and
-// remote.storage.enable if tiering is the default.
+// resource, except for a restart permit, the archive's id, the settings that a restore, the link or a growth has
+// stored, and remote.storage.enable if tiering is the default.
 Decision<kafka::IncrementalAlterConfigsResponse> IncrementalAlterConfigs(
     const DecisionContext& context, const kafka::IncrementalAlterConfigsRequest& request);
 Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& context,

@@ -12,6 +12,7 @@
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/topic_name.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
@@ -170,6 +171,11 @@ class TopicCreation {
 
   ApiError Create(const CreatableTopic& topic, RecordList* records, CreatableTopicResult* result) {
     DOHLE_RETURN_IF_API_ERROR(CheckNewTopicName(context_.image, topic.name));
+    if (request_.automatic && context_.reservations != nullptr &&
+        context_.reservations->IsReserved(context_.image, topic.name)) {
+      return ApiError(ErrorCode::kLeaderNotAvailable,
+                      "The link may copy a topic of this name from its source.");
+    }
     RecordList config_records;
     DOHLE_RETURN_IF_API_ERROR(Configs(topic, &config_records));
     Placement partitions;
@@ -313,6 +319,11 @@ ApiError Grow(const DecisionContext& context,
   if (image.configs.Topic(topic->name).contains(kafka::kRestoreSourceProperty)) {
     return MakeApiError(ErrorCode::kPolicyViolation,
                         "The topic {} is being restored. Add the partitions afterwards.", topic->name);
+  }
+  if (!prepared && image.configs.Topic(topic->name).contains(kafka::kLinkSourceProperty)) {
+    return MakeApiError(ErrorCode::kPolicyViolation,
+                        "The topic {} is a mirror. Add the partitions on the source, or after the promotion.",
+                        topic->name);
   }
   const int32_t additional = wanted.count - current;
   if (wanted.assignments.has_value() && wanted.assignments->size() != static_cast<size_t>(additional)) {

@@ -25,7 +25,8 @@ Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& contex
 Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,
                                                            const kafka::CreatePartitionsRequest& request);
 
-// Appends the new partitions of a growth that CreatePartitions() has prepared, unless it returns an error.
+// Appends the new partitions of a growth that CreatePartitions() has prepared, or of a mirror that follows its
+// source, unless it returns an error.
 ApiError AppendPreparedPartitions(const DecisionContext& context,
                                   const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted,
                                   RecordList* records);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <span>
+#include <string_view>
 #include <utility>
 
 #include "absl/functional/function_ref.h"
@@ -28,6 +29,13 @@ struct VoterState {
 
 class LogReports;
 
+// Holds back the names of topics that the controller is about to create itself. Implementations are thread-safe.
+class TopicReservations {
+ public:
+  virtual ~TopicReservations() = default;
+  virtual bool IsReserved(const MetadataImage& image, std::string_view topic) const = 0;
+};
+
 struct DecisionContext {
   const MetadataImage& image;  // Includes all appended records, whether or not they are committed.
   const ControllerConfig& config;
@@ -43,6 +51,7 @@ struct DecisionContext {
   // The voters of the quorum. They are set only for AlterConfigs and IncrementalAlterConfigs, which check
   // restart permits, and for CreatePartitions.
   std::span<const VoterState> voters = {};
+  const TopicReservations* reservations = nullptr;  // It may be null.
 
   int16_t metadata_version() const { return image.features.metadata_version(); }
 };

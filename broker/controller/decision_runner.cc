@@ -104,7 +104,8 @@ StatusOr<MetadataImage> CheckReplayable(const MetadataImage& image, const metada
 DecisionContext DecisionRunner::ContextOf(const metadata::WriteContext& write) const {
   const int64_t now_ms = env_.clock.Now().nanoseconds() / 1'000'000;
   return {write.image,  config_,           validator_, env_.random,
-          log_reports_, write.next_offset, now_ms,     env_.clock.WallTimeMs()};
+          log_reports_, write.next_offset, now_ms,     env_.clock.WallTimeMs(),
+          {},           reservations_};
 }
 
 std::vector<VoterState> DecisionRunner::Voters() const {

@@ -89,6 +89,9 @@ class DecisionRunner {
         CountElements(request), std::move(client));
   }
 
+  // Shows `reservations` to all decisions. Call it before Activate(). The object must outlive the decisions.
+  void SetReservations(const TopicReservations* reservations) { reservations_ = reservations; }
+
   // Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.
   std::vector<VoterState> Voters() const;
   // Returns the reports that every decision sees in its context. Only decisions may use them.
@@ -114,6 +117,7 @@ class DecisionRunner {
   metadata::MetadataLog& log_;
   const ConfigValidator& validator_;
   env::Env& env_;
+  const TopicReservations* reservations_ = nullptr;
   LogReports log_reports_;
   BrokerSessions sessions_{config_.broker_session_timeout_ms};
   MetadataLimits limits_;  // The metadata lane guards it.

@@ -12,6 +12,11 @@ namespace dohle::kafka {
 inline constexpr std::string_view kLinkSourceProperty = "dohle.link.source";
 inline constexpr std::string_view kLinkResultProperty = "dohle.link.result";
 
+// This resource has the type of the user registry. It maps each promoted topic to the id of its source cluster.
+inline constexpr std::string_view kPromotionsResourceName = "promotions";
+// Every broker that knows mirrors registers with this feature, which is never finalized.
+inline constexpr std::string_view kLinkFeature = "dohle.link.version";
+
 // Returns whether clients can neither set nor remove the setting `name`.
 constexpr bool IsLinkRecord(std::string_view name) {
   return name == kLinkSourceProperty || name == kLinkResultProperty;

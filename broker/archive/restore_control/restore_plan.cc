@@ -13,6 +13,7 @@
 #include "lib/kafka/attachments.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/key_order.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::archive {
@@ -229,7 +230,7 @@ backup::Plan DescribePoint(const LoadedPoint& loaded, std::string_view topic) {
                            {}});
     if (topic.empty()) continue;
     for (const auto& [key, value] : loaded.metadata.image.configs.Topic(topic)) {
-      if (!kafka::IsRestoreRecord(key) && key != kafka::kGrowthsProperty)
+      if (!kafka::IsRestoreRecord(key) && !kafka::IsLinkRecord(key) && key != kafka::kGrowthsProperty)
         plan.topics.back().settings[key] = value;
     }
   }

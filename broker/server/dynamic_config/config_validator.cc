@@ -8,6 +8,7 @@
 #include "broker/server/config/config_alter.h"
 #include "broker/server/config/config_def.h"
 #include "broker/server/config/setting_effect.h"
+#include "lib/link/rules.h"
 
 namespace dohle::server {
 namespace {
@@ -26,6 +27,17 @@ size_t SettingsBytes(const metadata::ConfigMap& configs) {
 bool GrowsBeyondLimits(const metadata::ConfigMap& configs, const metadata::ConfigMap& existing) {
   return configs.size() > std::max(kMaxBrokerSettings, existing.size()) ||
          SettingsBytes(configs) > std::max(kMaxBrokerSettingsBytes, SettingsBytes(existing));
+}
+
+// Returns an error if the broker setting `name` is a pattern of the link, and cannot have `value` for `broker`. A
+// static pattern is not checked, because the link must never prevent the start of a node.
+Status CheckLinkPattern(std::string_view broker, std::string_view name, std::string_view value) {
+  const bool topics = name == "dohle.link.topics", excluded = name == "dohle.link.exclude.topics",
+             groups = name == "dohle.link.groups";
+  if (!topics && !excluded && !groups) return OkStatus();
+  if (!broker.empty())
+    return InvalidArgumentError("{} must be the same on all nodes. Set it as a default.", name);
+  return link::Selection::Create(topics ? value : "", excluded ? value : "", groups ? value : "").status();
 }
 
 }  // namespace
@@ -47,6 +59,8 @@ controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResou
       if (const auto old = existing.find(name); old != existing.end() && old->second == value) continue;
       if (const auto refusal = DynamicSettingRefusal(live_.startup_config().static_values, name))
         return controller::ApiError(kafka::ErrorCode::kInvalidRequest, Abbreviate(*refusal));
+      if (const Status pattern = CheckLinkPattern(resource.name, name, value); !pattern.ok())
+        return controller::ApiError(kafka::ErrorCode::kInvalidConfig, std::string(Message(pattern)));
     }
   }
   // Like Apache Kafka, skip the stored keys of other versions, such as message.format.version. They would

@@ -115,6 +115,7 @@ env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, Contro
                                       std::vector<std::string> names, std::optional<OwnedClient> client) {
   const BrokerConfig& config = startup_config.config;
   CreateTopicsRequest request;
+  request.automatic = true;
   int64_t partitions = 0;
   for (const std::string& name : names) {
     CreateTopicsRequest::CreatableTopic topic;
@@ -215,6 +216,7 @@ env::Task<Status> StreamsTopicCreator::Send(std::shared_ptr<Creation> creation) 
   DOHLE_CHECK(!creation->topics.empty());
   const bool charges = creation->charge && controller_.is_local();
   CreateTopicsRequest request;
+  request.automatic = true;
   for (Topic& topic : creation->topics) {
     if (!charges || creation->charge(topic.num_partitions)) {
       request.topics.push_back(std::move(topic));

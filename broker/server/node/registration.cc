@@ -20,6 +20,7 @@
 #include "lib/env/env.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/key_order.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -154,6 +155,8 @@ env::Task<Status> Registration::RegisterOnce() {
       {.name = metadata::kReplicaSyncFeature, .min_supported_version = 0, .max_supported_version = 1});
   request.features.push_back(
       {.name = kafka::kKeyOrderFeature, .min_supported_version = 0, .max_supported_version = 1});
+  request.features.push_back(
+      {.name = kafka::kLinkFeature, .min_supported_version = 0, .max_supported_version = 1});
   if (options_.restore_source) {
     request.features.push_back(
         {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});

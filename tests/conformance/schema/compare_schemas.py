@@ -25,6 +25,7 @@ EXTENSIONS = {
         for field in ("response", "error_code", "error_cause", "error_message")
     ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
+    ("CreateTopicsRequest", "automatic"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("DescribeConfigsResponse", "known_view"),
     ("MetadataResponse", "closed_leader_id"),
