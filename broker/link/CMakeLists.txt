@@ -3,3 +3,4 @@ dohle_library(broker_link PROFILE broker_compact
   SRCS source_access.cc
   DEPS broker_client_security broker_metadata link_messages link_source)
 add_subdirectory(offsets)
+add_subdirectory(control)

@@ -129,12 +129,7 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> SourceAccess::Connect(env:
 env::Task<void> SourceAccess::Stop() { (void)co_await Credentials::Renew(credentials_, /*stop=*/true); }
 
 Problem SourceAccess::ProblemOf(const Status& error, std::string_view topic) const {
-  if (!configured()) {
-    return {Reason::kNotConfigured, "", -1,
-            "Mirrors exist, but a node has no link. Configure the link on all nodes, or make the mirrors "
-            "writable "
-            "with `dohle link failover`."};
-  }
+  if (!configured()) return {Reason::kNotConfigured, "", -1, std::string(kLinkNotConfigured)};
   // The source chooses parts of the message.
   std::string cause(Message(error).substr(0, 400));
   std::ranges::replace_if(cause, [](unsigned char c) { return !absl::ascii_isprint(c); }, '?');

@@ -16,6 +16,11 @@
 
 namespace dohle::link {
 
+inline constexpr std::string_view kLinkNotConfigured =
+    "Mirrors exist, but a node has no link. Configure the link on all nodes, or make the mirrors writable "
+    "with "
+    "`dohle link failover`.";
+
 // Returns nothing unless `topic` is a mirror. A record that cannot be read yields a stopped mirror. Each call parses it.
 std::optional<Mirror> MirrorOf(const metadata::MetadataImage& image, std::string_view topic);
 
