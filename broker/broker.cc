@@ -53,6 +53,7 @@
 #include "broker/startup/descriptor_shares.h"
 #include "broker/startup/group_plane.h"
 #include "broker/startup/growth_plane.h"
+#include "broker/startup/link_plane.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/loss_plane.h"
 #include "broker/startup/node_authorization.h"
@@ -69,6 +70,7 @@
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/run_and_wait.h"
+#include "lib/env/run_on.h"
 
 namespace dohle {
 namespace {
@@ -173,6 +175,7 @@ struct Broker::Parts {
   std::unique_ptr<GroupPlane> group_plane;
   std::shared_ptr<object_store::ObjectStore> restore_store;
   std::unique_ptr<RestorePlane> restore_plane;
+  std::unique_ptr<LinkPlane> link_plane;
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<BackupPlane> backup_plane;  // It is null without a backup.
@@ -338,6 +341,11 @@ void Broker::Parts::MakeComponents() {
                                private_services, archive_plane.get(), restore_store.get(), live_config,
                                platform},
       cluster_id, rules.archive);
+  link_plane = std::make_unique<LinkPlane>(
+      env, security.controller_env(),
+      LinkPlane::Components{live_config, *metadata_log, control->controller.runner(), control->channel,
+                            data->partitions(), group_plane->groups, end_offsets, private_services},
+      cluster_id);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
@@ -439,6 +447,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   restore_plane->Start();
   loss_plane->Start();
   growth_plane->Start();
+  link_plane->Start();
   if (admin != nullptr) admin->ServeRestore(&metadata_log->cache());
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
@@ -495,6 +504,8 @@ env::Task<server::GroupLagMonitor::Snapshot> Broker::Parts::MeasureLag() {
 env::Task<std::string> Broker::Parts::Scrape(server::MetricsView view) {
   std::string page = co_await metrics_source->Scrape(registry, view);
   page += co_await shares->Scrape();
+  if (view == server::MetricsView::kAll)
+    page += co_await env::RunOn(*env.executors.front(), link_plane->Scrape());
   if (client_metrics != nullptr && view == server::MetricsView::kAll)
     page += co_await client_metrics->Scrape();
   co_return page;
@@ -606,6 +617,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (backup_plane != nullptr) co_await backup_plane->Stop();
   if (restore_plane != nullptr) co_await restore_plane->Stop();
   if (growth_plane != nullptr) growth_plane->Stop();
+  if (link_plane != nullptr) co_await link_plane->Stop();
   co_await broker_listeners.Stop();
   if (registration() != nullptr) co_await registration()->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
@@ -624,6 +636,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (restore_plane != nullptr) co_await restore_plane->Join();
   if (loss_plane != nullptr) co_await loss_plane->Join();
   if (growth_plane != nullptr) co_await growth_plane->Join();
+  if (link_plane != nullptr) co_await link_plane->Join();
   if (archive_plane != nullptr) co_await archive_plane->Join();
   if (backup_plane != nullptr) co_await backup_plane->Join();
   if (control != nullptr) co_await control->pings.Stop();
