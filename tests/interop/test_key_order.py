@@ -236,20 +236,24 @@ def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
             f"{name} used a new partition", f"after {min(found):.1f} s" if found else "not at all", flush=True
         )
     for application in applications[:3]:
-        for name in [*application.groups, *(producer.name for producer in application.producers)]:
+        # librdkafka's default producer lacks idempotence, so it stays connected.
+        following = [
+            p for p in application.producers if p.kind != "default" or application.library.orders_by_default
+        ]
+        for name in [*application.groups, *(producer.name for producer in following)]:
             check(delays[name], f"{name} has not used a new partition")
 
 
-def test_librdkafka_without_idempotence_neither_repeats_nor_reorders_a_record(ground):
+def test_an_ordinary_growth_fails_no_send_of_librdkafka_without_retries(ground):
     with contextlib.ExitStack() as cleanup:
         application = Application(ground, cleanup, LIBRDKAFKA, {})
-        producer = application.producer("busy")
+        producer = application.producer("busy", "once")
         pacer = Pacer([producer], interval_s=0.005)
         cleanup.callback(pacer.close)
+        eventually(lambda: len(set(producer.partitions())) >= 6, "all partitions have records", 60)
         alter(ground, [application.topic], 12)
-        eventually(lambda: max(producer.partitions(), default=0) >= 6, "a new partition is used", 60)
         began = len(producer.sends)
-        eventually(lambda: len(producer.sends) > began + 1000, "all brokers have ended their connections", 60)
+        eventually(lambda: len(producer.sends) > began + 1000, "all brokers have reacted to the growth", 60)
         pacer.close()
         producer.await_answers()
     equal({}, producer.errors(), "the failed sends")

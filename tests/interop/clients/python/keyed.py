@@ -9,7 +9,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 
 import common
 
-PRODUCER_SETTINGS = {"default": {}, "idempotent": {"enable.idempotence": True}}
+PRODUCER_SETTINGS = {"default": {}, "idempotent": {"enable.idempotence": True}, "once": {"retries": 0}}
 MEMBER_SETTINGS = {
     "default": {},
     "cooperative": {"partition.assignment.strategy": "cooperative-sticky"},
