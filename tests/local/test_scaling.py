@@ -69,7 +69,6 @@ def test_scaling_replicas_change(world):
     world.finish_streams(stream)
 
 
-@pytest.mark.quick
 def test_scaling_three_to_five_to_three(world):
     """Two brokers are added and removed again. Their replicas move away first, and clients see no error."""
     world.add_topic("moved", partitions=6, replicas=3)

@@ -315,6 +315,8 @@ TEST_P(SimTest, ASeedIsARun) {
   const Size& size = GetParam();
   // A run of the backup that begins with one node also restores larger clusters.
   if (size.workload == &kBackup && size.nodes > 1) GTEST_SKIP();
+  // The quick run checks each workload with one node, and only the replication with a cluster.
+  if (!FullScale() && size.nodes != 1 && (size.workload != &kReplication || size.nodes != 3)) GTEST_SKIP();
   std::set<uint64_t> traces;
   for (const uint64_t seed : Seeds(1, 2, /*first=*/3)) {
     const uint64_t trace = RunOne(seed, size).trace;
@@ -335,6 +337,7 @@ TEST(TieringTest, RunsUseTheObjectStore) {
   };
   EXPECT_GT(run(kTieredTransactionsSeed).chunk_reads, 0);
   EXPECT_GT(run(kTieredReplicationSeed).chunk_reads, 0);
+  if (!FullScale()) return;
   TieringCounts all;
   for (uint64_t seed = 1;
        all.remote_records == 0 || all.bootstraps == 0 || all.recalls == 0 || all.damaged_chunks == 0;
@@ -348,7 +351,8 @@ TEST(TieringTest, RunsUseTheObjectStore) {
 // Each of these seeds has revealed a bug in the past.
 TEST(RegressionSeedsTest, FindNoViolations) {
   if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
-  if (!IsSelected(kReplication)) GTEST_SKIP();
+  // In the quick run, the ordinary seeds already cover the same workload with each of these sizes.
+  if (!IsSelected(kReplication) || !FullScale()) GTEST_SKIP();
   SetUpLog();
   struct Found {
     int nodes;

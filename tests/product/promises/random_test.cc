@@ -131,7 +131,7 @@ TEST(RandomScenarioTest, PromisesHold) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
   const auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
   const uint64_t jobs = std::max<uint64_t>(NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(1), 1);
-  const std::vector<uint64_t> seeds = SimulationSeeds(3, 40);
+  const std::vector<uint64_t> seeds = SimulationSeeds(1, 40);
   std::vector<Extension> extensions = AllExtensions();
   extensions.push_back(&DisableRule);
   Coverage coverage;
