@@ -23,7 +23,7 @@ dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
     consumer_heartbeat_test.cc regex_subscriptions_test.cc testing/consumer_harness.cc
     share_groups_test.cc testing/share_harness.cc streams_groups_test.cc streams/task_assignor_test.cc
-    offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
+    offset_import_test.cc offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
     key_order_test.cc compaction_test.cc group_kind_test.cc consumer_records_test.cc consumer_replay_test.cc
     scenario_test.cc shard_driver_test.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator broker_share_persister env_posix env_sim)

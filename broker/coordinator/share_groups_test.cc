@@ -24,6 +24,7 @@ TEST_P(ShareScenario, MatchesTranscript) {
     for (const std::string& word : Split(line, ' ')) {
       const std::string value = word.substr(word.find('=') + 1);
       if (word.starts_with("max-size=")) config.group_share_max_size = std::stoi(value);
+      if (word.starts_with("retention-minutes=")) config.offsets_retention_minutes = std::stoi(value);
       if (word.starts_with("member-bytes=")) config.max_member_bytes_per_group = std::stoul(value);
     }
     return std::make_unique<ShareHarness>(config);

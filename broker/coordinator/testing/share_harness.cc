@@ -35,6 +35,8 @@ env::Task<std::vector<std::optional<int64_t>>> FakeEndOffsets(std::vector<TopicP
   co_return ends;
 }
 
+env::Task<std::vector<std::string>> HeldMirrors(std::vector<std::string> held) { co_return held; }
+
 // Returns the records that would store `group`.
 std::string DumpShareGroup(const ShareGroup& group) {
   std::vector<Record> records{group.EncodeEpoch(), group.EncodeTargetEpoch(), group.EncodeStateTopics()};
@@ -67,6 +69,11 @@ ShareHarness::ShareHarness(GroupConfig config) {
                                 metadata_, env.executors, &metadata_};
   parts.share_persister = &persister_;
   coordinator_ = std::make_unique<GroupCoordinator>(config, parts);
+  coordinator_->set_import_gate([this](const std::string&, bool, const std::vector<AwaitedMirror>& mirrors) {
+    for (const AwaitedMirror& mirror : mirrors)
+      gate_calls_ += fmt::format("gate: {}{}\n", mirror.topic, mirror.lacks_offset ? " lacks an offset" : "");
+    return HeldMirrors(held_);
+  });
   Run("reload");
 }
 
@@ -75,7 +82,7 @@ ShareHarness::~ShareHarness() { node_.Crash(env::SimNode::CrashKind::kProcess); 
 std::string ShareHarness::Run(std::string_view command) {
   const std::string response = Dispatch(TextCommand(command));
   world_.RunFor(absl::Milliseconds(20));
-  return response + NewBatches();
+  return response + std::exchange(gate_calls_, "") + NewBatches();
 }
 
 std::string ShareHarness::Dispatch(const TextCommand& command) {
@@ -83,6 +90,8 @@ std::string ShareHarness::Dispatch(const TextCommand& command) {
   if (command.name == "alter" || command.name == "import") return command.name + ":" + Alter(command) + "\n";
   if (command.name == "delete-offsets") return "delete-offsets:" + DeleteOffsets(command) + "\n";
   if (command.name == "offsets") return "offsets:" + DescribeOffsets(command) + "\n";
+  if (command.name == "copy") return "copy: " + Copy(command) + "\n";
+  if (command.name == "position") return "position:" + Position(command) + "\n";
   if (command.name == "describe") return Describe(command);
   if (command.name == "commit" || command.name == "announce")
     return command.name + ": " + Commit(command) + "\n";
@@ -118,6 +127,12 @@ void ShareHarness::Control(const TextCommand& command) {
     } else {
       coordinator_->OnTopicsDeleted({{old->id, command.subject}});
     }
+  } else if (command.name == "mirror") {
+    metadata_.SetMirror(command.subject);
+  } else if (command.name == "promote") {
+    metadata_.SetMirror(command.subject, node_.env().clock.WallTimeMs());
+  } else if (command.name == "gate") {
+    held_ = command.List("hold");
   } else if (command.name == "progress") {
     const auto [topic, partition] = SplitPartitionName(command.subject);
     share::ShareState& state =
@@ -235,9 +250,43 @@ std::string ShareHarness::Commit(const TextCommand& command) {
   request.group_id = Own(announces ? kafka::kGrowthGroupPrefix : std::string_view(command.group()));
   request.topics.emplace_back().name = announces ? command.member() : "t";
   request.topics[0].partitions.push_back(
-      {announces ? kafka::kGrowthPartitionIndex : 0, command.Int("partitions", 0)});
+      {announces ? kafka::kGrowthPartitionIndex : 0, command.Int(announces ? "partitions" : "offset", 0)});
   return ErrorText(
       Do(coordinator_->offsets().Commit(request, 9, nullptr)).topics.at(0).partitions.at(0).error_code);
+}
+
+std::string ShareHarness::Copy(const TextCommand& command) {
+  MirrorOffsets source{command.group(), command.subject, metadata_.Find(command.subject)->id};
+  const std::string metadata(command.Field("metadata").value_or("").view());
+  for (const std::string& offset : command.List("from"))
+    source.partitions.push_back(
+        {offset == "?" ? -1 : std::stoll(offset), metadata, offset == "?", command.Int("end", 100)});
+  const ImportResult result = command.Field("share") ? Do(coordinator_->share_requests().Import(source))
+                                                     : Do(coordinator_->offsets().Import(source));
+  return ErrorText(Code(result.error)) + (result.behind ? " behind" : "") +
+         (result.unknown ? " unknown" : "") + (result.moved ? " moved" : "");
+}
+
+std::string ShareHarness::Position(const TextCommand& command) {
+  kafka::OffsetFetchRequest request;
+  request.group_id = command.group();
+  request.topics->emplace_back().name = command.subject;
+  for (const std::string& index : command.List("partitions"))
+    request.topics->back().partition_indexes.push_back(std::stoi(index));
+  if (command.subject.empty()) request.topics.reset();
+  const auto response = Do(coordinator_->offsets().Fetch(
+      request, static_cast<int16_t>(command.Int("version", 7)), nullptr, nullptr));
+  std::string text = response.error_code != 0 ? " " + ErrorText(response.error_code) : "";
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      text += fmt::format(" {}-{}={}", topic.name.view(), partition.partition_index,
+                          partition.error_code != 0 ? ErrorText(partition.error_code)
+                                                    : std::to_string(partition.committed_offset));
+      if (partition.metadata && !partition.metadata->empty())
+        text += fmt::format("/{}", partition.metadata->view());
+    }
+  }
+  return text;
 }
 
 std::string ShareHarness::NewBatches() {

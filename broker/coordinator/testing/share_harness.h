@@ -33,6 +33,10 @@ class ShareHarness {
   //   lose P                                 Removes a state, as a power failure can.
   //   states                                 Shows the persister's states.
   //   persister [skip=N] [error=1] [effect=1] [delay=MS]   Sets the outcome of the call after the next N ones.
+  //   mirror T, promote T                    Makes a topic a mirror, or writable again.
+  //   copy T from=OFFSETS [end= metadata= share=1]   Imports offsets by index. "?" is unknown, and -1 is none.
+  //   gate [hold=]                           Sets the topics that the ImportGate holds. Its calls are shown.
+  //   position [T] [partitions= version=]    Fetches committed offsets, and `commit [offset=]` sets that of t-0.
   //   advance ms=N, fail-writes, commit-writes, reload
   std::string Run(std::string_view command);
   // Returns an empty string if the groups are the same after a reload, and otherwise dumps of both states.
@@ -50,6 +54,8 @@ class ShareHarness {
   std::string DescribeOffsets(const TextCommand& command);
   std::string Describe(const TextCommand& command);
   std::string Commit(const TextCommand& command);
+  std::string Copy(const TextCommand& command);
+  std::string Position(const TextCommand& command);
   void Control(const TextCommand& command);
   std::string NewBatches();
   std::string Dump();
@@ -65,6 +71,8 @@ class ShareHarness {
   std::unique_ptr<GroupCoordinator> coordinator_;
   int32_t leader_epoch_ = 0;
   size_t shown_bytes_ = 0;
+  std::vector<std::string> held_;
+  std::string gate_calls_;
 };
 
 }  // namespace dohle::coordinator

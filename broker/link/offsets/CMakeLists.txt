@@ -2,3 +2,5 @@
 dohle_library(broker_link_offsets
   SRCS import_rules.cc offset_importer.cc
   DEPS broker_link broker_coordinator)
+
+dohle_test(broker_link_offsets_test SRCS import_rules_test.cc DEPS broker_link_offsets)

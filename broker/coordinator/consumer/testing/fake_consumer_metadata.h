@@ -22,6 +22,13 @@ class FakeConsumerMetadata final : public ConsumerMetadata, public TopicLookup {
     topic.restoring = restoring;
     if (partitions == 0) current_.topics.erase(name);
   }
+  // Makes an existing topic a mirror, or promotes it at the given time.
+  void SetMirror(const std::string& name, std::optional<int64_t> promoted_ms = std::nullopt) {
+    current_.topics.at(name).linked = true;
+    current_.topics.at(name).mirror = !promoted_ms;
+    promoted_ms_ = promoted_ms;
+  }
+  std::optional<int64_t> PromotionTimeMs(std::string_view) const override { return promoted_ms_; }
   // Sets the settings of all groups.
   void SetSettings(const GroupSettings& settings) {
     ++version_;
@@ -66,6 +73,7 @@ class FakeConsumerMetadata final : public ConsumerMetadata, public TopicLookup {
   uint64_t version_ = 0;
   Snapshot current_;
   GroupSettings settings_;
+  std::optional<int64_t> promoted_ms_;
 };
 
 }  // namespace dohle::coordinator
