@@ -21,6 +21,7 @@ constexpr absl::Duration kMaxImportWait = absl::Seconds(2);
 // A consumer that has not repeated its request for this long has given up.
 constexpr absl::Duration kImportRetryWindow = absl::Seconds(10);
 constexpr size_t kGroupsPerImport = 200, kConcurrentImports = 16, kMaxImportProblems = 5;
+constexpr size_t kMaxSourceGroups = 100'000, kMaxGapsPerGroup = 100;
 constexpr size_t kMaxAskedBytesPerRound = size_t{1} << 20, kBytesPerAskedGroup = 512;
 
 bool AcceptsOffsets(const std::optional<Mirror>& mirror) {
@@ -233,6 +234,9 @@ env::Task<Status> OffsetImporter::FindGroups(std::set<PartitionIndex>* shards, b
     if (thorough) before = co_await SumCoordinatorEpochs(*client_);
     listings = co_await admin_.ListGroups();
     if (thorough) after = co_await SumCoordinatorEpochs(*client_);
+    if (listings.groups.size() > kMaxSourceGroups)
+      listings = {{},
+                  MakeStatus(StatusCode::kAborted, "the source lists more than {} groups", kMaxSourceGroups)};
     listings.status.Update(before.status());
     listings.status.Update(after.status());
     if (listings.status.ok() && *before != *after)
@@ -400,9 +404,13 @@ env::Task<void> OffsetImporter::Store(Group& group, uint64_t ticket, const Sourc
   for (const kafka::client::CommittedOffset& offset : *offsets) by_topic[offset.topic].push_back(&offset);
   for (const std::string& topic : group.topics) by_topic.try_emplace(topic);
   for (const std::string& topic : group.subscribed) by_topic.try_emplace(topic);
-  GroupImport outcome;
+  GroupImport outcome{.complete = true};
   for (const auto& [name, entries] : by_topic) {
     const auto found = targets.find(name);
+    if (found == targets.end() && outcome.gaps.size() >= kMaxGapsPerGroup) {
+      outcome.complete = false;
+      continue;
+    }
     if (found == targets.end() || found->second.gap) {
       const ImportGap gap = found == targets.end() ? ImportGap() : *found->second.gap;
       if (!entries.empty() || gap.kind == ImportGap::Kind::kFailed) outcome.gaps[name] = gap;
@@ -439,7 +447,7 @@ env::Task<void> OffsetImporter::Store(Group& group, uint64_t ticket, const Sourc
   }
   group.gaps = std::move(outcome.gaps);
   group.state = outcome.state;
-  group.complete = true;
+  group.complete = outcome.complete;
   group.error.reset();
   group.failing_since.reset();
   group.finished = ticket;
