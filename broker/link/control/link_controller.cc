@@ -9,6 +9,7 @@
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/client/log_admin.h"
+#include "lib/kafka/link_properties.h"
 
 namespace dohle::link {
 namespace {
@@ -172,6 +173,10 @@ env::Task<void> LinkController::ReadDetails(const SourceListing& listing, Source
     ListedTopic& listed = source->topics.at(copied[i]);
     if (!settings[i].ok()) {
       listed.problem = components_.access.ProblemOf(settings[i].status(), copied[i]);
+    } else if (const auto origin = settings[i]->find(kafka::kLinkSourceProperty);
+               origin != settings[i]->end() && origin->second.find(cluster_id_) != std::string::npos) {
+      // Two clusters that copy each other would otherwise restore each other's deleted topics.
+      listed.problem = CannotFollow(copied[i], "The source copies that topic from this cluster.");
     } else if (StatusOr<kafka::ConfigMap> wanted = MirrorSettings(*settings[i]); wanted.ok()) {
       listed.settings = *std::move(wanted);
     } else {
