@@ -4,5 +4,5 @@ dohle_library(reconcile_adoption
   DEPS reconcile_membership)
 
 dohle_test(reconcile_adoption_test
-  SRCS adoption_test.cc
-  DEPS reconcile_adoption)
+  SRCS adoption_test.cc oversized_objects_test.cc
+  DEPS reconcile_adoption env_sim)
