@@ -4,3 +4,4 @@ dohle_library(broker_link PROFILE broker_compact
   DEPS broker_client_security broker_metadata link_messages link_source)
 add_subdirectory(offsets)
 add_subdirectory(control)
+add_subdirectory(copy)
