@@ -1,0 +1,593 @@
+#include "broker/link/copy/copier.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "broker/link/copy/source_fetcher.h"
+#include "broker/storage/batch_validator.h"
+#include "broker/storage/gap_filling.h"
+#include "broker/storage/tiered/remote_prefix.h"
+#include "lib/base/backoff.h"
+#include "lib/base/check.h"
+#include "lib/base/mutex.h"
+#include "lib/env/limited_log.h"
+#include "lib/env/run_on.h"
+#include "lib/env/sleep.h"
+#include "lib/env/stop_signal.h"
+#include "lib/env/time_slice.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
+#include "lib/link/source.h"
+
+namespace dohle::link {
+namespace {
+
+using CopyOutcome = std::optional<Problem>;
+
+constexpr Backoff kCopyBackoff{absl::Milliseconds(20), absl::Seconds(3)};
+// Elections and outdated metadata on either side cause shorter failures, which are not reported.
+constexpr int64_t kCopyToleranceMs = 5000;
+// A partition whose followers need longer leaves its fetcher until they have caught up.
+constexpr absl::Duration kCopyCommitTimeout = absl::Milliseconds(500);
+constexpr absl::Duration kLookupDelay =
+    absl::Milliseconds(50);  // The partitions that fail together share a lookup.
+constexpr absl::Duration kLeaderCheckInterval = absl::Seconds(5);
+constexpr int32_t kMaxCopyAppendBytes = 1 << 20;
+constexpr size_t kMaxInlineCheckBytes = 64 << 10, kMaxInlineCheckDecompressedBytes = 256 << 10;
+constexpr int kMaxProblemsPerReason = 3;
+
+// The work of one leader for one partition in one epoch.
+struct CopyJob : FetchedMirror {
+  CopyJob(const TopicPartition& partition_name, TopicId id, LeaderEpoch leader_epoch)
+      : FetchedMirror{CopyState(partition_name)}, name(partition_name), topic_id(id), epoch(leader_epoch) {}
+
+  bool copies() const {
+    return !retired && !diverged && !mirror->stopped && mirror->phase != Phase::kFailingOver &&
+           paused_step != mirror->step;
+  }
+  replica::RestoredLog log() const { return {*partition, epoch}; }
+  // Returns the problem, unless it is likely to pass without any action.
+  const Problem* Reported(int64_t now_ms) const {
+    if (!problem) return nullptr;
+    const bool tolerated =
+        problem->reason == Reason::kSourceUnreachable || problem->reason == Reason::kCannotWrite ||
+        problem->reason == Reason::kTopicDeleted || problem->reason == Reason::kTopicRecreated;
+    return tolerated && now_ms - failing_since_ms < kCopyToleranceMs ? nullptr : &*problem;
+  }
+  CopyOutcome CannotWrite(const Status& cause) const {
+    return Problem{
+        Reason::kCannotWrite, name.topic, name.partition.value(),
+        fmt::format("The link cannot write to {}: {}. Check that the brokers of its replicas are running and "
+                    "have free disk space.",
+                    ToString(name), Message(cause))};
+  }
+
+  const TopicPartition name;
+  const TopicId topic_id;
+  const LeaderEpoch epoch;
+  std::shared_ptr<SourceFetcher> fetcher;
+  int32_t source_epoch = -1;  // The source's leader epoch with which the fetcher asks.
+  bool has_old_leader = false;
+  int64_t step_seen_ms = 0;            // The time at which Mirror::step has arrived.
+  std::optional<int64_t> paused_step;  // The step of kFinishing in which the source has had new records.
+  std::optional<Problem> problem;
+  int64_t failing_since_ms = 0;
+  int64_t failures = 0;
+  std::optional<int64_t> markers;  // The number of a failover's markers, once all of them are written.
+  bool diverged = false;
+  bool retired = false;
+};
+
+// One request for the leaders of some of the source's topics.
+struct SourceLookup {
+  std::set<std::string> topics;
+  std::shared_ptr<kafka::client::ClusterClient> client;
+  StatusOr<kafka::client::ClusterView> view;
+  StatusOr<SourceListing> listing;
+  env::StopSignal done;
+};
+
+// Returns the header of the first batch in `records`, or nothing if it does not end at `end`. Blocks.
+StatusOr<std::string> ReadLastHeader(const env::FileSlice& records, Offset end) {
+  if (records.length == 0) return std::string();
+  std::string bytes(records.length, '\0');
+  DOHLE_RETURN_IF_ERROR(records.file->ReadAt(records.position, bytes.data(), bytes.size()).status());
+  DOHLE_ASSIGN_OR_RETURN(const kafka::RecordBatchView batch, kafka::RecordBatchView::Parse(bytes));
+  // Local damage must not be taken for a difference from the source.
+  DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(batch));
+  return bytes.substr(
+      0, batch.base_offset() == end - 1 - batch.last_offset_delta() ? kafka::kBatchHeaderSize : 0);
+}
+
+// Waits until the log is committed up to its end, and returns the header of its last batch, which may be remote.
+env::Task<StatusOr<std::string>> LoadLastHeader(CopyJob& job, const replica::RestoredLog::State& local) {
+  const Status committed =
+      co_await job.partition->WaitUntilCommitted(local.end_offset, job.epoch, kCopyCommitTimeout);
+  if (!replica::IsCommitted(committed)) co_return committed;
+  if (local.start_offset >= local.end_offset) co_return std::string();
+  const replica::FetchOptions last{.offset = local.end_offset - 1,
+                                   .max_bytes = 1,
+                                   .min_one_batch = true,
+                                   .current_leader_epoch = job.epoch};
+  replica::FetchedPartition fetched = co_await job.partition->Fetch(last, nullptr);
+  while (fetched.remote_read != nullptr) {
+    const auto ready = std::make_shared<env::OneShot<bool>>();
+    if (replica::ReadRemote(fetched, last.max_bytes, ready)) break;
+    const std::optional<bool> arrived = co_await ready->WaitFor(absl::Seconds(1));
+    if (!arrived || job.retired) co_return absl::UnavailableError("its last batch is still being downloaded");
+  }
+  DOHLE_CO_RETURN_IF_ERROR(fetched.status);
+  auto read = [&] { return ReadLastHeader(fetched.records, local.end_offset); };
+  co_return co_await replica::OnIoThread(job.partition->local_log().pool(), read);
+}
+
+env::Task<StatusOr<Offset>> ListSourceOffset(kafka::client::ClusterClient& client, const TopicPartition& name,
+                                             SourcePartition leader, int64_t timestamp) {
+  kafka::ListOffsetsRequest request;
+  request.replica_id = -1;
+  request.timeout_ms = 10'000;
+  request.topics.emplace_back().name = name.topic;
+  request.topics.back().partitions.push_back({.partition_index = name.partition.value(),
+                                              .current_leader_epoch = leader.leader_epoch,
+                                              .timestamp = timestamp});
+  const auto reply = co_await client.Call<kafka::ListOffsetsResponse>(
+      kafka::client::Route::Broker(leader.leader), std::move(request));
+  if (!reply.ok()) co_return reply.status();
+  const auto& topics = reply->message.topics;
+  if (topics.size() != 1 || topics[0].partitions.size() != 1)
+    co_return absl::UnavailableError("it omits the partition");
+  DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(topics[0].partitions[0].error_code));
+  co_return Offset(topics[0].partitions[0].offset);
+}
+
+// Returns OK if no broker of the source knows a later leader. The log of an earlier one is short without any loss.
+env::Task<Status> ConfirmLeader(const SourceLookup& lookup, const TopicPartition& name,
+                                SourcePartition leader) {
+  for (const kafka::client::BrokerAddress& broker : lookup.view->brokers) {
+    leader.leader = broker.id;
+    const StatusOr<Offset> end = co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-1);
+    const std::optional<kafka::ErrorCode> error = kafka::client::KafkaError(end.status());
+    if (!end.ok() && (!error || error == kafka::ErrorCode::kFencedLeaderEpoch)) co_return end.status();
+  }
+  co_return OkStatus();
+}
+
+SourcePartition LeaderIn(const SourceTopic& topic, const TopicPartition& name) {
+  const auto index = static_cast<size_t>(name.partition.value());
+  return index < topic.partitions.size() ? topic.partitions[index] : SourcePartition();
+}
+
+}  // namespace
+
+struct Copier::Driver {
+  using JobKey = std::tuple<TopicId, PartitionIndex, LeaderEpoch>;
+
+  env::Task<void> Run(env::RunningTasks::Hold) {
+    while (!stop.stopped()) {
+      const bool reconfigured = settings_changed.exchange(false);
+      if (reconfigured || has_mirrors) Reconcile(*latest_metadata.Current());
+      if (!jobs.empty() && !std::exchange(watching, true))
+        env::Spawn(context.executor, WatchLeaders(running.Take()));
+      co_await wake.WaitFor(absl::InfiniteDuration());
+    }
+    Reconcile(metadata::MetadataImage());
+    if (client != nullptr) client->Close();
+  }
+
+  // Starts the jobs that `image` calls for, and retires all others.
+  void Reconcile(const metadata::MetadataImage& image) {
+    const int64_t rate = options.throttled_rate ? options.throttled_rate() : -1;
+    context.quota.SetRate(rate < 0 ? INT64_MAX : rate);
+    auto old_jobs = std::exchange(jobs, {});
+    has_mirrors = false;
+    for (const auto& [id, topic] : image.topics.by_id) {
+      std::optional<Mirror> parsed = MirrorOf(image, topic.name);
+      if (!parsed) continue;
+      has_mirrors = true;
+      const auto mirror = std::make_shared<const Mirror>(*std::move(parsed));
+      for (const auto& [index, partition] : topic.partitions) {
+        if (partition.leader != options.node_id) continue;
+        const JobKey key{id, index, partition.leader_epoch};
+        jobs.insert(old_jobs.extract(key));
+        std::shared_ptr<CopyJob>& job = jobs[key];
+        if (job == nullptr)
+          job = std::make_shared<CopyJob>(TopicPartition{topic.name, index}, id, partition.leader_epoch);
+        const std::shared_ptr<const Mirror> previous = std::exchange(job->mirror, mirror);
+        if (previous == nullptr || previous->step != mirror->step) job->step_seen_ms = context.NowMs();
+        if (previous == nullptr) env::Spawn(context.executor, RunJob(job, running.Take()));
+        if (previous != nullptr && *previous != *mirror) job->wake.Notify();
+      }
+    }
+    for (const auto& [key, job] : old_jobs) {
+      job->retired = true;
+      if (job->fetcher != nullptr) job->fetcher->Remove(*job);
+      job->wake.Notify();
+    }
+  }
+
+  env::Task<void> RunJob(std::shared_ptr<CopyJob> job, env::RunningTasks::Hold) {
+    while (!job->retired) {
+      CopyOutcome problem;
+      job->partition = partitions.Find(job->topic_id, job->name.partition);
+      if (job->partition == nullptr) {
+        problem = job->CannotWrite(absl::UnavailableError("the leader has no usable log"));
+      } else if (job->mirror->phase == Phase::kFailingOver) {
+        const Status aborted = co_await AbortTransactions(*job);
+        if (!aborted.ok()) problem = job->CannotWrite(aborted);
+      } else if (job->copies()) {
+        problem = co_await Connect(*job);
+        if (job->fetcher != nullptr) problem = co_await Copy(*job);
+      }
+      if (job->mirror->stopped && job->mirror->phase != Phase::kFailingOver)
+        job->problem = problem = std::nullopt;
+      const bool failed = problem.has_value();
+      if (failed) Fail(*job, *std::move(problem));
+      // A change of the metadata may have ended the attempt, whose wait has then consumed the notification.
+      const bool pending = job->mirror->phase == Phase::kFailingOver ? !job->markers : job->copies();
+      if (job->retired || (pending && !failed)) continue;
+      co_await job->wake.WaitFor(pending ? kCopyBackoff.Delay(job->failures++) : absl::InfiniteDuration());
+    }
+  }
+
+  void Fail(CopyJob& job, Problem problem) {
+    // One broker of the source with outdated metadata must not stop a mirror.
+    if (!job.problem || (problem.reason == Reason::kTopicRecreated && job.problem->reason != problem.reason))
+      job.failing_since_ms = context.NowMs();
+    job.diverged = job.diverged || problem.reason == Reason::kTopicTruncated ||
+                   problem.reason == Reason::kMissedTombstones;
+    job.problem = std::move(problem);
+    if (!job.retired && job.Reported(context.NowMs()) != nullptr)
+      log::LimitedWarning("link", "{}", job.problem->message);
+  }
+
+  env::Task<Status> AbortTransactions(CopyJob& job) {
+    replica::RestoredLog copied = job.log();
+    DOHLE_CO_ASSIGN_OR_RETURN(const replica::RestoredLog::State local, co_await copied.Observe());
+    const int64_t now_ms = env.clock.WallTimeMs();
+    const std::string markers = FailoverMarkers(local, job.topic_id, job.epoch, now_ms);
+    DOHLE_CO_RETURN_IF_ERROR(
+        co_await copied.Append(markers, Offset(0), now_ms, storage::SpaceUse::kCoordination));
+    // An earlier leader may have written some of them.
+    auto count = [&job](storage::Log& stored, Offset) {
+      job.markers = std::ranges::count(stored.DescribeProducers(), FailoverCoordinatorEpoch(job.topic_id),
+                                       &storage::ProducerDescription::coordinator_epoch);
+      job.problem.reset();
+      return OkStatus();
+    };
+    co_return co_await job.partition->WithLog(count);
+  }
+
+  std::shared_ptr<SourceLookup> LookUp(const std::string& topic) {
+    if (next_lookup == nullptr) {
+      next_lookup = std::make_shared<SourceLookup>();
+      env::Spawn(context.executor, RunLookup(next_lookup, running.Take()));
+    }
+    next_lookup->topics.insert(topic);
+    return next_lookup;
+  }
+
+  // A leader that is cut off from its cluster keeps responding without an error, so the brokers are asked in turn.
+  env::Task<void> WatchLeaders(env::RunningTasks::Hold) {
+    for (size_t turn = 0; !jobs.empty(); ++turn) {
+      if (co_await stop.SleepFor(kLeaderCheckInterval)) break;
+      std::shared_ptr<SourceLookup> lookup;
+      for (const auto& [key, job] : jobs) {
+        if (job->fetcher != nullptr) lookup = LookUp(job->name.topic);
+      }
+      if (lookup == nullptr) continue;
+      co_await lookup->done.SleepFor(absl::InfiniteDuration());
+      if (!lookup->listing.ok() || lookup->view->brokers.empty()) continue;
+      for (const auto& [key, job] : jobs) {
+        const auto topic = lookup->listing->topics.find(job->name.topic);
+        if (topic == lookup->listing->topics.end() ||
+            LeaderIn(topic->second, job->name).leader_epoch <= job->source_epoch)
+          continue;
+        job->has_old_leader = job->fetcher != nullptr;
+        if (job->has_old_leader) job->wake.Notify();
+      }
+      // The client sends its next lookup to the broker that it has used last.
+      const NodeId next = lookup->view->brokers[turn % lookup->view->brokers.size()].id;
+      const kafka::VersionRange oldest{0, 0};
+      (void)co_await lookup->client->Call<kafka::ApiVersionsResponse>(kafka::client::Route::Broker(next),
+                                                                      kafka::ApiVersionsRequest(), oldest);
+    }
+    watching = false;
+  }
+
+  env::Task<void> RunLookup(std::shared_ptr<SourceLookup> lookup, env::RunningTasks::Hold) {
+    co_await env::Sleep(kLookupDelay);
+    next_lookup = nullptr;
+    if (client == nullptr) {
+      client =
+          context.source.NewClient(context.executor, {.connection = {.request_timeout = absl::Seconds(10)},
+                                                      .max_in_flight = 100,
+                                                      .max_backoff = absl::Seconds(1)});
+    }
+    if (stop.stopped()) client->Close();
+    lookup->client = client;
+    lookup->view = co_await lookup->client->RefreshView();
+    std::vector<std::string> names(lookup->topics.begin(), lookup->topics.end());
+    if (lookup->view.ok()) lookup->listing = co_await ListSource(*lookup->client, std::move(names));
+    lookup->done.Stop();
+  }
+
+  // Finds the source's leader, and adds the job to its fetcher.
+  env::Task<CopyOutcome> Connect(CopyJob& job) {
+    const auto failure = [&](const Status& error) { return context.source.ProblemOf(error, job.name.topic); };
+    if (!context.source.configured()) co_return failure(absl::UnavailableError(""));
+    replica::RestoredLog copied = job.log();
+    const StatusOr<replica::RestoredLog::State> local = co_await copied.Observe();
+    if (!local.ok()) co_return job.CannotWrite(local.status());
+    StatusOr<std::string> last = co_await LoadLastHeader(job, *local);
+    if (!last.ok()) co_return job.CannotWrite(last.status());
+
+    const std::shared_ptr<SourceLookup> lookup = LookUp(job.name.topic);
+    co_await lookup->done.SleepFor(absl::InfiniteDuration());
+    if (!lookup->view.ok() || !lookup->listing.ok())
+      co_return failure(lookup->view.ok() ? lookup->listing.status() : lookup->view.status());
+    if (lookup->listing->cluster_id != job.mirror->cluster_id ||
+        lookup->view->cluster_id != job.mirror->cluster_id) {
+      // The client would stay with the brokers of that cluster.
+      if (client == lookup->client) client = nullptr;
+      co_return Problem{
+          Reason::kOtherCluster, job.name.topic, -1,
+          fmt::format(
+              "The mirror {} belongs to the cluster {}, but the link leads to the cluster {}. Correct "
+              "the link's address.",
+              job.name.topic, job.mirror->cluster_id, lookup->listing->cluster_id)};
+    }
+    const SourceTopic& topic = lookup->listing->topics.at(job.name.topic);
+    if (!topic.status.ok()) co_return failure(topic.status);
+    if (!topic.id.is_zero() && !job.mirror->topic_id.is_zero() && topic.id != job.mirror->topic_id) {
+      co_return Problem{
+          Reason::kTopicRecreated, job.name.topic, -1,
+          fmt::format(
+              "The source has created the topic {} again. Delete the mirror, so that the link copies the "
+              "new topic, or keep its records with `dohle link failover`.",
+              job.name.topic)};
+    }
+    const SourcePartition leader = LeaderIn(topic, job.name);
+    const auto broker =
+        std::ranges::find(lookup->view->brokers, leader.leader, &kafka::client::BrokerAddress::id);
+    if (broker == lookup->view->brokers.end())
+      co_return failure(UnavailableError("partition {} has no leader", job.name.partition.value()));
+
+    const StatusOr<Offset> start =
+        co_await ListSourceOffset(*lookup->client, job.name, leader, /*timestamp=*/-2);
+    if (!start.ok()) co_return failure(start.status());
+    const StatusOr<Offset> end =
+        co_await ListSourceOffset(*lookup->client, job.name, leader, /*timestamp=*/-1);
+    if (!end.ok()) co_return failure(end.status());
+    if (*end < local->end_offset) {
+      const Status confirmed = co_await ConfirmLeader(*lookup, job.name, leader);
+      if (!confirmed.ok()) co_return failure(confirmed);
+    }
+    if (!job.copies()) co_return std::nullopt;
+    if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), *start, *end, context.NowMs()))
+      co_return refused;
+    job.committed = local->end_offset;
+    job.source_epoch = leader.leader_epoch;
+    job.has_old_leader = false;
+    if (Attach(job, broker->endpoint, topic.id, LeaderEpoch(leader.leader_epoch))) co_return std::nullopt;
+    co_return failure(absl::UnavailableError("another topic has the same id"));
+  }
+
+  bool Attach(CopyJob& job, const env::Endpoint& broker, TopicId id, LeaderEpoch source_epoch) {
+    std::erase_if(fetchers, [](const auto& entry) { return entry.second->closed(); });
+    std::shared_ptr<SourceFetcher>& fetcher = fetchers[{env::ToString(broker), id.is_zero(), job.group}];
+    const bool is_new = fetcher == nullptr;
+    if (is_new) fetcher = std::make_shared<SourceFetcher>(context, broker, !id.is_zero());
+    if (!fetcher->Add(job, id, source_epoch)) return false;
+    job.fetcher = fetcher;
+    if (is_new) env::Spawn(context.executor, SourceFetcher::Run(fetcher, running.Take()));
+    return true;
+  }
+
+  // Performs the steps of the job's fetcher until one of them fails.
+  env::Task<CopyOutcome> Copy(CopyJob& job) {
+    CopyOutcome problem;
+    while (!problem && job.copies() && !job.has_old_leader) {
+      if (job.deliveries.empty()) {
+        co_await job.wake.WaitFor(absl::InfiniteDuration());
+        continue;
+      }
+      const CopyStep& step = job.deliveries.front().step;
+      problem = step.error.ok() ? step.problem : context.source.ProblemOf(step.error, job.name.topic);
+      // The promotion may be complete by now, and nothing would end a transaction that these records open.
+      if (job.mirror->phase == Phase::kFinishing && (step.restarts || step.end > step.from))
+        job.paused_step = job.mirror->step;
+      if (!problem && job.copies()) problem = co_await Write(job, step);
+      job.deliveries.pop_front();
+    }
+    job.fetcher->Remove(job);
+    job.deliveries.clear();
+    job.fetcher = nullptr;
+    co_return problem;
+  }
+
+  env::Task<CopyOutcome> Write(CopyJob& job, const CopyStep& step) {
+    DOHLE_CHECK(step.writes);
+    // The idle producers are limited, but the source decides how many transactions are open.
+    if (job.partition->local_log().producer_count() > 4 * storage::ProducerStates::kMaxProducers)
+      co_return job.state.Corrupt(step.from, absl::ResourceExhaustedError("too many transactions are open"));
+    // The response belongs to the link alone, so the epochs are written in place.
+    const std::span<char> bytes(const_cast<char*>(step.batches.data()), step.batches.size());
+    PreparedBatches prepared{.status = absl::ResourceExhaustedError("")};
+    if (bytes.size() <= kMaxInlineCheckBytes)
+      prepared = PrepareBatches(bytes, job.epoch, kMaxInlineCheckDecompressedBytes);
+    auto prepare = [&] { return PrepareBatches(bytes, job.epoch, storage::kMaxProducedBatchBytes); };
+    if (absl::IsResourceExhausted(prepared.status))
+      prepared = co_await replica::OnIoThread(env.blocking_pool, prepare);
+    if (!prepared.status.ok() && prepared.bytes == 0) co_return job.state.Corrupt(step.from, prepared.status);
+
+    replica::RestoredLog copied = job.log();
+    if (step.restarts) {
+      const storage::RemotePrefix nothing{step.from, step.from};
+      const Status restarted = co_await copied.Restart(nothing);
+      // Even a failed restart can have moved the log.
+      if (const MutexLock lock(mutex);
+          step.skip && std::ranges::count(skips, SkipOf(job.topic_id, *step.skip)) == 0)
+        skips.push_back(SkipOf(job.topic_id, *step.skip));
+      if (!restarted.ok()) co_return job.CannotWrite(restarted);
+    }
+    const auto config = job.partition->config();
+    const auto max_bytes = static_cast<size_t>(
+        std::min({kMaxCopyAppendBytes, config->segment_bytes, config->tiered_segment_bytes}));
+    std::string_view batches = step.batches.substr(0, prepared.bytes);
+    const Offset until = batches.empty() ? step.end : step.from;
+    storage::LogTail tail{step.from, job.epoch};
+    std::string buffer;
+    do {
+      std::string_view taken;
+      if (!batches.empty() || tail.end < until)
+        taken = storage::TakeFilledAppend(batches, {}, until, max_bytes, tail, buffer);
+      const Offset start = std::min(step.start, tail.end);
+      const Status appended =
+          co_await copied.Append(taken, start, env.clock.WallTimeMs(), storage::SpaceUse::kRecall);
+      if (!appended.ok()) co_return job.CannotWrite(appended);
+    } while (!batches.empty() || tail.end < until);
+    copied_bytes += prepared.bytes;
+    // A successful comparison does not show that the next batch can be copied.
+    const bool needs_progress = job.problem && (job.problem->reason == Reason::kCorruptBatch ||
+                                                job.problem->reason == Reason::kCannotWrite);
+    if (!needs_progress || tail.end > step.from || job.state.at_end()) {
+      job.problem.reset();
+      job.failures = 0;
+    }
+    // The next attempt begins with the faulty batch, and has a new allowance for decompression.
+    if (!prepared.status.ok()) co_return job.CannotWrite(prepared.status);
+    const Status committed =
+        co_await job.partition->WaitUntilCommitted(tail.end, job.epoch, kCopyCommitTimeout);
+    if (!replica::IsCommitted(committed)) co_return job.CannotWrite(committed);
+    job.committed = tail.end;
+    job.state.OnCommitted(tail.end, context.NowMs());
+    co_return std::nullopt;
+  }
+
+  env::Task<std::vector<CopyReport>> MakeReports() {
+    std::vector<CopyReport> reports;
+    env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+    const auto all = jobs;
+    for (auto entry = all.begin(); entry != all.end();) {
+      const std::shared_ptr<const Mirror> mirror = entry->second->mirror;
+      CopyReport report{.topic_id = entry->second->topic_id,
+                        .step = mirror->step,
+                        .ended = mirror->phase == Phase::kFailingOver};
+      bool heard_since_step = true;
+      for (; entry != all.end() && entry->second->topic_id == report.topic_id; ++entry) {
+        if (slice.IsOver()) co_await slice.Pause();
+        CopyJob& job = *entry->second;
+        co_await AddTo(report, job);
+        heard_since_step = heard_since_step && job.state.heard_ms() >= job.step_seen_ms;
+      }
+      // The last phase of a promotion must not end on the evidence with which it began.
+      if (mirror->phase == Phase::kFinishing && report.quiet_ms >= 0 && !heard_since_step) --report.step;
+      reports.push_back(std::move(report));
+    }
+    const metadata::ImagePtr image = latest_metadata.Current();
+    const MutexLock lock(mutex);
+    std::erase_if(skips,
+                  [&](const SkipEntry& skip) { return image->topics.Find(std::get<0>(skip)) == nullptr; });
+    for (const auto& [id, partition, first, end] : skips) {
+      auto report = std::ranges::find(reports, id, &CopyReport::topic_id);
+      if (report == reports.end()) report = reports.insert(report, CopyReport{.topic_id = id});
+      report->skips.push_back({partition, first, end});
+    }
+    co_return reports;
+  }
+
+  // A partition that cannot be observed is not listed, so that the controller counts it as having no leader.
+  env::Task<void> AddTo(CopyReport& report, CopyJob& job) {
+    const std::optional<int64_t> markers = job.markers;
+    const std::shared_ptr<replica::Partition> partition = job.partition;
+    StatusOr<replica::RestoredLog::State> local;
+    if (partition != nullptr) {
+      replica::RestoredLog copied(*partition, job.epoch);
+      local = co_await copied.Observe();
+    }
+    if (const Problem* problem = job.Reported(context.NowMs());
+        problem != nullptr && std::ranges::count(report.problems, *problem) == 0 &&
+        std::ranges::count(report.problems, problem->reason, &Problem::reason) < kMaxProblemsPerReason)
+      report.problems.push_back(*problem);
+    if (!local.ok()) co_return;
+    if (job.fetcher != nullptr) job.fetcher->Confirm(job);
+    job.state.AddTo(report, *local, context.NowMs());
+    report.partitions.push_back({job.name.partition.value(), job.epoch.value()});
+    if (job.problem || !job.copies()) report.quiet_ms = -1;
+    report.ended = report.ended && markers && local->replicated && local->open_transactions.empty();
+    const int64_t uncommitted = local->end_offset - local->high_watermark;
+    report.end_offsets -= std::max<int64_t>(0, markers.value_or(0) - uncommitted);
+  }
+
+  using SkipEntry = std::tuple<TopicId, int32_t, int64_t, int64_t>;
+  static SkipEntry SkipOf(TopicId id, const Skip& skip) {
+    return {id, skip.partition, skip.first_offset, skip.end_offset};
+  }
+
+  const CopierOptions options;
+  env::Env& env;
+  const replica::PartitionRegistry& partitions;
+  SourceFetchContext context;
+
+  metadata::MetadataCache latest_metadata;
+  std::atomic<bool> settings_changed{false};  // Only a change of the settings can create the first mirror.
+  env::StopSignal stop;
+  std::atomic<uint64_t> copied_bytes{0};
+  env::AutoResetEvent wake;
+  env::RunningTasks running;
+  Mutex mutex;
+  std::vector<SkipEntry> skips;  // The mutex guards them.
+
+  bool has_mirrors = false;
+  bool watching = false;
+  std::map<JobKey, std::shared_ptr<CopyJob>> jobs;
+  std::map<std::tuple<std::string, bool, int>, std::shared_ptr<SourceFetcher>> fetchers;
+  std::shared_ptr<kafka::client::ClusterClient> client;  // It serves the lookups.
+  std::shared_ptr<SourceLookup> next_lookup;
+};
+
+Copier::Copier(CopierOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
+               SourceAccess& source)
+    : driver_(new Driver{
+          options, env, partitions, {*env.executors.back(), source, options.max_response_bytes}}) {}
+
+Copier::~Copier() = default;
+
+void Copier::Start() { env::Spawn(driver_->context.executor, driver_->Run(driver_->running.Take())); }
+
+env::Task<void> Copier::Stop() {
+  driver_->stop.Stop();
+  driver_->wake.Notify();
+  co_await driver_->running.WaitUntilIdle();
+}
+
+env::Task<std::vector<CopyReport>> Copier::Report() {
+  return env::RunOn(driver_->context.executor, driver_->MakeReports());
+}
+
+void Copier::OnReported(const std::vector<CopyReport>& reports) {
+  const MutexLock lock(driver_->mutex);
+  for (const CopyReport& report : reports) {
+    for (const Skip& skip : report.skips) std::erase(driver_->skips, Driver::SkipOf(report.topic_id, skip));
+  }
+}
+
+uint64_t Copier::copied_bytes() const { return driver_->copied_bytes; }
+
+env::Task<void> Copier::Publish(const metadata::MetadataUpdate& update) {
+  driver_->latest_metadata.Set(update.after);
+  if (update.changes.everything || !update.changes.configs.empty()) driver_->settings_changed = true;
+  driver_->wake.Notify();
+  co_return;
+}
+
+}  // namespace dohle::link
