@@ -16,16 +16,20 @@ namespace {
 // The controller responds to a report with this text while a promotion or a failover is pending.
 constexpr std::string_view kPendingResponse = "pending";
 
-void WriteLinkStatus(const link::LinkStatus& status, metrics::Exposition& out) {
-  server::WriteMetric(out, "dohle_link_source_up", status.source_listed);
+// Without a status, the families have no series.
+void WriteLinkStatus(std::optional<link::LinkStatus> current, metrics::Exposition& out) {
+  const bool known = current.has_value();
+  const link::LinkStatus status = std::move(current).value_or(link::LinkStatus());
+  server::BeginFamily(out, "dohle_link_source_up");
+  if (known) out.Sample(metrics::Exposition::LabelViews(), int64_t{status.source_listed});
   server::BeginFamily(out, "dohle_link_topics");
-  for (int each = 0; each <= static_cast<int>(link::Phase::kNotCopied); ++each) {
+  for (int each = 0; known && each <= static_cast<int>(link::Phase::kNotCopied); ++each) {
     const auto phase = static_cast<link::Phase>(each);
     const int64_t count = std::ranges::count(status.topics, phase, &link::TopicStatus::phase);
     out.Sample({{"phase", link::Name(phase)}}, count);
   }
   server::BeginFamily(out, "dohle_link_problems");
-  for (int each = 0; each <= static_cast<int>(link::Reason::kSourceWritten); ++each) {
+  for (int each = 0; known && each <= static_cast<int>(link::Reason::kSourceWritten); ++each) {
     const auto reason = static_cast<link::Reason>(each);
     const int64_t count = std::ranges::count(status.problems, reason, &link::Problem::reason);
     out.Sample({{"reason", link::Name(reason)}}, count);
@@ -143,10 +147,8 @@ env::Task<StatusOr<std::string>> LinkPlane::Serve(server::PrivateCall call) {
 
 env::Task<std::string> LinkPlane::Scrape() const {
   metrics::Exposition out;
-  if (config_.broker_role && access_.configured())
-    server::WriteMetric(out, "dohle_link_copied_bytes_total", copier_.copied_bytes());
-  if (const std::optional<link::LinkStatus> status = controller_.CurrentStatus())
-    WriteLinkStatus(*status, out);
+  server::WriteMetric(out, "dohle_link_copied_bytes_total", copier_.copied_bytes());
+  WriteLinkStatus(controller_.CurrentStatus(), out);
   co_return out.Take();
 }
 

@@ -192,7 +192,12 @@ WITHOUT_SERIES |= {
 # This family needs a fault. broker/archive/rounds/round_member_test.cc checks it.
 WITHOUT_SERIES |= {"dohle_backup_problem"}
 # These families need a link.
-WITHOUT_SERIES |= {"dohle_link_problems", "dohle_link_lag_seconds", "dohle_link_topics"}
+WITHOUT_SERIES |= {
+    "dohle_link_problems",
+    "dohle_link_lag_records",
+    "dohle_link_lag_seconds",
+    "dohle_link_topics",
+}
 # This family needs a loss of records. tests/backup/test_lost_records.py checks it.
 WITHOUT_SERIES |= {"dohle_partition_losses"}
 # This family needs a namespace that exceeds its share. tests/robustness/test_hostile_tenant.py checks it.
