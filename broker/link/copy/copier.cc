@@ -15,7 +15,6 @@
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
-#include "lib/base/mutex.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/run_on.h"
 #include "lib/env/sleep.h"
@@ -434,9 +433,7 @@ struct Copier::Driver {
       const storage::RemotePrefix nothing{step.from, step.from};
       const Status restarted = co_await copied.Restart(nothing);
       // Even a failed restart can have moved the log.
-      if (const MutexLock lock(mutex);
-          step.skip && std::ranges::count(skips, SkipOf(job.topic_id, *step.skip)) == 0)
-        skips.push_back(SkipOf(job.topic_id, *step.skip));
+      if (step.skip) skips->insert(SkipOf(job.topic_id, *step.skip));
       if (!restarted.ok()) co_return job.CannotWrite(restarted);
     }
     const auto config = job.partition->config();
@@ -494,10 +491,9 @@ struct Copier::Driver {
       reports.push_back(std::move(report));
     }
     const metadata::ImagePtr image = latest_metadata.Current();
-    const MutexLock lock(mutex);
-    std::erase_if(skips,
+    std::erase_if(*skips,
                   [&](const SkipEntry& skip) { return image->topics.Find(std::get<0>(skip)) == nullptr; });
-    for (const auto& [id, partition, first, end] : skips) {
+    for (const auto& [id, partition, first, end] : *skips) {
       auto report = std::ranges::find(reports, id, &CopyReport::topic_id);
       if (report == reports.end()) report = reports.insert(report, CopyReport{.topic_id = id});
       report->skips.push_back({partition, first, end});
@@ -544,11 +540,10 @@ struct Copier::Driver {
   std::atomic<uint64_t> copied_bytes{0};
   env::AutoResetEvent wake;
   env::RunningTasks running;
-  Mutex mutex;
-  std::vector<SkipEntry> skips;  // The mutex guards them.
 
   bool has_mirrors = false;
   bool watching = false;
+  const std::shared_ptr<std::set<SkipEntry>> skips = std::make_shared<std::set<SkipEntry>>();
   std::map<JobKey, std::shared_ptr<CopyJob>> jobs;
   std::map<std::tuple<std::string, bool, int>, std::shared_ptr<SourceFetcher>> fetchers;
   std::shared_ptr<kafka::client::ClusterClient> client;  // It serves the lookups.
@@ -575,9 +570,11 @@ env::Task<std::vector<CopyReport>> Copier::Report() {
 }
 
 void Copier::OnReported(const std::vector<CopyReport>& reports) {
-  const MutexLock lock(driver_->mutex);
   for (const CopyReport& report : reports) {
-    for (const Skip& skip : report.skips) std::erase(driver_->skips, Driver::SkipOf(report.topic_id, skip));
+    for (const Skip& skip : report.skips) {
+      driver_->context.executor.Post(
+          [skips = driver_->skips, entry = Driver::SkipOf(report.topic_id, skip)] { skips->erase(entry); });
+    }
   }
 }
 
