@@ -32,7 +32,7 @@ dohle_test(broker_replica_test
        partition/log_reader_test.cc partition/partition_lead_test.cc partition/partition_test.cc
        partition/rejected_producers_test.cc partition/remote_read_test.cc partition/replica_follower_test.cc
        partition/replica_role_test.cc partition/uncommitted_appends_test.cc
-       partition/key_gate_test.cc partition/verification_guards_test.cc
+       partition/key_gate_test.cc partition/restored_log_test.cc partition/verification_guards_test.cc
        repair/replica_rebuilder_test.cc repair/replica_repairer_test.cc
        tiered/starting_state_test.cc tiered/tiered_log_test.cc
   DEPS broker_replica broker_storage_set_aside env_posix env_sim)
