@@ -137,7 +137,9 @@ LinkStatus StatusOfLink(const metadata::MetadataImage& image, const LinkState& s
     if (mirror) {
       DescribeMirror(image, state, *mirror, now_ms, &topic, &status.problems);
       if (status.source_cluster_id.empty()) status.source_cluster_id = mirror->cluster_id;
-    } else if (WasPromoted(image, name, "")) {
+    } else if (WasPromoted(image, name,
+                           local == nullptr && listed != source.topics.end() ? source.cluster_id : "")) {
+      // A promotion from an earlier source does not keep the link from copying a missing topic.
       topic.phase = Phase::kPromoted;
       const metadata::ConfigMap& settings = image.configs.Topic(name);
       if (const auto result = settings.find(kafka::kLinkResultProperty); result != settings.end())

@@ -51,15 +51,14 @@ env::Task<runtime::Reconciled> LinkController::Reconcile(k8s::ObjectName name) {
     published_.erase(name);
     co_return std::nullopt;
   }
-  Status refusal;
-  const StatusOr<link::LinkStatus> observed = co_await Sync(&located, &refusal);
-  LinkReport report = ReportLink(cluster->spec.link, observed, refusal);
+  const StatusOr<link::LinkStatus> observed = co_await Sync(&located);
+  LinkReport report = ReportLink(cluster->spec.link, observed);
   const bool promoting = report.status && report.status->promoting > 0;
   Publish(*cluster, std::move(report));
   co_return promoting ? kPromotionResync : kLinkResync;
 }
 
-env::Task<StatusOr<link::LinkStatus>> LinkController::Sync(const LocatedCluster* located, Status* refusal) {
+env::Task<StatusOr<link::LinkStatus>> LinkController::Sync(const LocatedCluster* located) {
   const ClusterResource& cluster = *located->resource;
   if (located->ignored) co_return absl::UnavailableError("the operator does not manage this namespace");
   if (!located->address || cluster.status.cluster_id.empty())
@@ -77,10 +76,8 @@ env::Task<StatusOr<link::LinkStatus>> LinkController::Sync(const LocatedCluster*
       co_return absl::UnavailableError("the broker at the Cluster's address belongs to another cluster");
     if (!context_.is_leader()) break;
     StatusOr<link::LinkStatus> after = co_await link::Call(kafka->client, request);
-    if (absl::IsFailedPrecondition(after.status()) || absl::IsNotFound(after.status())) {
-      *refusal = after.status();
-      continue;
-    }
+    // A topic has just been promoted or deleted, which the next pass sees.
+    if (absl::IsFailedPrecondition(after.status()) || absl::IsNotFound(after.status())) continue;
     DOHLE_CO_ASSIGN_OR_RETURN(observed, std::move(after));
     const bool promotes = request.operation == link::Operation::kPromote;
     context_.events.Normal(

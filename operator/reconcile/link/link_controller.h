@@ -41,8 +41,8 @@ class LinkController : public ResourceController {
   };
 
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
-  // Sends the due requests, and returns the state after them. It stores a refusal in `refusal`.
-  env::Task<StatusOr<link::LinkStatus>> Sync(const LocatedCluster* located, Status* refusal);
+  // Sends the due requests, and returns the state after them.
+  env::Task<StatusOr<link::LinkStatus>> Sync(const LocatedCluster* located);
   void Publish(const ClusterResource& cluster, LinkReport report);
 
   const ControllerContext context_;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -15,6 +14,8 @@
 
 namespace dohle::reconcile {
 namespace {
+
+constexpr size_t kMaxTopicsPerRequest = 1000;
 
 bool IsPromotionPending(link::Phase phase) {
   return phase == link::Phase::kPromoting || phase == link::Phase::kFinishing;
@@ -65,7 +66,7 @@ api::Condition LinkCondition(const char* status, std::string_view reason, const 
 }
 
 api::Condition JudgeLink(const api::Link& spec, const link::LinkStatus& observed,
-                         const api::LinkStatus& status, const Status& refusal) {
+                         const api::LinkStatus& status) {
   if (observed.bootstrap_servers != spec.bootstrap_servers)
     return LinkCondition("Unknown", kReasonLinkStarting, "The link starts when all nodes have restarted");
   if (!observed.problems.empty()) {
@@ -75,7 +76,6 @@ api::Condition JudgeLink(const api::Link& spec, const link::LinkStatus& observed
     return LinkCondition("False", Name(first.reason),
                          (of_secrets ? AdviceOnLinkSecrets(spec) : "") + first.message);
   }
-  if (!refusal.ok()) return LinkCondition("False", kReasonPromotionRefused, std::string(Message(refusal)));
   if (!api::HasListedSource(spec, observed))
     return LinkCondition("Unknown", kReasonLinkStarting, "The link has not listed the source's topics yet");
   if (status.promoted > 0 && status.promoted == std::ssize(observed.topics))
@@ -89,24 +89,23 @@ std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
                                           const link::LinkStatus& observed) {
   const auto listed = regex::JavaPattern::CompileUntrusted(spec ? api::JoinPatterns(spec->promote) : "");
   if (!listed.ok()) return {};
-  std::set<std::string_view> troubled;
-  for (const link::Problem& problem : observed.problems) troubled.insert(problem.topic);
   // The list is meant for the source in the spec, which the nodes may not use yet.
   const bool current = spec && spec->bootstrap_servers == observed.bootstrap_servers;
   std::vector<link::Request> requests = {{link::Operation::kCancelPromotion}, {link::Operation::kPromote}};
   for (const link::TopicStatus& topic : observed.topics) {
     if (!listed->Matches(topic.name)) {
       if (IsPromotionPending(topic.phase)) requests.front().topics.push_back(topic.name);
-    } else if (current && topic.phase == link::Phase::kCopying && !troubled.contains(topic.name)) {
+    } else if (current && topic.phase == link::Phase::kCopying) {
       requests.back().topics.push_back(topic.name);
     }
   }
+  for (link::Request& request : requests)
+    request.topics.resize(std::min(request.topics.size(), kMaxTopicsPerRequest));
   std::erase_if(requests, [](const link::Request& request) { return request.topics.empty(); });
   return requests;
 }
 
-LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed,
-                      const Status& refusal) {
+LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed) {
   if (!observed.ok()) {
     if (!spec && absl::IsUnimplemented(observed.status())) return {};
     return {std::nullopt,
@@ -114,7 +113,7 @@ LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link:
                           fmt::format("The state of the link is unknown: {}", Message(observed.status())))};
   }
   const api::LinkStatus status = SummarizeLink(*observed);
-  if (spec) return {status, JudgeLink(*spec, *observed, status, refusal)};
+  if (spec) return {status, JudgeLink(*spec, *observed, status)};
   if (status.mirrors == 0) return {};
   return {status,
           LinkCondition("False", Name(link::Reason::kNotConfigured),

@@ -12,8 +12,8 @@
 
 namespace dohle::reconcile {
 
-// Returns the requests that make the pending promotions equal spec.link.promote. A cancellation comes first. A mirror
-// with a problem of its own is not promoted, because its refusal would fail the request for all other topics.
+// Returns the requests that make the pending promotions equal spec.link.promote. A cancellation comes first. If a
+// request would be too large, the next pass requests the rest.
 std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
                                           const link::LinkStatus& observed);
 
@@ -23,9 +23,7 @@ struct LinkReport {
   std::optional<api::Condition> condition;
 };
 
-// `refusal` is the error with which the controller has refused one of the requests, or OK.
-LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed,
-                      const Status& refusal);
+LinkReport ReportLink(const std::optional<api::Link>& spec, const StatusOr<link::LinkStatus>& observed);
 
 // Returns false if the reports differ at most in their figures of the lag and in texts that can contain such figures.
 bool DiffersInSubstance(const LinkReport& a, const LinkReport& b);

@@ -26,7 +26,7 @@ class LinkPlanTest : public ::testing::Test {
     topic.lag_records = topic.lag_ms = 2000;
     return topic;
   }
-  LinkReport Report() const { return ReportLink(spec_, observed_, OkStatus()); }
+  LinkReport Report() const { return ReportLink(spec_, observed_); }
   std::string Verdict() const {
     const auto condition = Report().condition;
     return condition ? condition->status + " " + condition->reason : "absent";
@@ -39,12 +39,10 @@ class LinkPlanTest : public ::testing::Test {
 TEST_F(LinkPlanTest, RequestsAndCancelsPromotions) {
   Add("a1", Phase::kCopying);
   Add("a2", Phase::kPromoting);
-  Add("a3", Phase::kCopying);
   Add("a4", Phase::kNotCopied);
   Add("b1", Phase::kFinishing);
   Add("b2", Phase::kFailingOver);
   Add("ba1", Phase::kCopying);
-  observed_.problems = {{link::Reason::kTopicDeleted, "a3"}};
   spec_->promote = {"a.*"};
   const std::vector<link::Request> requests = PlanPromotions(spec_, observed_);
   ASSERT_EQ(requests.size(), 2u);
@@ -64,15 +62,13 @@ TEST_F(LinkPlanTest, TheConditionFollowsAMigration) {
   Add("a", Phase::kPromoted);
   Add("b", Phase::kCopying);
   EXPECT_EQ(Verdict(), "True Copying");
-  EXPECT_EQ(ReportLink(spec_, observed_, absl::FailedPreconditionError("no")).condition->reason,
-            "PromotionRefused");
   const auto spec = std::exchange(spec_, std::nullopt);
   EXPECT_EQ(Verdict(), "False NotConfigured");
   observed_.topics.back().phase = Phase::kPromoted;
   EXPECT_EQ(Verdict(), "absent");
   spec_ = spec;
   EXPECT_EQ(Verdict(), "True Promoted");
-  const LinkReport unknown = ReportLink(std::nullopt, absl::UnavailableError("no controller"), OkStatus());
+  const LinkReport unknown = ReportLink(std::nullopt, absl::UnavailableError("no controller"));
   EXPECT_EQ(unknown.condition->status, "Unknown");
   EXPECT_FALSE(unknown.status);
 }

@@ -14,13 +14,12 @@ namespace dohle::reconcile {
 
 std::string WhyAwaitMirror(const std::string& name, const api::Link& spec,
                            const StatusOr<link::LinkStatus>& observed) {
-  if (observed.ok()) {
-    const auto topic = std::ranges::lower_bound(observed->topics, name, {}, &link::TopicStatus::name);
-    if (topic != observed->topics.end() && topic->name == name)
-      return topic->phase == link::Phase::kPromoted ? "" : "its mirror does not exist yet";
-    if (api::HasListedSource(spec, *observed)) return "";
-  }
-  return "it is not known yet whether the source has it";
+  if (!observed.ok() || !api::HasListedSource(spec, *observed))
+    return "it is not known yet whether the source has it";
+  const auto topic = std::ranges::lower_bound(observed->topics, name, {}, &link::TopicStatus::name);
+  if (topic == observed->topics.end() || topic->name != name || topic->phase == link::Phase::kPromoted)
+    return "";
+  return "its mirror does not exist yet";
 }
 
 env::Task<void> ObserveLink(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,

@@ -21,7 +21,6 @@ TEST(TopicLinkTest, WaitsUntilTheSourceIsListedWithTheCurrentPatterns) {
   observed.topics.emplace_back().name = "a";
   EXPECT_NE(WhyAwaitMirror("a", spec, observed), "");
   observed.topics[0].phase = link::Phase::kPromoted;
-  observed.source_listed = false;
   EXPECT_EQ(WhyAwaitMirror("a", spec, observed), "");
 }
 
