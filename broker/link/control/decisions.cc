@@ -173,18 +173,8 @@ controller::Decision<ApiError> FollowSource(const DecisionContext& context, cons
   controller::Decision<ApiError> decision;
   if (!DiffersFromSource(context.image, source, name)) return decision;
   const ListedTopic& listed = source.topics.at(name);
-  std::optional<Mirror> mirror = MirrorOf(context.image, name);
-  if (!mirror) {
+  if (!context.image.topics.ids.Contains(name)) {
     decision.response = CreateMirror(context, source, name, &decision.records);
-  } else if (IsOtherTopic(*mirror, listed)) {
-    mirror->stopped = Problem{
-        Reason::kTopicRecreated, name, -1,
-        fmt::format(
-            "The source's topic {} was deleted and created again, so the mirror has stopped. Delete the "
-            "mirror to copy the new topic, or keep its records with `dohle link failover`.",
-            name)};
-    log::Warning("link", "{}", mirror->stopped->message);
-    decision.records.push_back(MirrorRecord(name, *mirror));
   } else {
     if (listed.settings)
       decision.response = ConfigureMirror(context, name, *listed.settings, &decision.records);

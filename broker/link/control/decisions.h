@@ -19,7 +19,7 @@ bool AwaitsMirror(const metadata::MetadataImage& image, const SourceView& source
 std::optional<Problem> CheckSourceCluster(const metadata::MetadataImage& image, std::string_view own_id,
                                           std::string_view cluster_id);
 
-// Creates, grows, configures or stops the mirror `name` if DiffersFromSource(). The response is the first error.
+// Creates, grows or configures the mirror `name` if DiffersFromSource(). The response is the first error.
 controller::Decision<controller::ApiError> FollowSource(const controller::DecisionContext& context,
                                                         const SourceView& source, const std::string& name);
 

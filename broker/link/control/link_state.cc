@@ -11,6 +11,12 @@
 namespace dohle::link {
 namespace {
 
+// Returns whether `listed` is not the topic that `mirror` has copied. One broker with outdated metadata can cause that,
+// so only the leaders stop the mirror, once the difference has lasted.
+bool IsOtherTopic(const Mirror& mirror, const ListedTopic& listed) {
+  return !mirror.topic_id.is_zero() && !listed.id.is_zero() && mirror.topic_id != listed.id;
+}
+
 // Returns the index of a partition that `covered` lacks, or -1.
 int32_t FirstUncovered(const metadata::TopicImage& topic, const std::set<int32_t>& covered) {
   DOHLE_CHECK(std::ssize(covered) <= topic.partition_count());
@@ -80,12 +86,13 @@ std::string ImportBlocker(const metadata::MetadataImage& image, const LinkState&
 
 // Returns why the source's listing prevents a promotion, or an empty string.
 std::string ListingBlocker(const metadata::MetadataImage& image, const LinkState& state,
-                           const metadata::TopicImage& topic, int64_t now_ms) {
+                           const metadata::TopicImage& topic, const Mirror& mirror, int64_t now_ms) {
   const SourceView& source = *state.source;
   const auto listed = source.topics.find(topic.name);
   if (!source.IsCurrent(now_ms) || listed == source.topics.end())
     return "The source's topic is unknown at present. Only a failover works without the source.";
   if (listed->second.problem) return listed->second.problem->message;
+  if (IsOtherTopic(mirror, listed->second)) return "The source's topic has another id than the copied one.";
   if (!listed->second.settings || listed->second.partitions != topic.partition_count() ||
       DiffersFromSource(image, source, topic.name))
     return "The mirror does not have the source's partitions and settings yet.";
@@ -130,10 +137,10 @@ bool DiffersFromSource(const metadata::MetadataImage& image, const SourceView& s
     return listed.settings && source.Selects(name) && !WasPromoted(image, name, source.cluster_id);
   const std::optional<Mirror> mirror = MirrorOf(image, name);
   if (!mirror || mirror->stopped || mirror->phase == Phase::kFailingOver ||
-      mirror->cluster_id != source.cluster_id)
+      mirror->cluster_id != source.cluster_id || IsOtherTopic(*mirror, listed))
     return false;
   const metadata::ConfigMap& settings = image.configs.Topic(name);
-  return IsOtherTopic(*mirror, listed) || listed.partitions > topic->partition_count() ||
+  return listed.partitions > topic->partition_count() ||
          (listed.settings && !std::ranges::includes(settings, *listed.settings));
 }
 
@@ -171,7 +178,7 @@ Progress ProgressOf(const metadata::MetadataImage& image, const LinkState& state
     progress.blockers = {mirror.stopped->message};
     return progress;
   }
-  block(ListingBlocker(image, state, topic, now_ms));
+  block(ListingBlocker(image, state, topic, mirror, now_ms));
   if (missing >= 0) return progress;
   if (!progress.problems.empty()) {
     block(progress.problems.front().message);

@@ -36,11 +36,6 @@ struct ListedTopic {
   int64_t end_offsets = -1;  // The sum of the high watermarks that could be read, from kFinishing on.
 };
 
-// Returns whether the ids prove that `listed` is not the topic that `mirror` has copied.
-inline bool IsOtherTopic(const Mirror& mirror, const ListedTopic& listed) {
-  return !mirror.topic_id.is_zero() && !listed.id.is_zero() && mirror.topic_id != listed.id;
-}
-
 struct SourceView {
   std::string topics_pattern, exclude_pattern;
   StatusOr<Selection> selection = Selection();
