@@ -356,12 +356,17 @@ env::Task<StatusOr<OffsetImporter::Targets>> OffsetImporter::Verify(std::set<std
   if (targets.empty()) co_return targets;
   DOHLE_CO_ASSIGN_OR_RETURN(const SourceListing listing, co_await ListSource(*client_, std::move(names)));
   for (auto& [name, target] : targets) {
-    if (!target.mirror.cluster_id.empty() && target.mirror.cluster_id != listing.cluster_id)
+    // A stopped mirror may stem from an earlier source, and must not keep the others from being imported.
+    const bool is_foreign = target.mirror.cluster_id != listing.cluster_id;
+    if (is_foreign && AcceptsOffsets(target.mirror))
       co_return MakeStatus(StatusCode::kAborted, "the link's address leads to another cluster, {}",
                            listing.cluster_id);
     const SourceTopic& found = listing.topics.at(name);
     target.source_partitions = found.partitions.size();
-    if (!AcceptsOffsets(target.mirror)) {
+    if (is_foreign) {
+      target.gap = ImportGap{ImportGap::Kind::kFailed,
+                             "The mirror stems from another cluster. Delete it, or fail it over."};
+    } else if (!AcceptsOffsets(target.mirror)) {
       target.gap.emplace();
     } else if (!found.status.ok()) {
       target.gap = ImportGap{ImportGap::Kind::kFailed, parts_.source.ProblemOf(found.status, name).message};
@@ -392,7 +397,8 @@ env::Task<void> OffsetImporter::ReadEnds(Targets* targets) {
   const metadata::ImagePtr image = parts_.cache.Current();
   for (auto& [name, target] : *targets) {
     const std::optional<Mirror> mirror = MirrorOf(*image, name);
-    if (!AcceptsOffsets(mirror) || (!current && mirror->phase != Phase::kCopying)) target.gap.emplace();
+    const bool may_be_promoted = !AcceptsOffsets(mirror) || (!current && mirror->phase != Phase::kCopying);
+    if (!target.gap && may_be_promoted) target.gap.emplace();
   }
 }
 
