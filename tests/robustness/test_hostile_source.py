@@ -160,6 +160,7 @@ def test_reserved_names_and_foreign_settings_are_not_copied(source, new):
 def test_offsets_reach_only_mirrors(source, new):
     commit(new.state, "resident", "local", 1)
     source.topics["read"] = Topic().append()
+    new.await_copied({"read": 3})
     source.groups |= {
         "resident": {"local": {"committedOffset": 0}, "read": {"committedOffset": 2}},
         "intruder": {"local": {"committedOffset": 1}, "read": {"committedOffset": 1}},
@@ -169,7 +170,6 @@ def test_offsets_reach_only_mirrors(source, new):
         "verbose": {"read": {"committedOffset": 1, "metadata": "m" * 30_000}},
         "g" * 30_000: {"read": {"committedOffset": 1}},
     }
-    new.await_copied({"read": 3})
     new.await_status(lambda status: status.groups.get("ahead") == "Behind", "the link imports the offsets")
     new.promote("read", operation=FAIL_OVER)
     places = [("resident", "local"), ("intruder", "local"), ("intruder", "read"), ("ahead", "read")]
