@@ -307,7 +307,7 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
   for (const std::shared_ptr<Group>& group : groups) ids.push_back(group->id);
   std::vector<SourceOffsets> read;
   if (groups.front()->share) {
-    const auto all = co_await admin_.FetchShareOffsets(std::move(ids));
+    const auto all = co_await admin_.FetchShareOffsets(ids);
     for (const auto& starts : all) {
       read.push_back(starts.ok() ? SourceOffsets(std::vector<kafka::client::CommittedOffset>())
                                  : starts.status());
@@ -317,7 +317,7 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
             {start.topic, start.partition, start.start_offset.value_or(-1), "", start.status});
     }
   } else {
-    read = co_await admin_.FetchStableOffsets(std::move(ids));
+    read = co_await admin_.FetchStableOffsets(ids);
   }
   std::set<std::string> topics;
   for (size_t i = 0; i < groups.size(); ++i) {
@@ -332,6 +332,13 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
   // The ids are compared after the read, so that no offset can belong to a topic that was recreated in between.
   StatusOr<Targets> targets = co_await Verify(std::move(topics));
   if (targets.ok()) co_await ReadEnds(&*targets);
+  if (targets.ok() && !targets->empty() && groups.front()->share) {
+    const auto again = co_await admin_.FetchShareOffsets(std::move(ids));
+    for (size_t i = 0; i < groups.size(); ++i) {
+      if (!again[i].ok() && read[i].ok() && !read[i]->empty()) read[i] = again[i].status();
+      if (read[i].ok() && again[i].ok()) SkipFinished(*again[i], *targets, &*read[i]);
+    }
+  }
   for (size_t i = 0; i < groups.size(); ++i) {
     if (read[i].ok() && !targets.ok()) read[i] = targets.status();
     if (!read[i].ok()) NoteFailure(*groups[i], ticket, started, read[i].status());
@@ -340,6 +347,23 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
     return Store(*groups[i], ticket, read[i], *targets);
   };
   if (targets.ok()) co_await env::ForEachBounded(groups.size(), kConcurrentImports, std::move(store));
+}
+
+void OffsetImporter::SkipFinished(const std::vector<kafka::client::ShareOffset>& later,
+                                  const Targets& targets,
+                                  std::vector<kafka::client::CommittedOffset>* starts) {
+  std::set<std::pair<std::string_view, int32_t>> drained;
+  for (const kafka::client::ShareOffset& entry : later) {
+    if (entry.status.ok() && entry.start_offset && entry.lag == 0)
+      drained.emplace(entry.topic, entry.partition);
+  }
+  for (kafka::client::CommittedOffset& start : *starts) {
+    const auto target = targets.find(start.topic);
+    const auto index = static_cast<size_t>(start.partition);
+    if (target != targets.end() && index < target->second.ends.size() &&
+        drained.contains({start.topic, start.partition}))
+      start.offset = std::max(start.offset, target->second.ends[index]);
+  }
 }
 
 env::Task<StatusOr<OffsetImporter::Targets>> OffsetImporter::Verify(std::set<std::string> topics) {

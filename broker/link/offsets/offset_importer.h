@@ -68,6 +68,10 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   // Compares those of `topics` that are mirrors with the source.
   env::Task<StatusOr<Targets>> Verify(std::set<std::string> topics);
   env::Task<void> ReadEnds(Targets* targets);
+  // Apache Kafka stores the start offset of a share group one acknowledgement late. If a read that began after
+  // ReadEnds() shows no lag, every record below the local end is finished, so this raises the start to that end.
+  static void SkipFinished(const std::vector<kafka::client::ShareOffset>& later, const Targets& targets,
+                           std::vector<kafka::client::CommittedOffset>* starts);
   env::Task<void> Store(Group& group, uint64_t ticket, const SourceOffsets& offsets, const Targets& targets);
   void NoteFailure(Group& group, uint64_t ticket, env::MonotonicTime started, const Status& error);
   Problem ExplainFailure(const std::string& subject, const Status& error) const;
