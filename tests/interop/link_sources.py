@@ -35,6 +35,8 @@ _SETTINGS = {
     "remote.log.manager.task.interval.ms": 500,
     "share.coordinator.state.topic.num.partitions": 2,
     "group.consumer.session.timeout.ms": 45000,
+    "broker.session.timeout.ms": 5000,  # A killed broker cannot return before its session has ended.
+    "broker.heartbeat.interval.ms": 500,
 }
 
 

@@ -26,6 +26,7 @@ pytestmark = pytest.mark.slow
 # Only the checks of the retention are more frequent than by default, so that a wrong deletion shows at once.
 SETTINGS = {**DEFAULTS, "auto.create.topics.enable": None, "log.initial.task.delay.ms": 0}
 HISTORY = ("codecs", "transactions", "compacted", "append-time", "large", "old", "trimmed", "tiered")
+HISTORY += ("emptied", "unused")
 MONTH_MS = 30 * 86400 * 1000
 RETRIABLE_ERRORS = (5, 6, 7, 19, 56)  # Every client repeats a Produce request after these.
 POLICY_VIOLATION = 44
@@ -82,6 +83,9 @@ def _write_history(source):
     for _ in range(4):
         write(state, "trimmed", numbered(10))
     equal(0, _delete_records(state, "trimmed", 15), "the error of DeleteRecords")  # This is inside a batch.
+    write(state, "emptied", numbered(10))
+    equal(0, _delete_records(state, "emptied", 10), "the error of DeleteRecords")
+    commit(state, "archivist", "emptied", 3)
     commit(state, "archivist", "old", 7)
     eventually(lambda: len(read(cluster.bootstrap, "compacted")) == 11, "the source compacts", 120, 0.5)
     local = state.leader("tiered").partition_directory("tiered", 0)
@@ -150,6 +154,7 @@ def test_batches_equal_the_source(source, new, topic):
 def test_promotion_keeps_old_records_and_changes_nothing_on_the_source(source, new):
     for topic in HISTORY:
         _await_copy(source.cluster, new, topic)
+    new.dohle("link", "verify", "--source", source.secure_bootstrap, "--source-config", new.client_config)
     status = new.promote(*HISTORY)
     equal([], status.problems, "the problems")
     equal(sorted(HISTORY), sorted(status.topics), "the copied topics")
@@ -164,6 +169,7 @@ def test_promotion_keeps_old_records_and_changes_nothing_on_the_source(source, n
     for topic in HISTORY:
         equal(read(source.cluster.bootstrap, topic), read(new.bootstrap, topic), f"the records of {topic}")
     equal(3, write(new.state, "large", [(b"k", bytes(2_000_000))]), "the offset of another large record")
+    equal(10, write(new.state, "emptied", numbered(1)), "the next offset of a topic without records")
 
     write(source.state, "old", numbered(1))
     new.await_problem("SourceWritten", "old")
@@ -261,11 +267,14 @@ def test_mirror_follows_partitions_settings_deletions_and_leaders(source, new, c
     source.state.ask(source.nodes[1], "AlterPartitionReassignments", 0, body)
     eventually(lambda: source.state.leader(topic) is source.nodes[1], "the source has another leader")
     stream.await_progress("after the change of the source's leaders")
-    victim = new.state.leader(topic)
-    victim.kill()
-    stream.await_progress("after the kill")
-    victim.start()
+    victims = [new.state.leader(topic), source.nodes[2]]
+    for victim in victims:
+        victim.kill()
+    for victim in victims:
+        victim.start()
     new.await_brokers()
+    source.cluster.await_whole()
+    stream.await_progress("after the kills")
     stream.drain()
     _check_copy(source.cluster, new, topic)
 
@@ -307,37 +316,45 @@ def _member_command(kind, cluster, topic):
     return [*group_members.CLIENTS[client](), cluster.bootstrap, group, protocol, topic]
 
 
-@pytest.mark.parametrize("kind", ["classic", "consumer", "streams"])
-def test_group_moves_without_a_pause(source, new, cleanup, kind):
+def test_groups_move_one_at_a_time_without_a_pause(source, new, cleanup):
     topic = source.topic("moving", 3, 1)
-    producer = _stream(cleanup, source.cluster, "librdkafka", topic, f"{topic}.producer")
-    new.await_status(lambda s: s.topics.get(topic, {}).get("phase") == "Copying", "the mirror exists")
+    producer = _stream(cleanup, source.cluster, "librdkafka", topic, "moving")
 
-    def join(cluster):
-        child = Child(_member_command(kind, cluster, topic), cluster.directory / f"{topic}.member.log")
+    def join(kind, cluster):
+        child = Child(_member_command(kind, cluster, topic), cluster.directory / f"{kind}.member.log")
         cleanup.callback(child.kill)
-        member = group_members.Member(cluster.directory.name, kind, child)
-        child.wait_for(lambda _: member.count("read") >= 100, "the member reads", 120)
-        return member
+        return group_members.Member(cluster.directory.name, kind, child)
 
-    before = join(source.cluster)
-    before.leave()
-    after = join(new)
+    before = {kind: join(kind, source.cluster) for kind in ("classic", "consumer", "streams")}
+    new.await_status(lambda s: s.topics.get(topic, {}).get("phase") == "Copying", "the mirror exists")
+    after = {}
+    for kind, member in before.items():
+        member.child.wait_for(lambda _: member.count("read") >= 100, "the member reads on the source", 180)
+        member.leave()
+        after[kind] = join(kind, new)
+    moved = {f"{topic}.{kind}": "Moved" for kind in ("classic", "consumer")}
+    new.await_status(lambda status: moved.items() <= status.groups.items(), "the groups have committed here")
+    after["streams"].child.wait_for(lambda _: after["streams"].count("read"), "the member reads here", 180)
+
+    # The members keep running while the promotion raises the leader epochs.
     producer.drain()
-    ends = {(topic, p): end for p, end in enumerate(source.state.end_offsets(topic))}
+    new.promote(topic)
+    for partition in range(3):
+        eventually(lambda: [write(new.state, topic, numbered(5), partition)], "the topic is writable")
+    ends = {(topic, p): end for p, end in enumerate(new.end_offsets(topic))}
     last = {(place, end - 1) for place, end in ends.items()}
-    after.child.wait_for(
-        lambda _: last <= {(e.partition, e.offset) for e in after.events()}, "the member reaches the end", 60
-    )
-    after.leave()
-    group_history.check_reads(before.events() + after.events(), ends, allow_repeats=False)
-    equal(0, after.count("error"), "the number of the member's errors")
-    new.await_status(lambda status: status.groups.get(f"{topic}.{kind}") == "Moved", "the group has moved")
+    for kind, member in after.items():
+        member.child.wait_for(
+            lambda _: last <= {(e.partition, e.offset) for e in member.events()}, "it reaches the end", 60
+        )
+        member.leave()
+        group_history.check_reads(before[kind].events() + member.events(), ends, allow_repeats=False)
+        equal(0, member.count("error"), f"the number of errors in the {kind} group")
 
 
-def test_share_group_moves_without_a_pause(source, new):
+def test_share_groups_move_without_a_pause(source, new):
     topic = source.topic("queue", 1, 1)
-    for _ in range(10):
+    for _ in range(6):
         write(source.state, topic, numbered(10))
     _await_copy(source.cluster, new, topic)
 
@@ -346,15 +363,27 @@ def test_share_group_moves_without_a_pause(source, new):
         equal(records, member.acknowledge(records), "the confirmed records")
         return [record.offset for record in records]
 
-    with ShareConsumer(source.cluster.bootstrap, "workers", [topic]) as member:
+    with ShareConsumer(source.cluster.bootstrap, "busy", [topic]) as member:
         member.configure(auto_offset_reset="earliest")
-        offsets = accept(member, 20) + accept(member, 20)
+        equal(list(range(40)), accept(member, 20) + accept(member, 20), "the offsets on the source")
+        # Apache Kafka stores the start offset one acknowledgement late, and hides which records are finished.
+        [(start, _)] = member.offsets().values()
         member.leave()
-    with ShareConsumer(new.bootstrap, "workers", [topic]) as member:
-        offsets += accept(member, 30)
+    with (
+        ShareConsumer(new.bootstrap, "busy", [topic]) as busy,
+        ShareConsumer(source.cluster.bootstrap, "drained", [topic]) as before,
+        ShareConsumer(new.bootstrap, "drained", [topic]) as after,
+    ):
+        equal(list(range(start, 60)), accept(busy, 60 - start), "the offsets of the group that had a lag")
+        before.configure(auto_offset_reset="earliest")
+        equal(list(range(60)), accept(before, 60), "the offsets on the source")
+        before.leave()
+        eventually(lambda: after.poll() or after.assignment, "the member has an assignment")
+        equal({(topic, 0): (60, 0)}, after.offsets(), "the start offset and the lag after the move")
+        write(source.state, topic, numbered(10))
+        equal(list(range(60, 70)), accept(after, 10), "the offsets of the group that had no lag")
         new.promote(topic)
-        offsets += accept(member, 30)
-    equal(list(range(100)), offsets, "the offsets that the group has accepted")
+        equal(list(range(60, 70)), accept(busy, 10), "the offsets after the promotion")
 
 
 def test_problem_of_one_topic_affects_nothing_else(source, new):
@@ -408,7 +437,7 @@ def test_failover_without_the_source(source, new):
     committed = read(source.cluster.bootstrap, topic)
     copied = [source_batches(source.cluster, topic, partition) for partition in range(2)]
     _await_copy(source.cluster, new, topic)
-    new.await_status(lambda status: "standby" in status.groups, "the offsets have arrived")
+    new.await_status(lambda status: status.groups.get("standby") == "Copied", "the offsets have arrived")
     for node in source.nodes.values():
         node.kill()
 
