@@ -47,6 +47,8 @@ StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words
       return InvalidArgumentError("`clients` does not know the word {}.", word);
     }
   }
+  // The history of a share group cannot identify tombstones.
+  options.tombstones = options.group != GroupKind::kShare;
   return options;
 }
 
@@ -235,8 +237,7 @@ std::vector<sim::WrittenRecord> Application::DrawRecords(int32_t partition) {
     // A key is only used for a while, so that no later record hides a lost value or a lost tombstone.
     record.key =
         fmt::format("{}-{}", name_, (metadata_.wall_ms() + random_.Between(0, 9999)) / 2500 % 100'000);
-    // The history of a share group cannot identify tombstones.
-    record.tombstone = options_.group != GroupKind::kShare && random_.Chance(0.3);
+    record.tombstone = options_.tombstones && random_.Chance(0.3);
   }
   return records;
 }

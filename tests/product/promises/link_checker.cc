@@ -317,8 +317,9 @@ void LinkChecker::CheckMove(const std::string& topic, const GroupMove& move) {
   }
   for (const auto& [index, offset] : move.last_on_source) {
     const TopicPartition partition{topic, PartitionIndex(index)};
-    // The brokers advance the start offset of a share group with the retention.
-    if (move.left_at && !before.is_share_group && source_.destructions.empty() &&
+    // The brokers advance the start offset of a share group with the retention, and they give a group an offset
+    // in a new partition.
+    if (left_at(partition) >= 0 && !before.is_share_group && source_.destructions.empty() &&
         offset != left_at(partition))
       Violate("The link has changed the source",
               fmt::format("the offset of the group in {} went from {} to {}", ToString(partition),

@@ -176,7 +176,7 @@ TEST_F(LinkCheckerTest, TheLagMayBeUnknownButNotTooLow) {
 }
 
 TEST_F(LinkCheckerTest, AStallNeedsAProblemAndAProblemNeedsACondition) {
-  for (int64_t at_ms = 40'000; at_ms <= 110'000; at_ms += 10'000) Sample(at_ms, 2);
+  for (int64_t at_ms = 40'000; at_ms <= 120'000; at_ms += 10'000) Sample(at_ms, 2);
   EXPECT_EQ(Verdict(), "The status hides a stalled mirror");
   for (LinkSample& sample : h_.samples) sample.status.problems.emplace_back();
   EXPECT_EQ(Verdict(), "");
