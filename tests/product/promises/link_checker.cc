@@ -41,6 +41,7 @@ class LinkChecker {
   void CheckUnchanged(const Comparison& earlier, const Comparison& later);
   void CheckPublishedLag(const LinkSample& sample, const link::TopicStatus& topic);
   void CheckStalls();
+  void CheckCause(const link::Problem& problem, int64_t at_ms);
   void CheckMove(const std::string& topic, const GroupMove& move);
   void CheckMovedOffsets();
   void CheckOwnRecords();
@@ -279,6 +280,24 @@ void LinkChecker::CheckStalls() {
   }
 }
 
+void LinkChecker::CheckCause(const link::Problem& problem, int64_t at_ms) {
+  using enum link::Reason;
+  if (!problem.topic.empty() && !source_.topics.contains(problem.topic)) return;
+  const int64_t until_ms = at_ms + kMaxPauseMs;
+  bool founded = true;
+  if (problem.reason == kTopicTruncated) {
+    founded = SourceHasLost({problem.topic, PartitionIndex(problem.partition)}, until_ms);
+  } else if (problem.reason == kMissedTombstones) {
+    founded = AnyOverlaps(h_.outages, 0, until_ms);
+  } else if (problem.reason == kTopicRecreated || problem.reason == kCorruptBatch) {
+    founded = !source_.disturbances.empty();
+  } else if (problem.reason == kSourceWritten) {
+    const link::Promotion* promotion = PromotionBy(problem.topic, until_ms);
+    founded = promotion != nullptr && promotion->failover;
+  }
+  if (!founded) Violate("A problem has no cause", fmt::format("at {}: {}", Time(at_ms), problem.message));
+}
+
 void LinkChecker::CheckMove(const std::string& topic, const GroupMove& move) {
   if (move.started_ms == kNever) return;
   const Group &before = source_.groups.at(topic), &after = h_.standby.groups.at(topic);
@@ -370,6 +389,7 @@ std::vector<std::string> LinkChecker::Run() {
   }
   for (const LinkSample& sample : h_.samples) {
     for (const link::TopicStatus& topic : sample.status.topics) CheckPublishedLag(sample, topic);
+    for (const link::Problem& problem : sample.status.problems) CheckCause(problem, sample.at_ms);
   }
   CheckStalls();
   for (const auto& [topic, move] : h_.moves) CheckMove(topic, move);

@@ -6,7 +6,8 @@
 //     called complete, and no open transaction.
 //  3. A group that moves skips no record and never goes back. It repeats records only if the source was unreachable.
 //     The link leaves its offsets on the source alone.
-//  4. The published lag is true or unknown, and the status reports a link that makes no progress.
+//  4. The published lag is true or unknown, and the status reports a link that makes no progress. A mirror
+//     stops only for a true reason.
 //  5. The standby keeps the promises of checker.h for the records that are written to it. Faults of the source excuse
 //     nothing there.
 #pragma once

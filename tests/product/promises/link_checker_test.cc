@@ -175,6 +175,14 @@ TEST_F(LinkCheckerTest, TheLagMayBeUnknownButNotTooLow) {
   EXPECT_EQ(Verdict(), "The published lag in seconds is too low");
 }
 
+TEST_F(LinkCheckerTest, AMirrorStopsOnlyIfItsSourceHasLostRecords) {
+  Sample(60'000, 3);
+  h_.samples.back().status.problems.push_back({link::Reason::kTopicTruncated, "orders", 0});
+  EXPECT_EQ(Verdict(), "A problem has no cause");
+  source_.destructions.push_back({.at_ms = 50'000, .first_offsets = {{orders_, 2}}});
+  EXPECT_EQ(Verdict(), "");
+}
+
 TEST_F(LinkCheckerTest, AStallNeedsAProblemAndAProblemNeedsACondition) {
   for (int64_t at_ms = 40'000; at_ms <= 120'000; at_ms += 10'000) Sample(at_ms, 2);
   EXPECT_EQ(Verdict(), "The status hides a stalled mirror");
