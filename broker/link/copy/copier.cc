@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "broker/link/copy/source_fetcher.h"
+#include "broker/link/copy/source_lookup.h"
 #include "broker/storage/batch_validator.h"
 #include "broker/storage/gap_filling.h"
 #include "broker/storage/tiered/remote_prefix.h"
@@ -20,12 +21,8 @@
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
-#include "lib/kafka/messages/list_offsets_request.h"
-#include "lib/kafka/messages/list_offsets_response.h"
-#include "lib/link/source.h"
 
 namespace dohle::link {
 namespace {
@@ -74,7 +71,8 @@ struct CopyJob : FetchedMirror {
   const TopicId topic_id;
   const LeaderEpoch epoch;
   std::shared_ptr<SourceFetcher> fetcher;
-  int32_t source_epoch = -1;  // The source's leader epoch with which the fetcher asks.
+  int32_t source_epoch = -1;    // The source's leader epoch with which the fetcher asks.
+  int32_t compared_epoch = -1;  // The last one in which a comparison has succeeded.
   bool has_old_leader = false;
   int64_t step_seen_ms = 0;            // The time at which Mirror::step has arrived.
   std::optional<int64_t> paused_step;  // The step of kFinishing in which the source has had new records.
@@ -84,15 +82,6 @@ struct CopyJob : FetchedMirror {
   std::optional<int64_t> markers;  // The number of a failover's markers, once all of them are written.
   bool diverged = false;
   bool retired = false;
-};
-
-// One request for the leaders of some of the source's topics.
-struct SourceLookup {
-  std::set<std::string> topics;
-  std::shared_ptr<kafka::client::ClusterClient> client;
-  StatusOr<kafka::client::ClusterView> view;
-  StatusOr<SourceListing> listing;
-  env::StopSignal done;
 };
 
 // Returns the header of the first batch in `records`, or nothing if it does not end at `end`. Blocks.
@@ -127,42 +116,6 @@ env::Task<StatusOr<std::string>> LoadLastHeader(CopyJob& job, const replica::Res
   DOHLE_CO_RETURN_IF_ERROR(fetched.status);
   auto read = [&] { return ReadLastHeader(fetched.records, local.end_offset); };
   co_return co_await replica::OnIoThread(job.partition->local_log().pool(), read);
-}
-
-env::Task<StatusOr<Offset>> ListSourceOffset(kafka::client::ClusterClient& client, const TopicPartition& name,
-                                             SourcePartition leader, int64_t timestamp) {
-  kafka::ListOffsetsRequest request;
-  request.replica_id = -1;
-  request.timeout_ms = 10'000;
-  request.topics.emplace_back().name = name.topic;
-  request.topics.back().partitions.push_back({.partition_index = name.partition.value(),
-                                              .current_leader_epoch = leader.leader_epoch,
-                                              .timestamp = timestamp});
-  const auto reply = co_await client.Call<kafka::ListOffsetsResponse>(
-      kafka::client::Route::Broker(leader.leader), std::move(request));
-  if (!reply.ok()) co_return reply.status();
-  const auto& topics = reply->message.topics;
-  if (topics.size() != 1 || topics[0].partitions.size() != 1)
-    co_return absl::UnavailableError("it omits the partition");
-  DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(topics[0].partitions[0].error_code));
-  co_return Offset(topics[0].partitions[0].offset);
-}
-
-// Returns OK if no broker of the source knows a later leader. The log of an earlier one is short without any loss.
-env::Task<Status> ConfirmLeader(const SourceLookup& lookup, const TopicPartition& name,
-                                SourcePartition leader) {
-  for (const kafka::client::BrokerAddress& broker : lookup.view->brokers) {
-    leader.leader = broker.id;
-    const StatusOr<Offset> end = co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-1);
-    const std::optional<kafka::ErrorCode> error = kafka::client::KafkaError(end.status());
-    if (!end.ok() && (!error || error == kafka::ErrorCode::kFencedLeaderEpoch)) co_return end.status();
-  }
-  co_return OkStatus();
-}
-
-SourcePartition LeaderIn(const SourceTopic& topic, const TopicPartition& name) {
-  const auto index = static_cast<size_t>(name.partition.value());
-  return index < topic.partitions.size() ? topic.partitions[index] : SourcePartition();
 }
 
 }  // namespace
@@ -360,18 +313,11 @@ struct Copier::Driver {
     if (broker == lookup->view->brokers.end())
       co_return failure(UnavailableError("partition {} has no leader", job.name.partition.value()));
 
-    const StatusOr<Offset> start =
-        co_await ListSourceOffset(*lookup->client, job.name, leader, /*timestamp=*/-2);
-    if (!start.ok()) co_return failure(start.status());
-    const StatusOr<Offset> end =
-        co_await ListSourceOffset(*lookup->client, job.name, leader, /*timestamp=*/-1);
-    if (!end.ok()) co_return failure(end.status());
-    if (*end < local->end_offset) {
-      const Status confirmed = co_await ConfirmLeader(*lookup, job.name, leader);
-      if (!confirmed.ok()) co_return failure(confirmed);
-    }
+    const StatusOr<SourceLog> source =
+        co_await DescribeSourceLog(*lookup, job.name, leader, local->end_offset, job.compared_epoch);
+    if (!source.ok()) co_return failure(source.status());
     if (!job.copies()) co_return std::nullopt;
-    if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), *start, *end, context.NowMs()))
+    if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), *source, context.NowMs()))
       co_return refused;
     job.committed = local->end_offset;
     job.source_epoch = leader.leader_epoch;
@@ -415,6 +361,7 @@ struct Copier::Driver {
 
   env::Task<CopyOutcome> Write(CopyJob& job, const CopyStep& step) {
     DOHLE_CHECK(step.writes);
+    job.compared_epoch = job.source_epoch;
     // The idle producers are limited, but the source decides how many transactions are open.
     if (job.partition->local_log().producer_count() > 4 * storage::ProducerStates::kMaxProducers)
       co_return job.state.Corrupt(step.from, absl::ResourceExhaustedError("too many transactions are open"));

@@ -111,21 +111,22 @@ Status CheckCopiedBatch(const RecordBatchView& batch, size_t& decompression_budg
 }  // namespace
 
 std::optional<Problem> CopyState::Begin(const replica::RestoredLog::State& local, std::string last_header,
-                                        Offset source_start, Offset source_end, int64_t now_ms) {
+                                        const SourceLog& source, int64_t now_ms) {
   DOHLE_CHECK(last_header.empty() || last_header.size() == kafka::kBatchHeaderSize);
   compared_ = false;
-  if (source_start < Offset(0) || source_end < source_start || source_end > kMaxSourceOffset)
-    return Corrupt(source_end, absl::InvalidArgumentError("the source reports impossible offsets"));
-  if (source_end < local.end_offset) {
+  if (source.start < Offset(0) || source.end < source.start || source.end > kMaxSourceOffset)
+    return Corrupt(source.end, absl::InvalidArgumentError("the source reports impossible offsets"));
+  if (source.end < local.end_offset) {
     return Diverged(Reason::kTopicTruncated,
                     fmt::format("ends at offset {} in the source, but was copied up to offset {}",
-                                source_end.value(), local.end_offset.value()));
+                                source.end.value(), local.end_offset.value()));
   }
   last_ = std::move(last_header);
+  rewritten_ = source.rewritten;
   start_ = local.start_offset;
   end_ = local.end_offset;
-  source_start_ = source_start;
-  SetSourceEnd(source_end, now_ms);
+  source_start_ = source.start;
+  SetSourceEnd(source.end, now_ms);
   progress_ms_ = now_ms;
   probes_ = 0;
   return std::nullopt;
@@ -166,10 +167,15 @@ CopyStep CopyState::OnResponse(const FetchedRecords& fetched, const CompactionPo
   // The step tells the caller that the comparison has succeeded, even if it has nothing to append.
   CopyStep step{.writes = !compared_, .from = end_};
   const bool deleted = end_ <= source_start_;
-  if (!compared_ && !last_.empty() && !deleted && next.batch && next.batch->base_offset() < end_) {
-    if (const Status intact = kafka::CheckCrc(*next.batch); !intact.ok())
+  if (!compared_ && !last_.empty() && !deleted && (next.batch || ends_with_gap)) {
+    const RecordBatchView own(last_);
+    const bool covers = next.batch && next.batch->base_offset() < end_;
+    if (const Status intact = covers ? kafka::CheckCrc(*next.batch) : OkStatus(); !intact.ok())
       return {.problem = Corrupt(requested, intact)};
-    if (!AreSameBatch(RecordBatchView(last_), *next.batch) && !OnlyCoversGap(*next.batch)) {
+    // Compaction can hide a difference, so it explains none in offsets that the source has written again.
+    const bool same = rewritten_ ? covers && AreSameBatch(own, *next.batch) && own.crc() == next.batch->crc()
+                                 : !covers || AreSameBatch(own, *next.batch) || OnlyCoversGap(*next.batch);
+    if (!same) {
       return {.problem = Diverged(Reason::kTopicTruncated,
                                   fmt::format("has other records at offset {} in the source than were copied",
                                               requested.value()))};

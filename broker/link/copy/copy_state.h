@@ -16,6 +16,14 @@
 
 namespace dohle::link {
 
+// The offsets must come from ListOffsets, which fails while the high watermark of a new leader lags (KIP-207).
+struct SourceLog {
+  Offset start{0};
+  Offset end{0};
+  bool rewritten =
+      false;  // True if a later leader of the source has written offsets that were already copied.
+};
+
 // The part of a successful Fetch response that concerns one partition.
 struct FetchedRecords {
   Offset start{0};  // The source's log start offset.
@@ -50,10 +58,9 @@ class CopyState {
   explicit CopyState(TopicPartition name) : name_(std::move(name)) {}
 
   // Starts a comparison with a log that is committed up to its end. `last_header` is the header of its last batch, or
-  // is empty. The source's offsets must come from ListOffsets, which fails while the high watermark of a new leader
-  // lags (KIP-207). Returns a problem if the source is shorter than the log.
+  // is empty. Returns a problem if the source is shorter than the log.
   std::optional<Problem> Begin(const replica::RestoredLog::State& local, std::string last_header,
-                               Offset source_start, Offset source_end, int64_t now_ms);
+                               const SourceLog& source, int64_t now_ms);
   // Records that the source's responses no longer arrive, so that the logs may differ from now on.
   void Interrupt() { compared_ = false; }
 
@@ -88,6 +95,7 @@ class CopyState {
 
   const TopicPartition name_;
   std::string last_;
+  bool rewritten_ = false;
   bool compared_ = false;
   Offset start_{0};  // These two include the steps that the caller has yet to perform.
   Offset end_{0};

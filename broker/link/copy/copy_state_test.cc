@@ -38,10 +38,11 @@ class CopyStateTest : public ::testing::Test {
             .replicated = end == high_watermark};
   }
   // Begins with a log that ends with the batch `last`.
-  std::optional<Problem> Begin(const std::string& last, int64_t source_start, int64_t source_end) {
+  std::optional<Problem> Begin(const std::string& last, int64_t source_start, int64_t source_end,
+                               bool rewritten = false) {
     const int64_t end = last.empty() ? 0 : kafka::RecordBatchView(last).next_offset().value();
-    return state_.Begin(Local(end, end), last.substr(0, kafka::kBatchHeaderSize), Offset(source_start),
-                        Offset(source_end), now_ms_);
+    return state_.Begin(Local(end, end), last.substr(0, kafka::kBatchHeaderSize),
+                        {Offset(source_start), Offset(source_end), rewritten}, now_ms_);
   }
   CopyStep Respond(int64_t start, int64_t end, std::string batches, bool alone = false) {
     response_ = std::move(batches);
@@ -112,6 +113,15 @@ TEST_F(CopyStateTest, AcceptsALastBatchThatEitherSideHasCompactedOrDeleted) {
   EXPECT_EQ(state_.fetch_offset(), Offset(8));
   const CopyStep step = Respond(8, 9, SourceBatch(8, 9));
   EXPECT_TRUE(step.writes && !step.restarts && !step.skip);
+}
+
+TEST_F(CopyStateTest, NeedsAnIdenticalBatchIfTheSourceHasWrittenItsOffsetsAgain) {
+  for (const std::string& theirs : {std::string(), SourceBatch(5, 8, "v", 2)}) {
+    ASSERT_FALSE(Begin(SourceBatch(5, 8), 0, 9, /*rewritten=*/true));
+    EXPECT_EQ(ReasonOf(Respond(0, 9, theirs + SourceBatch(8, 9))), Reason::kTopicTruncated);
+  }
+  ASSERT_FALSE(Begin(SourceBatch(5, 8), 0, 8, /*rewritten=*/true));
+  EXPECT_TRUE(Respond(0, 8, SourceBatch(5, 8)).writes);
 }
 
 TEST_F(CopyStateTest, OnlyListOffsetsProvesAShorterLog) {

@@ -1,0 +1,90 @@
+#include "broker/link/copy/source_lookup.h"
+
+#include <optional>
+#include <utility>
+
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_request.h"
+#include "lib/kafka/messages/offset_for_leader_epoch_response.h"
+
+namespace dohle::link {
+namespace {
+
+env::Task<StatusOr<Offset>> ListSourceOffset(kafka::client::ClusterClient& client, const TopicPartition& name,
+                                             SourcePartition leader, int64_t timestamp) {
+  kafka::ListOffsetsRequest request;
+  request.replica_id = -1;
+  request.timeout_ms = 10'000;
+  request.topics.emplace_back().name = name.topic;
+  request.topics.back().partitions.push_back({.partition_index = name.partition.value(),
+                                              .current_leader_epoch = leader.leader_epoch,
+                                              .timestamp = timestamp});
+  const auto reply = co_await client.Call<kafka::ListOffsetsResponse>(
+      kafka::client::Route::Broker(leader.leader), std::move(request));
+  if (!reply.ok()) co_return reply.status();
+  const auto& topics = reply->message.topics;
+  if (topics.size() != 1 || topics[0].partitions.size() != 1)
+    co_return absl::UnavailableError("it omits the partition");
+  DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(topics[0].partitions[0].error_code));
+  co_return Offset(topics[0].partitions[0].offset);
+}
+
+// Returns OK if no broker of the source knows a later leader. The log of an earlier one is short without any loss.
+env::Task<Status> ConfirmLeader(const SourceLookup& lookup, const TopicPartition& name,
+                                SourcePartition leader) {
+  for (const kafka::client::BrokerAddress& broker : lookup.view->brokers) {
+    leader.leader = broker.id;
+    const StatusOr<Offset> end = co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-1);
+    const std::optional<kafka::ErrorCode> error = kafka::client::KafkaError(end.status());
+    if (!end.ok() && (!error || error == kafka::ErrorCode::kFencedLeaderEpoch)) co_return end.status();
+  }
+  co_return OkStatus();
+}
+
+// Returns the first offset that a leader after `epoch` has written, or kNoOffset if it is unknown (KIP-320).
+env::Task<StatusOr<Offset>> EndOfSourceEpoch(kafka::client::ClusterClient& client, const TopicPartition& name,
+                                             SourcePartition leader, int32_t epoch) {
+  kafka::OffsetForLeaderEpochRequest request;
+  request.replica_id = -1;
+  request.topics.emplace_back().topic = name.topic;
+  request.topics.back().partitions.push_back({.partition = name.partition.value(),
+                                              .current_leader_epoch = leader.leader_epoch,
+                                              .leader_epoch = epoch});
+  const auto reply = co_await client.Call<kafka::OffsetForLeaderEpochResponse>(
+      kafka::client::Route::Broker(leader.leader), std::move(request));
+  if (absl::IsUnimplemented(reply.status())) co_return kNoOffset;
+  if (!reply.ok()) co_return reply.status();
+  const auto& topics = reply->message.topics;
+  if (topics.size() != 1 || topics[0].partitions.size() != 1) co_return kNoOffset;
+  const auto& result = topics[0].partitions[0];
+  if (kafka::IsRetriable(kafka::ErrorFromCode(result.error_code)))
+    co_return kafka::client::StatusFromKafka(result.error_code);
+  co_return result.error_code == 0 ? Offset(result.end_offset) : kNoOffset;
+}
+
+}  // namespace
+
+SourcePartition LeaderIn(const SourceTopic& topic, const TopicPartition& name) {
+  const auto index = static_cast<size_t>(name.partition.value());
+  return index < topic.partitions.size() ? topic.partitions[index] : SourcePartition();
+}
+
+env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, const TopicPartition& name,
+                                                 SourcePartition leader, Offset copied_end,
+                                                 int32_t compared_epoch) {
+  SourceLog source;
+  DOHLE_CO_ASSIGN_OR_RETURN(source.start,
+                            co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-2));
+  DOHLE_CO_ASSIGN_OR_RETURN(source.end,
+                            co_await ListSourceOffset(*lookup.client, name, leader, /*timestamp=*/-1));
+  if (source.end < copied_end) DOHLE_CO_RETURN_IF_ERROR(co_await ConfirmLeader(lookup, name, leader));
+  if (compared_epoch < 0 || compared_epoch >= leader.leader_epoch) co_return source;
+  DOHLE_CO_ASSIGN_OR_RETURN(const Offset later,
+                            co_await EndOfSourceEpoch(*lookup.client, name, leader, compared_epoch));
+  source.rewritten = later >= Offset(0) && later < copied_end;
+  co_return source;
+}
+
+}  // namespace dohle::link
