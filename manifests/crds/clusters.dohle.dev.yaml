@@ -2800,6 +2800,93 @@ spec:
                 internalTls:
                   description: If true, the nodes and the operator connect to each other with mutual TLS. A change takes up to three rolling restarts. If omitted, a new cluster gets `true`, and an existing cluster keeps what it has.
                   type: boolean
+                link:
+                  description: Copies the topics and group offsets of another Kafka cluster into read-only mirrors. If omitted, nothing is copied, and existing mirrors stay read-only.
+                  properties:
+                    authentication:
+                      description: The credentials for the source. If omitted, the nodes present none. A change causes a rolling restart.
+                      properties:
+                        secretName:
+                          description: A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and `password`. A change of its content needs no restart.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        type:
+                          description: A client certificate (`TLS`), or a SASL mechanism. `TLS` and `Plain` require `tls`.
+                          enum:
+                            - TLS
+                            - Plain
+                            - SCRAMSHA256
+                            - SCRAMSHA512
+                          type: string
+                      required:
+                        - type
+                        - secretName
+                      type: object
+                    bootstrapServers:
+                      description: The addresses of the source, as `host:port,host:port`. A change causes a rolling restart.
+                      maxLength: 1024
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a comma-separated list of addresses of the form host:port
+                          rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
+                    excludeTopics:
+                      description: Regular expressions for topics that get no mirror. If omitted, there are none.
+                      items:
+                        type: string
+                      maxItems: 256
+                      type: array
+                    groups:
+                      default:
+                        - ".*"
+                      description: Regular expressions for the groups whose offsets are copied.
+                      items:
+                        type: string
+                      maxItems: 256
+                      type: array
+                    promote:
+                      description: Regular expressions for the mirrors that become writable as soon as the source's topic is idle and has arrived completely. That cannot be undone, but removing an entry cancels a pending promotion. If omitted, nothing is promoted.
+                      items:
+                        type: string
+                      maxItems: 256
+                      type: array
+                    throttle:
+                      description: The bytes per second that each broker may fetch, such as `50M`. If omitted, there is no limit.
+                      maxLength: 32
+                      maximum: 999999999999999
+                      minimum: 1
+                      pattern: "^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$"
+                      x-kubernetes-int-or-string: true
+                      x-kubernetes-validations:
+                        - message: must be a size such as 10Gi or 500M
+                          rule: type(self) in [type(0)] || isQuantity(self)
+                    tls:
+                      description: Encrypts the connections to the source. If omitted, they are plaintext. A change causes a rolling restart.
+                      properties:
+                        caSecretName:
+                          description: A Secret in this namespace whose key `ca.crt` holds the source's authorities. If omitted, the nodes trust the public authorities.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      type: object
+                    topics:
+                      default:
+                        - ".*"
+                      description: Regular expressions for the whole names of the topics that get a mirror. An existing mirror is copied until it is promoted or deleted, even if it no longer matches.
+                      items:
+                        type: string
+                      maxItems: 256
+                      type: array
+                  required:
+                    - bootstrapServers
+                  type: object
+                  x-kubernetes-validations:
+                    - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
+                      rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
                 listeners:
                   description: The listeners that clients connect to. At least one must have the type `Internal`. If omitted, there is one such listener with the name `internal` and the port 9092.
                   items:
@@ -6249,6 +6336,43 @@ spec:
                     type: object
                   type: array
                   x-kubernetes-list-type: atomic
+                link:
+                  description: The state of the link. The lag and the texts can be 30 seconds old. It is absent while it is unknown.
+                  properties:
+                    blockers:
+                      description: Up to 10 reasons why promotions are pending.
+                      items:
+                        type: string
+                      type: array
+                    lagRecords:
+                      description: The total lag of the mirrors. It is absent while it is unknown.
+                      format: int64
+                      type: integer
+                    lagSeconds:
+                      description: The largest lag of a mirror. It is absent while it is unknown.
+                      format: int64
+                      type: integer
+                    mirrors:
+                      description: The number of read-only topics.
+                      format: int32
+                      type: integer
+                    problems:
+                      description: Up to 10 problems, with their remedies.
+                      items:
+                        type: string
+                      type: array
+                    promoted:
+                      description: The number of topics that have become writable.
+                      format: int32
+                      type: integer
+                    promoting:
+                      description: The number of mirrors whose promotion is pending.
+                      format: int32
+                      type: integer
+                    sourceClusterId:
+                      description: Kafka's id of the source.
+                      type: string
+                  type: object
                 listeners:
                   description: The addresses to which clients connect.
                   items:

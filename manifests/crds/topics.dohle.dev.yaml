@@ -158,7 +158,7 @@ spec:
                     - message: must consist of lower case letters, digits and dashes, begin with a letter and not end with a dash
                       rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
                 config:
-                  description: Kafka's topic properties, such as `retention.ms`. An omitted property has the brokers' default, unless that default would delete records sooner than the topic's present value. In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten retention, set the property explicitly.
+                  description: Kafka's topic properties, such as `retention.ms`. An omitted property has the brokers' default, unless that default would delete records sooner than the topic's present value. In that case the topic keeps its value, and `status.keptConfig` lists it. To shorten retention, set the property explicitly. A topic that a link has copied keeps the copied settings that are omitted.
                   maxProperties: 128
                   type: object
                   x-kubernetes-preserve-unknown-fields: true

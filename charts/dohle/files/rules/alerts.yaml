@@ -127,6 +127,35 @@ groups:
           summary: The backup of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has no recent complete restore point. The cause is {{ $labels.cause }}.
           description: Recent records would be lost with the cluster. The metric dohle_backup_stale_partitions shows whether only some partitions are affected.
           runbook: docs/runbooks/DohleBackupTooOld.md
+      # A new controller needs a moment to learn of a problem, so each one counts for a minute after its last report.
+      - alert: DohleLinkProblem
+        expr: max by (namespace, dohle_cluster, reason) (max_over_time(dohle_link_problems{reason!="SourceWritten"}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The link of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has the problem {{ $labels.reason }}.
+          description: Records or offsets may not be copied. Run dohle link status for the remedy.
+          runbook: docs/runbooks/DohleLinkProblem.md
+      # A mirror whose lag is unknown has no series, so the second term compares their number with that of the mirrors.
+      - alert: DohleLinkLag
+        expr: >-
+          max by (namespace, dohle_cluster) (dohle_link_lag_seconds) > 300
+          or sum by (namespace, dohle_cluster) (dohle_link_topics{phase=~"Copying|Promoting|Finishing"}) > 0
+          unless sum by (namespace, dohle_cluster) (dohle_link_topics{phase=~"Copying|Promoting|Finishing"})
+            <= count by (namespace, dohle_cluster) (dohle_link_lag_seconds)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A mirror of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} is more than five minutes behind, or its lag is unknown.
+          description: A failover would lose the records that have not arrived. Run dohle link status.
+          runbook: docs/runbooks/DohleLinkLag.md
+      - alert: DohleLinkSourceWritten
+        expr: max by (namespace, dohle_cluster) (max_over_time(dohle_link_problems{reason="SourceWritten"}[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The source of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has received records for a promoted topic.
+          description: A producer still uses the old cluster, and its records are not copied. Run dohle link status.
+          runbook: docs/runbooks/DohleLinkSourceWritten.md
       # The label `message` is left out, because a changing message would restart the five minutes.
       - alert: DohleObjectStorageFailing
         expr: max by (namespace, dohle_cluster, kind) (dohle_object_storage_problem{kind!="RecordsMissing"}) > 0
