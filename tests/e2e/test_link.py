@@ -204,8 +204,7 @@ def test_the_promotion_waits_for_the_last_records(world, migration):
     migration.follow("link verify")
     code, _, error = world.kubectl("dohle", "link", "promote", "--all", check=False)
     check(code != 0 and "spec.link.promote" in error, f"The tool has accepted a promotion: {error}")
-    migration.follow("status.link.mirrors")
-    equal("Promoted", condition(world.get("Cluster", "main"), "LinkHealthy")["reason"], "the link's state")
+    migration.follow("=Promoted")
     world.event("main", "PromotionRequested")
 
 
