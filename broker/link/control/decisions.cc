@@ -9,6 +9,7 @@
 #include "broker/controller/tiered_topics.h"
 #include "broker/link/source_access.h"
 #include "broker/metadata/image_writer.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/metadata/user_registry_record.h"
 #include "broker/storage/producers/producer_state.h"
 #include "lib/base/log.h"
@@ -84,7 +85,7 @@ ApiError CreateMirror(const DecisionContext& context, const SourceView& source, 
   if (result.error_code != 0)
     return {kafka::ErrorFromCode(result.error_code),
             std::string(result.error_message.value_or(kafka::Text()).view())};
-  *records = std::move(created.records);
+  controller::AppendAll(std::move(created.records), records);
   Mirror mirror;
   mirror.cluster_id = source.cluster_id;
   mirror.topic_id = listed.id;
@@ -168,18 +169,26 @@ std::optional<Problem> CheckSourceCluster(const MetadataImage& image, std::strin
   return std::nullopt;
 }
 
-controller::Decision<ApiError> FollowSource(const DecisionContext& context, const SourceView& source,
-                                            const std::string& name) {
-  controller::Decision<ApiError> decision;
-  if (!DiffersFromSource(context.image, source, name)) return decision;
-  const ListedTopic& listed = source.topics.at(name);
-  if (!context.image.topics.ids.Contains(name)) {
-    decision.response = CreateMirror(context, source, name, &decision.records);
-  } else {
-    if (listed.settings)
-      decision.response = ConfigureMirror(context, name, *listed.settings, &decision.records);
+controller::Decision<std::vector<ApiError>> FollowSource(const DecisionContext& context,
+                                                         const SourceView& source,
+                                                         std::span<const std::string> names) {
+  controller::Decision<std::vector<ApiError>> decision;
+  std::set<std::string> unified;
+  for (const std::string& name : names) {
+    // The image lacks the earlier topics of this batch, so it would not reveal a collision with their names.
+    if (decision.records.size() >= kRecordsPerLinkBatch ||
+        !unified.insert(metadata::UnifyCollisionCharacters(name)).second)
+      break;
+    ApiError& error = decision.response.emplace_back();
+    if (!DiffersFromSource(context.image, source, name)) continue;
+    const ListedTopic& listed = source.topics.at(name);
+    if (!context.image.topics.ids.Contains(name)) {
+      error = CreateMirror(context, source, name, &decision.records);
+      continue;
+    }
+    if (listed.settings) error = ConfigureMirror(context, name, *listed.settings, &decision.records);
     const ApiError grown = GrowMirror(context, name, listed.partitions, &decision.records);
-    if (!grown.ok()) decision.response = grown;
+    if (error.ok()) error = grown;
   }
   return decision;
 }

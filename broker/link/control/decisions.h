@@ -3,13 +3,19 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/controller/decision.h"
 #include "broker/link/control/link_state.h"
 
 namespace dohle::link {
+
+// A batch takes no further mirror once it has this many records. Every batch makes each broker examine all mirrors, so
+// one batch for each mirror would take quadratic time.
+inline constexpr size_t kRecordsPerLinkBatch = 1000;
 
 // Returns whether the link may be about to create `topic`, so that it must not be created automatically.
 bool AwaitsMirror(const metadata::MetadataImage& image, const SourceView& source, std::string_view topic,
@@ -19,9 +25,10 @@ bool AwaitsMirror(const metadata::MetadataImage& image, const SourceView& source
 std::optional<Problem> CheckSourceCluster(const metadata::MetadataImage& image, std::string_view own_id,
                                           std::string_view cluster_id);
 
-// Creates, grows or configures the mirror `name` if DiffersFromSource(). The response is the first error.
-controller::Decision<controller::ApiError> FollowSource(const controller::DecisionContext& context,
-                                                        const SourceView& source, const std::string& name);
+// Creates, grows or configures those of the distinct mirrors `names` for which DiffersFromSource() is true. It handles
+// as many leading names as fit into one batch, and at least one. The response has the first error of each of them.
+controller::Decision<std::vector<controller::ApiError>> FollowSource(
+    const controller::DecisionContext& context, const SourceView& source, std::span<const std::string> names);
 
 // Returns the record that the mirror `name` should have now, or nothing if it stays as it is. The phase kPromoted means
 // that the topic becomes writable. It also updates the mirror's entry in `state->memory`.

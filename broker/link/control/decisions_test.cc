@@ -43,9 +43,9 @@ class LinkDecisionsTest : public ::testing::Test, public controller::TopicReserv
   ListedTopic& listed() { return source_->topics.at("orders"); }
   void List() { source_->started_ms = source_->finished_ms = ++cluster_.now_ms; }
   controller::ApiError Follow() {
-    auto decision = FollowSource(cluster_.Context(), *source_, "orders");
+    auto decision = FollowSource(cluster_.Context(), *source_, std::vector<std::string>{"orders"});
     cluster_.Replay(decision.records);
-    return decision.response;
+    return decision.response.at(0);
   }
   StatusCode Apply(Operation operation, std::vector<std::string> topics = {"orders"}) {
     const auto records = ApplyRequest(image(), *source_, {operation, std::move(topics)});
@@ -137,6 +137,16 @@ TEST_F(LinkDecisionsTest, RefusesAnExcessiveTopicAndAnOldBroker) {
   cluster_.AddBroker(3);
   EXPECT_THAT(Follow().message.value_or(""), ::testing::HasSubstr("Broker 3"));
   EXPECT_EQ(image().topics.Find("orders"), nullptr);
+}
+
+TEST_F(LinkDecisionsTest, CreatesSeveralMirrorsAtOnceUnlessTheirNamesCollide) {
+  const std::vector<std::string> names = {"a.b", "orders", "a_b"};
+  source_->topics["a.b"] = source_->topics["a_b"] = listed();
+  const auto first = FollowSource(cluster_.Context(), *source_, names);
+  cluster_.Replay(first.records);
+  EXPECT_EQ(first.response.size(), 2u);
+  EXPECT_THAT(MirrorNames(image()), ::testing::ElementsAre("a.b", "orders"));
+  EXPECT_FALSE(FollowSource(cluster_.Context(), *source_, std::span(names).last(1)).response.at(0).ok());
 }
 
 TEST_F(LinkDecisionsTest, NeverTouchesALocalTopic) {

@@ -1,6 +1,7 @@
 #include "broker/link/control/link_controller.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -194,31 +195,42 @@ env::Task<void> LinkController::ReadDetails(const SourceListing& listing, Source
 
 env::Task<bool> LinkController::Follow() {
   const std::shared_ptr<const SourceView> source = state_.source;
-  std::map<std::string, Problem, std::less<>> failures;
+  const metadata::ImagePtr image = components_.metadata.Current();
+  std::vector<std::string> due;
   env::TimeSlice slice;
-  bool complete = true;
   for (const auto& entry : source->topics) {
     if (slice.IsOver()) co_await slice.Pause();
-    const std::string& name = entry.first;
-    const metadata::ImagePtr image = components_.metadata.Current();
-    if (!DiffersFromSource(*image, *source, name)) continue;
-    // A mirror that is created from an old listing could get the id of a deleted topic.
-    complete = source == state_.source && NowMs() - source->finished_ms < kListingIntervalMs &&
-               components_.runner.is_active() && !components_.is_restoring(*image);
-    if (!complete) break;
-    controller::ResponseDecision<controller::ApiError> decide =
-        [&](const controller::DecisionContext& context) { return FollowSource(context, *source, name); };
+    if (DiffersFromSource(*image, *source, entry.first)) due.push_back(entry.first);
+  }
+  std::map<std::string, Problem, std::less<>> failures;
+  size_t done = 0;
+  // A mirror that is created from an old listing could get the id of a deleted topic.
+  while (done < due.size() && source == state_.source && NowMs() - source->finished_ms < kListingIntervalMs &&
+         components_.runner.is_active() && !components_.is_restoring(*image)) {
+    using Errors = std::vector<controller::ApiError>;
+    constexpr size_t kMaxTopicsPerDecision = 100;
+    const auto names = std::span(due).subspan(done, std::min(due.size() - done, kMaxTopicsPerDecision));
+    controller::ResponseDecision<Errors> decide = [&](const controller::DecisionContext& context) {
+      return FollowSource(context, *source, names);
+    };
     // The link counts as a client, so that the limits of the metadata apply, and heartbeats go first.
-    auto write = components_.runner.Run<controller::ApiError>(std::move(decide), size_t{1}, "link");
-    const StatusOr<controller::ApiError> result = co_await std::move(write);
-    if (result.ok() && result->ok()) continue;
-    const std::string cause = result.ok() ? result->message.value_or(std::string(kafka::Name(result->code)))
-                                          : std::string(Message(result.status()));
-    log::LimitedWarning("link", "{}",
-                        failures.emplace(name, CannotFollow(name, cause)).first->second.message);
+    auto write = components_.runner.Run<Errors>(std::move(decide), names.size(), "link");
+    const StatusOr<Errors> written = co_await std::move(write);
+    const Errors errors = written.value_or(Errors(
+        names.size(), {kafka::ErrorCode::kUnknownServerError, std::string(Message(written.status()))}));
+    DOHLE_CHECK(!errors.empty() && errors.size() <= names.size());
+    for (const controller::ApiError& error : errors) {
+      const std::string& name = due[done++];
+      if (error.ok()) continue;
+      const Problem problem =
+          CannotFollow(name, error.message.value_or(std::string(kafka::Name(error.code))));
+      log::LimitedWarning("link", "{}", problem.message);
+      failures.emplace(name, problem);
+    }
+    co_await slice.Pause();
   }
   if (source == state_.source) state_.failures = std::move(failures);
-  co_return complete;
+  co_return done == due.size();
 }
 
 env::Task<void> LinkController::AdvanceLoop(env::RunningTasks::Hold) {
@@ -240,9 +252,8 @@ env::Task<void> LinkController::AdvanceLoop(env::RunningTasks::Hold) {
     pending_ = pending;
     // The decision is repeated with the newest image.
     controller::DecisionRunner::Decide decide = [&](const controller::DecisionContext& context) {
-      constexpr size_t kEnoughRecords = 1000;
       controller::Changes changes;
-      for (; !due.empty() && changes.records.size() < kEnoughRecords; due.pop_back())
+      for (; !due.empty() && changes.records.size() < kRecordsPerLinkBatch; due.pop_back())
         AdvanceMirror(context, &state_, due.back(), &changes.records);
       changes.more = !due.empty();
       return changes;
