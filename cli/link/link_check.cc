@@ -94,7 +94,7 @@ class LinkCheck {
     }
     if (!lost.empty())
       Warn(object,
-           fmt::format("The link does not copy {}. `dohle export` puts them into a Topic.", SomeNames(lost)));
+           fmt::format("The link does not copy {}. `dohle export` keeps such settings.", SomeNames(lost)));
     if (const auto tiered = effective->find("remote.storage.enable");
         tiered != effective->end() && tiered->second == "true")
       Warn(object, "Its tiered records are copied too, but the size omits them. Plan the space for them.");
@@ -143,7 +143,7 @@ class LinkCheck {
           "Those that the login may not describe are invisible, and will not arrive. Grant Describe on "
           "the cluster to see them and the size.");
     } else {
-      Unknown("topics", "measure them or search for hidden ones", described.status);
+      Unknown("topics", "measure them or search for hidden ones", "", described.status);
     }
     std::map<std::pair<std::string, int32_t>, int64_t> sizes;
     std::set<std::string> hidden;
@@ -189,13 +189,14 @@ class LinkCheck {
       // Groups have no settings before Kafka 4.0.
       if (kafka::client::KafkaError(status) != kafka::ErrorCode::kInvalidRequest) failure.Update(status);
     }
-    Unknown("groups", "read their settings", failure);
+    Unknown("groups", "read their settings", "DescribeConfigs on the groups", failure);
     return copied.size();
   }
 
   void CheckSecurity() {
-    const auto count = [&](const char* object, const auto& listed, std::string_view remedy) {
-      Unknown(object, "list them", listed.status());
+    const auto count = [&](const char* object, const auto& listed, std::string_view remedy,
+                           std::string_view permission = "Describe on the cluster") {
+      Unknown(object, "list them", permission, listed.status());
       if (listed.ok() && !listed->empty())
         Warn(object,
              fmt::format("The source has {}, which the link does not copy. {}", listed->size(), remedy));
@@ -204,7 +205,8 @@ class LinkCheck {
     const auto acls = source_.Wait(admin.DescribeAcls());
     const bool restricted = kafka::client::KafkaError(acls.status()) != kafka::ErrorCode::kSecurityDisabled;
     if (restricted) count("ACLs", acls, "`dohle export` turns them into Users.");
-    count("quotas", source_.Wait(admin.DescribeQuotas()), "`dohle export` turns them into Users.");
+    count("quotas", source_.Wait(admin.DescribeQuotas()), "`dohle export` turns them into Users.",
+          "DescribeConfigs on the cluster");
     count("SCRAM users", source_.Wait(admin.DescribeScramUsers()),
           "Passwords cannot be read, so create the users again.");
     count("transactional ids", ReadTransactions(source_, {}),
@@ -214,9 +216,14 @@ class LinkCheck {
                   "Those that the login may not describe are invisible.");
   }
 
-  void Unknown(std::string object, std::string_view action, const Status& status) {
-    if (!status.ok())
-      findings_.Add(LinkFindings::kUnknown, object, std::string(Message(WithAction(action, status))));
+  // Reports a failed `action`, which needs `permission`. The link itself works without that permission.
+  void Unknown(std::string object, std::string_view action, std::string_view permission,
+               const Status& status) {
+    if (status.ok()) return;
+    findings_.Add(LinkFindings::kUnknown, object,
+                  absl::IsPermissionDenied(status)
+                      ? fmt::format("The login may not {}. Only this check needs {}.", action, permission)
+                      : std::string(Message(WithAction(action, status))));
   }
 
   Session& source_;

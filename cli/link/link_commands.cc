@@ -109,7 +109,7 @@ Status RunLinkPromote(const Invocation& invocation, Session& session) {
                                    cancel ? "cancel the promotion" : "request the promotion")
                               .status());
   }
-  if (cancel) return LinkTopicsDone(session, names, "No promotion is pending for {}.");
+  if (cancel) return LinkTopicsDone(session, names, "The promotion of {} is no longer pending.");
   if (invocation.Has("--wait")) return AwaitPromotion(session, names);
   return LinkTopicsDone(session, names, "Requested the promotion of {}. Pass --wait to wait for it.");
 }

@@ -168,8 +168,9 @@ Status CompareGroups(Session& source, Session& destination, const std::vector<Gr
   DOHLE_ASSIGN_OR_RETURN(const link::LinkStatus status, CallLink(destination));
   for (const Group& group : before) {
     const auto listed = std::ranges::lower_bound(status.groups, group.id, {}, &link::GroupStatus::name);
-    const bool imported = listed != status.groups.end() && listed->name == group.id &&
-                          listed->state != link::GroupStatus::State::kMoved;
+    // Apache Kafka reports a start offset that trails the acknowledgements, so a share group may be ahead here.
+    const bool imported = group.kind != "share" && listed != status.groups.end() &&
+                          listed->name == group.id && listed->state != link::GroupStatus::State::kMoved;
     for (const auto& [partition, offset] : *group.offsets) {
       const int64_t here = CommittedIn(local.groups, group.id, partition);
       const int64_t later = CommittedIn(after.groups, group.id, partition);

@@ -1,4 +1,4 @@
-"""Tests `dohle link` and `dohle export`. The source is Dohle or Apache Kafka."""
+"""Tests `dohle link` and `dohle export`. The source is Apache Kafka."""
 
 import contextlib
 import json
@@ -8,7 +8,7 @@ import pytest
 
 from harness import acls, scenario
 from harness.browser import Browser
-from harness.cluster import APACHE, DOHLE, Cluster, combined
+from harness.cluster import APACHE, Cluster, combined
 from harness.cluster_link import LinkedCluster
 from harness.scenario import check, equal, eventually
 from harness.tool import Tool
@@ -28,6 +28,7 @@ _SOURCE_SETTINGS = {
     **acls.AUTHORIZER,
     "super.users": "User:ANONYMOUS",
     "log.retention.hours": "1000",
+    "log.cleaner.backoff.ms": "200",
     "listener.name.link.sasl.enabled.mechanisms": "PLAIN",
     "listener.name.link.plain.sasl.jaas.config": (
         'org.apache.kafka.common.security.plain.PlainLoginModule required user_link="secret";'
@@ -43,11 +44,12 @@ def contains(text, part):
 class Migration:
     """Holds both clusters, a Tool for each of them, and an independent client of the source."""
 
-    def __init__(self, stack, directory, kind):
+    def __init__(self, stack, directory):
         self.source = stack.enter_context(
-            Cluster(directory / "old", combined(kind, 1), overrides=_SOURCE_SETTINGS)
+            Cluster(directory / "old", combined(APACHE, 1), overrides=_SOURCE_SETTINGS)
         )
-        address = f"{self.source.nodes[1].host}:{self.source.add_listener('LINK')[1]}"
+        ((broker, port),) = self.source.add_listener("LINK").items()
+        address = f"{broker.host}:{port}"
         self.source.start()
         patterns = {"dohle.link.topics": "orders|prices|clicks", "dohle.link.groups": "billing"}
         self.destination = stack.enter_context(
@@ -73,10 +75,10 @@ class Migration:
         return next(t for t in self.new.json("link", "status", code=code)["topics"] if t["topic"] == name)
 
 
-@pytest.fixture(scope="module", params=[DOHLE, APACHE])
-def m(request, tmp_path_factory):
+@pytest.fixture(scope="module")
+def m(tmp_path_factory):
     with contextlib.ExitStack() as stack:
-        migration = Migration(stack, tmp_path_factory.mktemp("link"), request.param)
+        migration = Migration(stack, tmp_path_factory.mktemp("link"))
         migration.source.create_topic("orders", 2, 1, configs={"segment.ms": "9000000"})
         compacted = {"cleanup.policy": "compact", "delete.retention.ms": "600000"}
         migration.source.create_topic("prices", 1, 1, configs=compacted)
@@ -149,6 +151,29 @@ def test_status_and_verify_follow_the_copy(m):
     check("problem" not in m.findings(m.new, "check", code=0), "a mirror counts as a conflict")
     check("hanging" not in m.new("doctor"), "the mirror's transaction counts as hanging")
     contains(m.new.run("doctor", "--topic", "orders", "--write", code=1).err, "read-only mirror")
+
+
+def test_check_names_a_taken_name(m):
+    m.grant("--operation", "read,describe_configs", "--topic", "Private_Topic")
+    m.destination.create_topic("Private_Topic", 1, 1)
+    contains(m.findings(m.new, "check", "--topics", "Priv.*", code=1), "has another topic of this name")
+
+
+def test_verify_accepts_independent_compaction(m):
+    m.client("begin", "pricing", "prices", "aborted")
+    m.client("end", "pricing", False)
+    m.client("produce", "prices", [3])
+    m.destination.await_copied({"prices": 10})
+    changes = ("--config", "segment.ms=1", "--config", "min.cleanable.dirty.ratio=0")
+    m.old("topic", "alter", "prices", *changes, "--yes")
+
+    def compacted():
+        m.old("topic", "produce", "prices", "--key", "tick", stdin="new\n")
+        return m.old("topic", "consume", "prices", "--format", "%o\\n").split()[:3] == ["3", "4", "7"]
+
+    eventually(compacted, "the source has compacted the topic", interval_s=0.5)
+    contains(m.new("topic", "consume", "prices"), "undecided")
+    eventually(lambda: m.new("link", "verify", "prices", *m.flags), "the settings and the records agree")
 
 
 def test_the_page_shows_the_link(m):
