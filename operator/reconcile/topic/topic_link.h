@@ -15,7 +15,9 @@ namespace dohle::reconcile {
 std::string WhyAwaitMirror(const std::string& name, const api::Link& spec,
                            const StatusOr<link::LinkStatus>& observed);
 
-// Fills in ObservedCluster::awaited_mirrors. It runs on the executor of `kafka`, and its arguments must outlive it.
+// Fills in ObservedCluster::awaited_mirrors, and adds kafka::kLinkResultProperty, which the brokers do not describe, to
+// the settings of promoted topics. If the controller does not respond, it removes the settings of possibly promoted
+// topics, which postpones their changes. It runs on the executor of `kafka`, and its arguments must outlive it.
 env::Task<void> ObserveLink(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
                             TopicSnapshot* snapshot);
 
