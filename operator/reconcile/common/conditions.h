@@ -144,7 +144,6 @@ inline constexpr char kReasonResourcesNotBackedUp[] = "ResourcesNotBackedUp";
 inline constexpr char kReasonCopying[] = "Copying";
 inline constexpr char kReasonPromoted[] = "Promoted";
 inline constexpr char kReasonLinkStarting[] = "LinkStarting";
-inline constexpr char kReasonPromotionRefused[] = "PromotionRefused";
 
 // Reasons of Restored.
 inline constexpr char kReasonTakeoverNeedsConsent[] = "TakeoverNeedsConsent";
