@@ -25,6 +25,7 @@ import hashlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -240,7 +241,9 @@ class Command:
             return 0
         targets = [word.removeprefix("--target=") for word in self.arguments if word.startswith("--target=")]
         linker = f"{targets[0]}-ld" if targets else "ld"
-        return subprocess.call([linker, "--relocatable", "-o", self.output, *objects])
+        # GNU ld needs a minute for the 70,000 sections of a large unit, and gold needs two seconds.
+        linker = shutil.which(f"{linker}.gold") or linker
+        return subprocess.call([linker, "-r", "-o", self.output, *objects])
 
     def _separate_edited(self, sources):
         """Returns the result of separate_edited(), and keeps its history in a file next to the object."""
