@@ -73,13 +73,14 @@ Status TopicClient::Open(bool auto_create) {
 }
 
 Status TopicClient::Refresh(Route from, bool auto_create) {
-  constexpr kafka::VersionRange kVersionsWithTopicIds{10, 12};
+  // The source of a link may be older than Kafka 2.8. The id of its topics is then zero.
+  constexpr kafka::VersionRange kVersionsWithAutoCreate{4, 12};
   kafka::MetadataRequest request;
   request.topics->emplace_back().name = name_;
   request.allow_auto_topic_creation = auto_create;
   DOHLE_ASSIGN_OR_RETURN(
       const auto response,
-      session_.Call<kafka::MetadataResponse>(std::move(from), std::move(request), kVersionsWithTopicIds));
+      session_.Call<kafka::MetadataResponse>(std::move(from), std::move(request), kVersionsWithAutoCreate));
   if (response.message.topics.empty()) return absl::UnavailableError("the response omits the topic");
   const auto& topic = response.message.topics[0];
   if (topic.partitions.empty()) {
@@ -144,7 +145,7 @@ Status TopicClient::SendToLeaders(std::string_view action, std::vector<int32_t> 
 
 Status TopicClient::FindOffsets(const std::vector<int32_t>& partitions, int64_t timestamp_ms,
                                 OffsetByPartition& offsets, bool read_committed) {
-  constexpr kafka::VersionRange kVersionsWithoutTimeout{5, 9};
+  constexpr kafka::VersionRange kVersionsWithoutTimeout{2, 9};
   const auto send = [&](Route route, std::map<int32_t, Status>& results) -> Status {
     kafka::ListOffsetsRequest request{.replica_id = -1, .isolation_level = read_committed};
     request.topics.emplace_back().name = name_;

@@ -162,6 +162,7 @@ def test_check_names_a_taken_name(m):
 def test_verify_accepts_independent_compaction(m):
     m.client("begin", "pricing", "prices", "aborted")
     m.client("end", "pricing", False)
+    m.destination.await_copied({"prices": 7})  # The marker is written after the abort has returned.
     m.client("produce", "prices", [3])
     m.destination.await_copied({"prices": 10})
     changes = ("--config", "segment.ms=1", "--config", "min.cleanable.dirty.ratio=0")
