@@ -208,6 +208,9 @@ struct Copier::Driver {
     const std::string markers = FailoverMarkers(local, job.topic_id, job.epoch, now_ms);
     DOHLE_CO_RETURN_IF_ERROR(
         co_await copied.Append(markers, Offset(0), now_ms, storage::SpaceUse::kCoordination));
+    const Status committed = co_await job.partition->WaitUntilCommitted(
+        local.end_offset + std::ssize(local.open_transactions), job.epoch, kCopyCommitTimeout);
+    if (!replica::IsCommitted(committed)) co_return committed;
     // An earlier leader may have written some of them.
     auto count = [&job](storage::Log& stored, Offset) {
       job.markers = std::ranges::count(stored.DescribeProducers(), FailoverCoordinatorEpoch(job.topic_id),

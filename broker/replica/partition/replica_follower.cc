@@ -7,6 +7,7 @@
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/link/messages.h"
 
 namespace dohle::replica {
 namespace {
@@ -17,9 +18,14 @@ constexpr Offset kLogStartBeforeRebuild{-2};
 
 // Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
 Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
-  const auto use = local.log().config().mirrored() ? storage::SpaceUse::kReplicatedMirror
-                                                   : storage::SpaceUse::kReplication;
-  Status claimed = local.ClaimSpace(use, bytes.size());
+  if (local.log().config().mirrored()) {
+    Status spare = local.ClaimSpace(storage::SpaceUse::kReplicatedMirror, bytes.size());
+    if (spare.ok()) return spare;
+    // A failover waits for the followers, and its log no longer grows.
+    const auto mirror = link::Parse<link::Mirror>(local.log().config().dohle_link_source);
+    if (!mirror || mirror->phase != link::Phase::kFailingOver) return spare;
+  }
+  Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());
   if (claimed.ok()) return claimed;
   const auto batches = storage::ParsedBatches::Parse({bytes.data(), bytes.size()});
   const bool only_markers =
