@@ -11,6 +11,7 @@
 
 #include "broker/link/copy/source_fetcher.h"
 #include "broker/link/copy/source_lookup.h"
+#include "broker/metadata/losses.h"
 #include "broker/storage/batch_validator.h"
 #include "broker/storage/gap_filling.h"
 #include "broker/storage/tiered/remote_prefix.h"
@@ -151,8 +152,14 @@ struct Copier::Driver {
         const JobKey key{id, index, partition.leader_epoch};
         jobs.insert(old_jobs.extract(key));
         std::shared_ptr<CopyJob>& job = jobs[key];
-        if (job == nullptr)
+        if (job == nullptr) {
           job = std::make_shared<CopyJob>(TopicPartition{topic.name, index}, id, partition.leader_epoch);
+          for (const kafka::Loss& loss : metadata::LossesOf(image, id, index)) {
+            job->outdated |=
+                loss.time_ms >= mirror->complete_ms && (loss.cause == kafka::LossCause::kUncleanElection ||
+                                                        loss.cause == kafka::LossCause::kDisksLost);
+          }
+        }
         const std::shared_ptr<const Mirror> previous = std::exchange(job->mirror, mirror);
         if (previous == nullptr || previous->step != mirror->step) job->step_seen_ms = context.NowMs();
         if (previous == nullptr) env::Spawn(context.executor, RunJob(job, running.Take()));

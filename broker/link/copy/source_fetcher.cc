@@ -191,7 +191,8 @@ void SourceFetcher::Handle(const Key& key, const kafka::FetchResponse::Partition
   const std::shared_ptr<const storage::LogConfig> config = mirror.partition->config();
   const CompactionPolicy policy{
       config->cleanup_compact, config->delete_retention_ms,
-      now_ms - (context_.executor.clock().WallTimeMs() - mirror.mirror->complete_ms)};
+      mirror.outdated ? INT64_MIN
+                      : now_ms - (context_.executor.clock().WallTimeMs() - mirror.mirror->complete_ms)};
   const FetchedRecords fetched{Offset(data.log_start_offset), Offset(data.high_watermark),
                                data.records ? data.records->contiguous() : std::string_view(), sent_ms,
                                alone};

@@ -32,6 +32,8 @@ struct FetchedMirror {
   std::shared_ptr<const Mirror> mirror = nullptr;
   std::shared_ptr<replica::Partition> partition = nullptr;
   Offset committed = kNoOffset;  // The local high watermark after the last step.
+  // True if an election may have chosen a replica that lacks what Mirror::complete_ms promises.
+  bool outdated = false;
   std::deque<Delivery> deliveries = {};
   env::AutoResetEvent wake = {};
   // Partitions share a fetcher only within a group. An unreadable response splits its group, to isolate the cause.
