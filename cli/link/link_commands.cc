@@ -207,9 +207,9 @@ Subject LinkCommands() {
         "It first shows what may be lost. It needs no operator, and cannot be undone."},
        {"recopy",
         "[TOPIC...]",
-        "Lets the link copy a topic again that was promoted and then deleted.",
+        "Lets the link copy a promoted topic again as soon as you have deleted it.",
         RunLinkRecopy,
-        {{"--all", "", "Selects all such topics."}}}}};
+        {{"--all", "", "Selects the promoted topics that were deleted."}}}}};
 }
 
 }  // namespace dohle::cli

@@ -293,8 +293,6 @@ StatusOr<RecordList> ApplyRequest(const MetadataImage& image, const SourceView& 
   for (const std::string& name : std::set(request.topics.begin(), request.topics.end())) {
     std::optional<Mirror> mirror = MirrorOf(image, name);
     const bool promoted = !mirror && WasPromoted(image, name, "");
-    if (operation == Operation::kRecopy && !mirror && image.topics.ids.Contains(name))
-      return FailedPreconditionError("The link never replaces the topic {}. Delete it first.", name);
     if (!mirror && !promoted && (operation != Operation::kRecopy || !source.topics.contains(name)))
       return MakeStatus(StatusCode::kNotFound, "{:.250} is no mirror. `dohle link status` lists the mirrors.",
                         name);

@@ -239,7 +239,6 @@ TEST_F(LinkDecisionsTest, AFailoverNeedsNoLinkAndCannotBeCancelled) {
 
 TEST_F(LinkDecisionsTest, APromotedTopicIsCopiedAgainOnlyOnRequest) {
   Promote();
-  EXPECT_EQ(Apply(Operation::kRecopy), StatusCode::kFailedPrecondition);
   Delete();
   Follow();
   EXPECT_EQ(Orders().phase, Phase::kPromoted);
