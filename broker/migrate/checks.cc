@@ -8,6 +8,7 @@
 #include "broker/migrate/setting_checks.h"
 #include "broker/server/config/internal_topics.h"
 #include "broker/server/config/setting_effect.h"
+#include "lib/kafka/link_properties.h"
 
 namespace dohle::migrate {
 namespace {
@@ -78,6 +79,11 @@ void CheckTopics(const Inventory& inventory, const Commands& commands, Findings&
     for (const auto& [key, value] : settings) {
       if (key == "remote.storage.enable" && server::UsesRemoteStorage({{key, value}})) {
         findings.push_back(TieredTopicFinding(inventory, commands, topic));
+      } else if (key == kafka::kLinkSourceProperty) {
+        findings.push_back({Severity::kNote,
+                            fmt::format("The topic {} is a mirror, to which Apache Kafka would let producers "
+                                        "write. Promote or delete it before a return to Apache Kafka.",
+                                        topic)});
       } else if (const auto error = server::StoredSettingError(kTopic, key, value)) {
         findings.push_back({Severity::kProblem,
                             fmt::format("Dohle cannot use a setting of the topic {}: {}. The command resets "

@@ -14,6 +14,7 @@
 #include "lib/kafka/client/admin.h"
 #include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/security_admin.h"
+#include "lib/kafka/key_order.h"
 #include "lib/kafka/link_properties.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/reserved_topics.h"
@@ -90,11 +91,16 @@ class LinkCheck {
       return Problem(object, std::string(Message(WithAction("copy its settings", copied.status()))));
     std::vector<std::string> lost;
     for (const auto& [key, value] : own) {
-      if (!kafka::IsCopiedSetting(key) && !key.starts_with("dohle.link.")) lost.push_back(key + "=" + value);
+      if (!kafka::IsCopiedSetting(key) && !key.starts_with("dohle.link.") && key != kafka::kGrowthsProperty)
+        lost.push_back(key + "=" + value);
     }
     if (!lost.empty())
       Warn(object,
            fmt::format("The link does not copy {}. `dohle export` keeps such settings.", SomeNames(lost)));
+    if (own.contains(kafka::kGrowthsProperty))
+      Warn(object,
+           "Its mirror does not keep the order of keys across its growths. Move a group only after it has "
+           "read the records from before the last one.");
     if (const auto tiered = effective->find("remote.storage.enable");
         tiered != effective->end() && tiered->second == "true")
       Warn(object, "Its tiered records are copied too, but the size omits them. Plan the space for them.");
