@@ -146,7 +146,7 @@ class LinkCheck {
     if (absl::IsPermissionDenied(described.status)) {
       findings_.Add(
           LinkFindings::kUnknown, "topics and groups",
-          "Those that the login may not describe are invisible, and will not arrive. Grant Describe on "
+          "They are invisible and will not arrive unless the login may describe them. Grant Describe on "
           "the cluster to see them and the size.");
     } else {
       Unknown("topics", "measure them or search for hidden ones", "", described.status);
@@ -219,7 +219,7 @@ class LinkCheck {
           "Let each producer end its transaction before it moves. Stop Flink with a savepoint.");
     if (!restricted) return;
     findings_.Add(LinkFindings::kUnknown, "transactional ids",
-                  "Those that the login may not describe are invisible.");
+                  "They are invisible unless the login may describe them.");
   }
 
   // Reports a failed `action`, which needs `permission`. The link itself works without that permission.

@@ -138,7 +138,7 @@ Status RunLinkFailover(const Invocation& invocation, Session& session) {
     session.Note(
         "The source still responds. `link promote` would lose nothing once its producers have stopped.");
   DOHLE_RETURN_IF_ERROR(
-      session.Confirm(effect, "Stop copying these topics for good, and make them writable?"));
+      session.Confirm(effect, "Stop copying these topics permanently, and make them writable?"));
   DOHLE_RETURN_IF_ERROR(CallLink(session, {Operation::kFailOver, names}, "fail over").status());
   return AwaitPromotion(session, names);
 }
@@ -151,7 +151,8 @@ Status RunLinkRecopy(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const Names names, ChosenLinkTopics(invocation, status, deleted));
   if (!names.empty())
     DOHLE_RETURN_IF_ERROR(CallLink(session, {Operation::kRecopy, names}, "copy the topics again").status());
-  return LinkTopicsDone(session, names, "The link may now copy {} again.");
+  return LinkTopicsDone(session, names,
+                        "The link may copy {} again, but it never replaces an existing topic.");
 }
 
 }  // namespace
@@ -177,7 +178,7 @@ Subject LinkCommands() {
         "  dohle link check --source old:9093 --source-config link.properties --topics 'orders.*'"},
        {"status",
         "",
-        "Shows the lag, the groups, the problems and what a promotion waits for.",
+        "Shows the lag, the groups, the problems and the obstacles to a promotion.",
         RunLinkStatus,
         {},
         "The exit code is 1 if the link has a problem."},
@@ -189,7 +190,7 @@ Subject LinkCommands() {
         },
         {kLinkSourceFlag, kLinkConfigFlag},
         "It reads all copied topics from both sides as a consumer, also after their promotion, and waits up "
-        "to --timeout for what has not arrived. If they differ, the exit code is 1.\n\n"
+        "to --timeout for missing records. If they differ, the exit code is 1.\n\n"
         "  dohle link verify --source old:9093 --source-config link.properties"},
        {"promote",
         "[TOPIC...]",
@@ -201,7 +202,7 @@ Subject LinkCommands() {
         "Stop the producers on the source first. With the operator, use spec.link.promote instead."},
        {"failover",
         "[TOPIC...]",
-        "Makes mirrors writable without the source, and gives up what has not arrived.",
+        "Makes mirrors writable without the source, and gives up the missing records.",
         RunLinkFailover,
         {{"--all", "", "Selects all mirrors."}},
         "It first shows what may be lost. It needs no operator, and cannot be undone."},

@@ -14,8 +14,9 @@ StatusOr<std::optional<regex::JavaPattern>> CompileSelector(std::string_view set
   if (text.empty()) return std::optional<regex::JavaPattern>();
   const StatusOr<regex::JavaPattern> pattern = regex::JavaPattern::CompileUntrusted(text);
   if (pattern.ok()) return std::optional(*pattern);
-  return InvalidArgumentError("{} is not a valid regular expression: {}.", setting,
-                              Message(pattern.status()));
+  return InvalidArgumentError(
+      "{} is not a valid regular expression: {}. Write a name, or a pattern such as `orders.*`.", setting,
+      Message(pattern.status()));
 }
 
 }  // namespace

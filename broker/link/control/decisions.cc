@@ -294,14 +294,14 @@ StatusOr<RecordList> ApplyRequest(const MetadataImage& image, const SourceView& 
     std::optional<Mirror> mirror = MirrorOf(image, name);
     const bool promoted = !mirror && WasPromoted(image, name, "");
     if (!mirror && !promoted && (operation != Operation::kRecopy || !source.topics.contains(name)))
-      return MakeStatus(StatusCode::kNotFound, "{:.250} is no mirror. `dohle link status` lists the mirrors.",
-                        name);
+      return MakeStatus(StatusCode::kNotFound,
+                        "{:.250} is not a mirror. `dohle link status` lists the mirrors.", name);
     if (operation == Operation::kRecopy) {
       if (promoted) records.push_back(PromotedTopicRecord(name, std::nullopt));
     } else if (promoted || mirror->phase == Phase::kFailingOver) {
       if (operation == Operation::kCancelPromotion)
-        return FailedPreconditionError("It is too late to cancel, because {} has stopped copying for good.",
-                                       name);
+        return FailedPreconditionError(
+            "It is too late to cancel, because {} has stopped copying permanently.", name);
     } else if (operation == Operation::kFailOver ||
                (operation == Operation::kPromote) == (mirror->phase == Phase::kCopying)) {
       EnterPhase(operation == Operation::kFailOver  ? Phase::kFailingOver

@@ -183,7 +183,7 @@ Progress ProgressOf(const metadata::MetadataImage& image, const LinkState& state
   if (!progress.problems.empty()) {
     block(progress.problems.front().message);
   } else if (!total.current || total.lag_records < 0) {
-    block("A leader has not heard from the source recently.");
+    block("A leader has no recent response from the source.");
   } else if (total.lag_records > 0) {
     block(fmt::format("The mirror is {} offsets behind the source.", total.lag_records));
   } else if (total.quiet_ms < kRequiredQuietMs) {

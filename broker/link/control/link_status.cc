@@ -34,7 +34,7 @@ void DescribeMirror(const metadata::MetadataImage& image, const LinkState& state
   status->missed_offsets = mirror.missed_offsets;
   status->blockers = std::move(progress.blockers);
   if (mirror.phase == Phase::kFinishing && status->blockers.empty())
-    status->blockers.push_back("The controller is comparing the end offsets with the source's once more.");
+    status->blockers.push_back("The controller is comparing the end offsets with the source's again.");
   if (mirror.stopped) problems->push_back(*mirror.stopped);
   problems->insert(problems->end(), progress.problems.begin(), progress.problems.end());
 }
@@ -49,16 +49,16 @@ std::optional<Problem> ProblemOfListing(const metadata::MetadataImage& image, co
     if (!promotion || listed.end_offsets <= promotion->end_offsets) return std::nullopt;
     return Problem{
         Reason::kSourceWritten, name, -1,
-        fmt::format("The source's topic {} has {} offsets that were not copied before its {}. Move its "
-                    "remaining producers, and recover those records. Then exclude the topic from the link.",
-                    name, listed.end_offsets - std::max<int64_t>(promotion->end_offsets, 0),
-                    promotion->failover ? "failover" : "promotion")};
+        fmt::format("The source's topic {} has records that were not copied before its {}. Move its "
+                    "remaining producers, and recover the records, which `dohle link verify` locates. Then "
+                    "exclude the topic from the link.",
+                    name, promotion->failover ? "failover" : "promotion")};
   }
   if (status.phase > Phase::kFailingOver && image.topics.ids.Contains(name)) {
     return Problem{
         Reason::kNameExists, name, -1,
-        fmt::format("The topic {} is not copied, because a local topic has that name. Delete the local "
-                    "topic, or exclude it from the link.",
+        fmt::format("The topic {0} is not copied, because a local topic has that name. Exclude it from the "
+                    "link, or discard the local records with `dohle topic delete {0} --ignore-operator`.",
                     name)};
   }
   const auto failure = state.failures.find(name);

@@ -53,8 +53,8 @@ std::string AdviceOnLinkSecrets(const api::Link& spec) {
   std::string advice;
   if (const auto& login = spec.authentication) {
     const bool certificate = login->type == api::TopicAuthenticationType::kTls;
-    advice = fmt::format("Check that the Secret {} exists and has the correct keys {}. ", login->secret_name,
-                         certificate ? "tls.crt and tls.key" : "username and password");
+    advice = fmt::format("Check that the Secret {} exists and has the correct {}. ", login->secret_name,
+                         certificate ? "tls.crt and tls.key" : "username and password, without a line break");
   }
   if (spec.tls && spec.tls->ca_secret_name)
     advice += fmt::format("Check the key ca.crt of the Secret {}. ", *spec.tls->ca_secret_name);
@@ -79,8 +79,17 @@ api::Condition JudgeLink(const api::Link& spec, const link::LinkStatus& observed
   if (!api::HasListedSource(spec, observed))
     return LinkCondition("Unknown", kReasonLinkStarting, "The link has not listed the source's topics yet");
   if (status.promoted > 0 && status.promoted == std::ssize(observed.topics))
-    return LinkCondition("True", kReasonPromoted, "All topics are promoted, so you can remove spec.link");
-  return LinkCondition("True", kReasonCopying, "The link copies " + CountText(status.mirrors, "topic"));
+    return LinkCondition("True", kReasonPromoted,
+                         "All topics are promoted, so the link copies nothing. You can remove spec.link");
+  std::string message = "The link copies " + CountText(status.mirrors, "topic");
+  if (observed.topics.empty()) {
+    message += ", because its patterns select no topic that its user may describe on the source";
+  } else if (!status.blockers.empty()) {
+    message += ". A promotion is pending for " + status.blockers.front();
+  } else if (!spec.promote.empty() && status.promoting == 0 && PlanPromotions(spec, observed).empty()) {
+    message += ", and spec.link.promote matches none of them";
+  }
+  return LinkCondition("True", kReasonCopying, message);
 }
 
 }  // namespace

@@ -73,6 +73,18 @@ TEST_F(LinkPlanTest, TheConditionFollowsAMigration) {
   EXPECT_FALSE(unknown.status);
 }
 
+TEST_F(LinkPlanTest, ExplainsWhyNothingHappens) {
+  EXPECT_THAT(Report().condition->message, HasSubstr("select no topic"));
+  link::TopicStatus& orders = Add("orders", Phase::kCopying);
+  spec_->promote = {"order"};
+  EXPECT_THAT(Report().condition->message, HasSubstr("promote matches none"));
+  spec_->promote = {"orders"};
+  EXPECT_EQ(Report().condition->message, "The link copies 1 topic.");
+  orders.phase = Phase::kPromoting;
+  orders.blockers = {"Stop its producers."};
+  EXPECT_THAT(Report().condition->message, HasSubstr("pending for orders: Stop its producers."));
+}
+
 TEST_F(LinkPlanTest, NamesTheSecretOfARefusedLogin) {
   spec_->authentication = {api::TopicAuthenticationType::kScramSha512, "old-user"};
   observed_.problems.assign(50, {link::Reason::kLoginRefused, "", -1, "The login has failed."});
