@@ -11,6 +11,8 @@ namespace {
 // size are therefore shortened to a batch boundary. The index lookup costs about as much as sending a few
 // KiB.
 constexpr uint64_t kMinTrimmedBytes = 128 * 1024;
+// Checking the base offsets in this many bytes takes at most about 32 small reads from the page cache.
+constexpr uint64_t kMaxCheaplyCheckedBytes = 64 * 1024;
 
 std::optional<Damage> IrregularityOf(const BatchPosition& batch, Offset requested,
                                      const LeaderEpochCache& epochs) {
@@ -109,6 +111,24 @@ Status CheckBaseOffsets(const Segment& segment, Offset end, const ReadOptions& o
   }
 }
 
+// Decides whether CheckBaseOffsets() examines `result`, which lies in the segment `index`. That check reads every
+// batch header, which would make the fetches of a busy log slower. It is therefore left out for regular reads of
+// cached batches that this process has appended, unless their segment is small.
+bool ShouldCheckBaseOffsets(SegmentList& segments, size_t index, const ReadOptions& options,
+                            const ReadResult& result) {
+  const Segment& segment = segments.at(index);
+  if (result.position < segment.opened_size() || result.irregularity) return true;
+  // A fetch may block only after it has missed the page cache or has needed a transaction index. The search for the
+  // first batch may have loaded a short range since then.
+  const env::FileSlice& records = result.records;
+  if (options.may_block && (records.length <= kMaxCheaplyCheckedBytes ||
+                            !records.file->SeemsCached(records.position, records.length)))
+    return true;
+  if (segment.size() > kMaxCheaplyCheckedBytes) return false;
+  // A consumer that keeps up with the log starts at a recent position, and needs no read at all.
+  return !segments.is_active(index) || !segments.recent().Find(options.offset, segment.base_offset());
+}
+
 // Returns the offset after the last batch that begins in `records`, which is a part of `segment`.
 StatusOr<Offset> EndOfSlice(Segment& segment, const env::FileSlice& records) {
   const uint64_t end = records.position + records.length;
@@ -171,7 +191,7 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
     DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result,
                            ReadSegment(segments.at(i), end, segments.recent(), epochs, options));
     if (!result.has_value()) continue;
-    if (result->position < segments.at(i).opened_size())
+    if (ShouldCheckBaseOffsets(segments, i, options, *result))
       DOHLE_RETURN_IF_ERROR(
           CheckBaseOffsets(segments.at(i), segments.EndOf(i, offsets.end()), options, *result));
     if (segments.EndOf(i, offsets.end()) < upper_bound) result->has_more = true;
