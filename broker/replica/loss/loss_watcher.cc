@@ -77,6 +77,34 @@ LeaderEpoch DoubtfulEpoch(const MetadataImage& image, const Loss& loss, const Pa
   return overflowed ? state.leader_epoch : epoch;
 }
 
+// Returns the partitions whose logs have lost their ends, and cannot get them back from another replica.
+std::vector<std::shared_ptr<Partition>> OnlyReplicasThatWereShortened(
+    const MetadataImage& image, const std::map<std::string, Suspicion>& suspicions,
+    const PartitionRegistry& partitions) {
+  std::vector<std::shared_ptr<Partition>> shortened;
+  for (const auto& [key, suspicion] : suspicions) {
+    const PartitionIndex index(suspicion.loss.partition);
+    const PartitionRegistration* state = FindState(image, suspicion.loss.topic_id, index);
+    if (suspicion.kind != SuspicionKind::kShortened || state == nullptr || state->replicas.size() != 1)
+      continue;
+    if (auto partition = partitions.Find(suspicion.loss.topic_id, index))
+      shortened.push_back(std::move(partition));
+  }
+  return shortened;
+}
+
+// A producer continues after its acknowledged batches even if the log has lost them. If the log remembered an earlier
+// batch, it would respond with OUT_OF_ORDER_SEQUENCE_NUMBER, which can be fatal for the producer.
+env::Task<void> ForgetSequenceNumbers(Partition& partition) {
+  auto forget = [](storage::Log& log, Offset) {
+    log.EvictIdleProducers(0);
+    return OkStatus();
+  };
+  // This fails only for a log that is offline, which accepts no batches anyway.
+  const Status forgotten = co_await partition.WithLog(forget, /*only_from_leader=*/false);
+  forgotten.IgnoreError();
+}
+
 env::Task<void> QueueLoss(std::shared_ptr<std::vector<Loss>> queue, Loss loss) {
   queue->push_back(std::move(loss));
   co_return;
@@ -182,6 +210,8 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.All();
   for (const auto& partition : partitions) co_await ExamineReplica(*image, used, *partition);
   co_await FindDirectories(image, /*at_start=*/true);
+  const auto shortened = OnlyReplicasThatWereShortened(*image, suspicions_, partitions_);
+  for (const auto& partition : shortened) co_await ForgetSequenceNumbers(*partition);
 }
 
 env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const std::set<DirectoryId>& used,

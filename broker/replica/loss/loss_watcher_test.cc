@@ -70,6 +70,15 @@ class LossWatcherTest : public ReplicaSetTest {
       ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), bytes).ok());
     });
   }
+  // Appends one record of an idempotent producer.
+  Status Produce(int32_t sequence) {
+    const int64_t now_ms = posix_.env().clock.WallTimeMs();
+    storage::testing::TestBatch one{
+        .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence};
+    one.records.push_back({.key = "k", .value = "v", .timestamp_ms = now_ms});
+    std::string batch = storage::testing::Encode(one);
+    return Run(Find(0)->Append({batch.data(), batch.size()}, {.now_ms = now_ms})).status();
+  }
 
   std::optional<LossWatcher> watcher_;
   std::vector<kafka::Loss> losses_;
@@ -119,6 +128,23 @@ TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
   Store(loss);
   EXPECT_EQ(Check(), "");
   EXPECT_FALSE(KeepsDirectory());
+}
+
+TEST_F(LossWatcherTest, AProducerContinuesAfterItsLostBatch) {
+  ASSERT_TRUE(Produce(0).ok());
+  const std::string kept = *files().ReadFileToString(SegmentPath());
+  ASSERT_TRUE(Produce(1).ok());
+  Restart([&] { ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), kept).ok()); });
+  EXPECT_EQ(Produce(2), OkStatus());
+  EXPECT_EQ(Check(), "log-shortened 10 to 10;");
+}
+
+TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
+  ASSERT_TRUE(Produce(0).ok());
+  closes_logs_ = false;
+  Restart([] {});
+  EXPECT_FALSE(Produce(2).ok());
+  EXPECT_EQ(Produce(1), OkStatus());
 }
 
 TEST_F(LossWatcherTest, AFullDiskDoesNotWaitForTheAcknowledgement) {
