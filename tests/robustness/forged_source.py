@@ -125,7 +125,7 @@ class ForgedSource:
                 **topic.fetched,
             }
 
-        time.sleep(0.1)  # This stands in for the wait of a fetch that finds no records.
+        time.sleep(0.1)  # A real broker also delays a fetch that finds no records.
         return {
             "responses": [
                 {

@@ -271,7 +271,7 @@ BENCHMARKS = [
         "outage",
         _outage,
         Row("Time until 1,000 partitions with 1 MiB each have caught up", "caught_up_s", "s"),
-        Row("Peak memory of a broker meanwhile", "peak_mib", "MiB"),
+        Row("Peak memory of a broker during that time", "peak_mib", "MiB"),
         Row("The part of it that the catching up has added", "added_mib", "MiB", limit=256),
         Row("Failed writes of a local producer", "errors", "", limit=0),
         Row("Slowest write of that producer", "slowest_ms", "ms"),
