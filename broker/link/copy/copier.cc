@@ -312,10 +312,10 @@ struct Copier::Driver {
     if (!topic.id.is_zero() && !job.mirror->topic_id.is_zero() && topic.id != job.mirror->topic_id) {
       co_return Problem{
           Reason::kTopicRecreated, job.name.topic, -1,
-          fmt::format(
-              "The source has created the topic {} again. Delete the mirror, so that the link copies the "
-              "new topic, or keep its records with `dohle link failover`.",
-              job.name.topic)};
+          fmt::format("The source has created the topic {} again. Stop the mirror's consumers and delete it, "
+                      "so that the "
+                      "link copies the new topic, or keep its records with `dohle link failover`.",
+                      job.name.topic)};
     }
     const SourcePartition leader = LeaderIn(topic, job.name);
     const auto broker =

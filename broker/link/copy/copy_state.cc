@@ -172,9 +172,12 @@ CopyStep CopyState::OnResponse(const FetchedRecords& fetched, const CompactionPo
     const bool covers = next.batch && next.batch->base_offset() < end_;
     if (const Status intact = covers ? kafka::CheckCrc(*next.batch) : OkStatus(); !intact.ok())
       return {.problem = Corrupt(requested, intact)};
+    // The replicas of the source compact independently, so one can still have a batch that another had removed.
+    const bool own_gap = own.record_count() == 0 && !own.has_producer_id();
     // Compaction can hide a difference, so it explains none in offsets that the source has written again.
-    const bool same = rewritten_ ? covers && AreSameBatch(own, *next.batch) && own.crc() == next.batch->crc()
-                                 : !covers || AreSameBatch(own, *next.batch) || OnlyCoversGap(*next.batch);
+    const bool same =
+        rewritten_ ? covers && AreSameBatch(own, *next.batch) && own.crc() == next.batch->crc()
+                   : !covers || own_gap || AreSameBatch(own, *next.batch) || OnlyCoversGap(*next.batch);
     if (!same) {
       return {.problem = Diverged(Reason::kTopicTruncated,
                                   fmt::format("has other records at offset {} in the source than were copied",
@@ -272,11 +275,12 @@ Problem CopyState::Corrupt(Offset offset, const Status& cause) const {
 }
 
 Problem CopyState::Diverged(Reason reason, std::string_view what) const {
-  return {reason, name_.topic, name_.partition.value(),
-          fmt::format(
-              "The partition {} {}. Delete the mirror, so that the link copies it again, or keep its records "
-              "with `dohle link failover`.",
-              ToString(name_), what)};
+  return {
+      reason, name_.topic, name_.partition.value(),
+      fmt::format(
+          "The partition {} {}. Stop the mirror's consumers and delete it, so that the link copies it again, "
+          "or keep its records with `dohle link failover`.",
+          ToString(name_), what)};
 }
 
 PreparedBatches PrepareBatches(std::span<char> batches, LeaderEpoch epoch, size_t max_decompressed_bytes) {

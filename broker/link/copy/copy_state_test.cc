@@ -100,6 +100,7 @@ TEST_F(CopyStateTest, AcceptsALastBatchThatEitherSideHasCompactedOrDeleted) {
       {thinned, whole},
       {whole, with_horizon},
       {whole, ""},
+      {storage::EmptyBatch(Offset(2), Offset(8), {}), whole},
       {whole, storage::EmptyBatch(Offset(2), Offset(8), {})}};
   for (const auto& [own, theirs] : cases) {
     ASSERT_FALSE(Begin(own, 0, 9));
