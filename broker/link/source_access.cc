@@ -59,7 +59,7 @@ struct SourceAccess::Credentials {
     return MakeStatus(kUnusableLinkSettings, "{} cannot be used: {}", path, Message(status));
   }
 
-  // Runs on the first executor. With `stop`, it only ends the current login for good.
+  // Runs on the first executor. With `stop`, it only ends the current login, and no further one begins.
   static env::Task<Loaded> Renew(std::shared_ptr<Credentials> self, bool stop) {
     const env::LaneGuard in_lane = co_await self->lane.Enter();
     const absl::Duration age = self->env.clock.Now() - self->loaded_at;

@@ -135,8 +135,7 @@ class LinkCheck {
     if (old.empty()) return OkStatus();
     return FailedPreconditionError(
         "The link cannot copy the format of Kafka 0.10 or older in partition {}. Let those records expire, "
-        "or "
-        "remove them with `{} topic trim`.",
+        "or remove them with `{} topic trim`.",
         SomeNames(old), source_.options().program);
   }
 

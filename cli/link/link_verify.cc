@@ -160,7 +160,7 @@ int64_t CommittedIn(const std::vector<Group>& groups, const std::string& id,
   return group->offsets->contains(partition) ? group->offsets->at(partition) : -1;
 }
 
-// Compares the offsets in `before`, which the source had earlier. `mirrors` tells for each topic whether it is one.
+// Compares the offsets in `before`, which the source had earlier. `mirrors` states for each topic whether it is one.
 Status CompareGroups(Session& source, Session& destination, const std::vector<Group>& before,
                      const std::map<std::string, bool>& mirrors, LinkFindings& findings) {
   const GroupList local = ReadAllGroups(destination), after = ReadAllGroups(source);

@@ -1,4 +1,4 @@
-// The commands that connect to the link's source as well as to the destination, and what they share. All functions
+// Declares the commands that connect to both the link's source and the destination, and their helpers. All functions
 // block, and change nothing on the source.
 #pragma once
 

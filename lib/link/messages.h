@@ -54,8 +54,8 @@ struct Problem {
 
 enum class Phase {
   kCopying,
-  kPromoting,  // A promotion is requested, and waits for the records. It can be cancelled.
-  kFinishing,  // All records have arrived, and the offsets are imported once more. New records undo this phase.
+  kPromoting,    // A promotion is requested, and waits for the records. It can be cancelled.
+  kFinishing,    // All records have arrived, and the offsets are imported again. New records undo this phase.
   kFailingOver,  // The leaders have stopped copying, and abort the open transactions. It cannot be undone.
   kPromoted,     // The topic is writable. Only TopicStatus uses this phase and the next one.
   kNotCopied,    // The source has a matching topic, but no mirror exists.
@@ -140,7 +140,7 @@ std::string_view Name(GroupStatus::State state);
 struct TopicImport {
   TopicId topic_id;
   int64_t step = -1;
-  // It is empty if all offsets are final and replicated. Otherwise, a sentence names a group and what it lacks.
+  // It is empty if all offsets are final and replicated. Otherwise, a sentence names a group and the obstacle.
   std::string blocker;
 };
 
@@ -181,7 +181,7 @@ struct TopicStatus {
   std::string name;
   Phase phase = Phase::kNotCopied;
   int32_t partitions = 0;
-  // These two are unknown unless every partition has a leader that has recently heard from the source.
+  // These two are unknown unless every partition has a leader with a recent response from the source.
   int64_t lag_records = -1;
   int64_t lag_ms = -1;
   // These describe what a failover may lose.
@@ -202,7 +202,7 @@ struct LinkStatus {
   std::vector<TopicStatus> topics;  // They are sorted by name.
   std::vector<GroupStatus> groups;  // They are sorted by name, and limited to kMaxListedGroups.
   int32_t group_count = 0;
-  std::vector<Problem> problems;  // Those of the whole link come first.
+  std::vector<Problem> problems;  // The problems of the whole link come first.
   // The values of dohle.link.topics and dohle.link.exclude.topics to which `source_listed` refers.
   std::string topics_pattern, exclude_pattern;
 };

@@ -1,4 +1,4 @@
-// What the active controller knows about the link in addition to the metadata, and what follows for one mirror. A new
+// Holds the active controller's state of the link outside the metadata, and derives the progress of one mirror. A new
 // controller starts with an empty state. The functions are pure. Times are monotonic milliseconds, except for
 // `complete_ms`.
 #pragma once
@@ -41,12 +41,12 @@ struct SourceView {
   StatusOr<Selection> selection = Selection();
   // Until this time, the first listing for these patterns is awaited. It is 0 once an attempt has ended.
   int64_t awaited_until_ms = 0;
-  std::optional<Problem>
-      problem;  // The last attempt has failed. The remaining members then stem from an earlier one.
+  // It is set if the last attempt has failed. The remaining members then stem from an earlier one.
+  std::optional<Problem> problem;
   int64_t started_ms = -1, finished_ms = -1;
   std::string cluster_id;
-  std::map<std::string, ListedTopic, std::less<>>
-      topics;  // These are the selected topics and the mirrors' sources.
+  // These are the selected topics and the mirrors' sources.
+  std::map<std::string, ListedTopic, std::less<>> topics;
 
   bool Selects(std::string_view topic) const { return selection.ok() && selection->HasTopic(topic); }
   bool IsCurrent(int64_t now_ms) const {

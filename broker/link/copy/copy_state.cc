@@ -152,7 +152,7 @@ bool CopyState::EndsWithGap(const FetchedRecords& fetched, const CompactionPolic
 CopyStep CopyState::OnResponse(const FetchedRecords& fetched, const CompactionPolicy& policy,
                                int64_t now_ms) {
   if (fetched.end < source_end_ || fetched.end > kMaxSourceOffset || fetched.start > fetched.end)
-    return {.error = UnavailableError("its high watermark has gone from {} to {}", source_end_.value(),
+    return {.error = UnavailableError("its high watermark has changed from {} to {}", source_end_.value(),
                                       fetched.end.value())};
   const Offset requested = fetch_offset();
   SetSourceEnd(fetched.end, now_ms);
@@ -164,7 +164,7 @@ CopyStep CopyState::OnResponse(const FetchedRecords& fetched, const CompactionPo
   FetchedCursor next{kafka::BatchCursor(fetched.batches)};
   next.Advance();
   next.SkipBelow(requested);
-  // The step tells the caller that the comparison has succeeded, even if it has nothing to append.
+  // The step reports that the comparison has succeeded, even if it has nothing to append.
   CopyStep step{.writes = !compared_, .from = end_};
   const bool deleted = end_ <= source_start_;
   if (!compared_ && !last_.empty() && !deleted && (next.batch || ends_with_gap)) {

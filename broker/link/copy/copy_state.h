@@ -20,8 +20,8 @@ namespace dohle::link {
 struct SourceLog {
   Offset start{0};
   Offset end{0};
-  bool rewritten =
-      false;  // True if a later leader of the source has written offsets that were already copied.
+  // True if a later leader of the source has written offsets that were already copied.
+  bool rewritten = false;
 };
 
 // The part of a successful Fetch response that concerns one partition.

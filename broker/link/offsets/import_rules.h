@@ -29,7 +29,7 @@ struct ImportGap {
   std::string cause = {};  // For kFailed, these sentences state the cause and the remedy.
 };
 
-// What the imports have shown of one group.
+// The results of the imports for one group.
 struct GroupImport {
   std::string id;
   bool active = false;  // True if the group has members on the source, or may have some.

@@ -57,8 +57,8 @@ struct OffsetImporter::Group : GroupImport {
   uint64_t read = 0, finished = 0;
   env::MonotonicTime asked_until;         // A consumer may repeat its request until this time.
   std::optional<uint64_t> waiting_since;  // The last ticket before the first request that was refused.
-  std::shared_ptr<env::StopSignal>
-      next;                // It announces the end of an import that is requested and has not begun.
+  // It announces the end of an import that is requested and has not started.
+  std::shared_ptr<env::StopSignal> next;
   bool importing = false;  // True while ImportOnDemand() runs.
 };
 

@@ -19,7 +19,7 @@ std::vector<link::Request> PlanPromotions(const std::optional<api::Link>& spec,
 
 struct LinkReport {
   std::optional<api::LinkStatus> status;  // It is unset while it is unknown.
-  // It is unset once the link and all mirrors are gone.
+  // It is unset if neither a link nor a mirror exists.
   std::optional<api::Condition> condition;
 };
 
