@@ -135,8 +135,8 @@ TEST_F(LossWatcherTest, AProducerContinuesAfterItsLostBatch) {
   const std::string kept = *files().ReadFileToString(SegmentPath());
   ASSERT_TRUE(Produce(1).ok());
   Restart([&] { ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), kept).ok()); });
-  EXPECT_EQ(Produce(2), OkStatus());
   EXPECT_EQ(Check(), "log-shortened 10 to 10;");
+  EXPECT_EQ(Produce(2), OkStatus());
 }
 
 TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
