@@ -112,6 +112,13 @@ int64_t LinkChecker::CountBeyond(const TopicPartition& partition, int64_t end, i
   });
 }
 
+std::string DescribeLogged(const LoggedRecord& record) {
+  const std::string_view marker = record.key.ends_with('\1') ? "a commit marker" : "an abort marker";
+  return fmt::format("{} of producer {} with epoch {} and timestamp {}",
+                     record.marker ? marker : std::string_view("a record"), record.producer_id,
+                     record.producer_epoch, record.timestamp_ms);
+}
+
 int64_t LinkChecker::CopiedEnd(const Comparison& pair) {
   const link::Promotion* promotion = PromotionBy(pair.partition.topic, kNever);
   int64_t first_own = pair.mirror.end, copied_end = pair.mirror.start;
@@ -147,7 +154,7 @@ void LinkChecker::CheckCopiedRecords(const Comparison& pair, int64_t end) {
   const bool compacted = source_.topics.at(pair.partition.topic).compacted;
   // A topic that was promoted no longer follows the source.
   const bool must_match = !lost || (pair.settled && !PromotionBy(pair.partition.topic, kNever));
-  bool diverged = false;
+  std::string difference;  // It describes the latest record that differs, if there is one.
   for (const auto& [offset, record] : pair.mirror.records) {
     if (offset >= end) break;
     const bool committed = pair.mirror.committed.contains(offset);
@@ -163,10 +170,11 @@ void LinkChecker::CheckCopiedRecords(const Comparison& pair, int64_t end) {
           !IsSuperseded(pair.mirror, offset, record.key))
         Violate("A mirror keeps a deleted record", Place(pair, offset));
     } else if (original->second != record) {
-      diverged = true;
+      difference = fmt::format("at offset {}, the mirror has {} and the source has {}", offset,
+                               DescribeLogged(record), DescribeLogged(original->second));
       if (must_match) Violate("A mirror differs from its source", Place(pair, offset));
-    } else if (diverged && !record.marker) {
-      Violate("A mirror mixes two versions of its source", Place(pair, offset));
+    } else if (!difference.empty() && !record.marker) {
+      Violate("A mirror mixes two versions of its source", Place(pair, offset) + ", although " + difference);
     } else if (offset < std::min(pair.mirror.stable_end, pair.source.stable_end) && must_match &&
                committed != pair.source.committed.contains(offset) &&
                (committed || !MayBeTorn(pair, offset, end))) {
