@@ -6,7 +6,7 @@ SHELL := /bin/bash
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
 .PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
-.PHONY: cli-reference docs screenshots search
+.PHONY: kafka-diff cli-reference docs screenshots search
 
 JOBS ?= $(shell nproc)
 export JOBS
@@ -147,6 +147,9 @@ sim-all: $(if $(PREBUILT),,build)  ## Runs the simulations with all their fixed 
 
 conformance:  ## Compares the broker's responses with Apache Kafka's, and checks the dashboards' queries
 	@$(SCENARIOS) conformance/wire conformance/dashboards -- --times -n $(JOBS) $(ARGS)
+
+kafka-diff: deps-test  ## Lists what the release KAFKA_VERSION of Apache Kafka has and Dohle lacks (default: the pinned one)
+	@tests/conformance/compare_release.py $(KAFKA_VERSION)
 
 robustness:  ## Sends hostile requests, damages files and makes configuration mistakes
 	@$(SCENARIOS) tests/robustness -- --times -n $(SCENARIO_JOBS) $(ARGS)

@@ -2,6 +2,10 @@
 # Maven.
 add_test(NAME kafka_schema_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/schema/run.sh)
 set_tests_properties(kafka_schema_conformance PROPERTIES LABELS conformance TIMEOUT 900)
+add_test(NAME kafka_release_conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compare_release.py)
+set_tests_properties(kafka_release_conformance PROPERTIES LABELS "conformance;long" TIMEOUT 900)
+add_test(NAME compare_release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compare_release_test.py)
+set_tests_properties(compare_release PROPERTIES LABELS unit)
 
 # This is not a dohle_test, because codec/run.sh must first generate its input.
 dohle_program(kafka_vectors_test ON_REQUEST PROFILE common_test

@@ -34,6 +34,7 @@ EXTENSIONS = {
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),
     ("OffsetFetchRequest", "lag_positions"),
+    ("OffsetCommitValue", "imported"),
     ("InitializeShareGroupStateRequest", "log_epoch"),
     ("ReadShareGroupStateResponse", "log_epoch"),
     ("WriteShareGroupStateRequest", "log_epoch"),
@@ -273,22 +274,63 @@ def parse_field(words, outer):
     return facts
 
 
+# --- The comparison
+
+
+def shown(value):
+    if isinstance(value, tuple):
+        return f"{value[0]}+" if value[1] == LAST else f"{value[0]}-{value[1]}"
+    return '""' if value == "" else str(value)
+
+
+def compare(theirs, ours, prefix=""):
+    """Yields a line for each difference between two maps from a name to its facts."""
+    for name, facts in theirs.items():
+        if name not in ours:
+            details = [
+                f"{fact} {shown(value)}"
+                for fact, value in facts.items()
+                if value is not None and value is not False and value not in ("", [], name)
+            ]
+            yield f"{prefix}{name}: Dohle lacks it ({', '.join(details)})"
+            continue
+        for fact, value in facts.items():
+            if (our := ours[name].get(fact)) != value:
+                yield f"{prefix}{name}: {fact} is {shown(value)} in Kafka, {shown(our)} in Dohle"
+    for name in ours:
+        if name not in theirs:
+            yield f"{prefix}{name}: only Dohle has it"
+
+
+def restated(field, their_versions, our_versions):
+    """Returns the facts of one of Dohle's fields as they would be if its message had Apache Kafka's versions.
+
+    Without this, a new version of a message would also be reported for each field that continues in it.
+    """
+
+    def moved(versions):
+        low, high = versions
+        high = their_versions[1] if high == our_versions[1] else high
+        return (max(low, their_versions[0]), high)
+
+    return {fact: moved(value) if isinstance(value, tuple) else value for fact, value in field.items()}
+
+
 def differences(theirs, ours):
-    for name in sorted(theirs.keys() - ours.keys()):
-        yield f"{name}: Kafka has it ({theirs[name].where}), we don't"
-    for name in sorted(ours.keys() - theirs.keys()):
-        yield f"{name}: we have it, Kafka doesn't"
-    for name in sorted(theirs.keys() & ours.keys()):
-        their, our = theirs[name], ours[name]
-        for fact, value in their.head.items():
-            if our.head.get(fact) != value:
-                yield f"{name}: {fact} is {value} in Kafka, {our.head.get(fact)} here"
-        if list(their.fields) != list(our.fields):
-            yield f"{name}: fields are {list(their.fields)} in Kafka, {list(our.fields)} here"
-        for path in their.fields.keys() & our.fields.keys():
-            for fact, value in their.fields[path].items():
-                if our.fields[path].get(fact) != value:
-                    yield f"{name}.{path}: {fact} is {value} in Kafka, {our.fields[path].get(fact)} here"
+    """Yields a line for each difference between two maps from a name to its Message."""
+    for name in sorted(theirs.keys() | ours.keys()):
+        their, our = theirs.get(name), ours.get(name)
+        if not (their and our and their.head["versions"] and our.head["versions"]):
+            yield from compare({name: their.head} if their else {}, {name: our.head} if our else {})
+            continue
+        head, fields = our.head, our.fields
+        if (versions := their.head["versions"]) != head["versions"]:
+            fields = {path: restated(facts, versions, head["versions"]) for path, facts in fields.items()}
+            head = {**restated(head, versions, head["versions"]), "versions": head["versions"]}
+        yield from compare({name: their.head}, {name: head})
+        yield from compare(their.fields, fields, f"{name}.")
+        if [path for path in their.fields if path in fields] != [p for p in fields if p in their.fields]:
+            yield f"{name}: the order of the fields is {list(their.fields)} in Kafka, {list(fields)} in Dohle"
 
 
 def undocumented_extensions():

@@ -61,16 +61,16 @@ def made_once(name, key, make):
 
 
 @functools.cache
-def kafka_jars():
+def kafka_jars(version=KAFKA_VERSION):
     """Returns the directory with the jars of the Apache Kafka broker and tools."""
     code, out, err = run(
         [ROOT / "tests/support/kafka_jars.sh", "--dir"],
         timeout_s=900,
         check=False,
-        env={**os.environ, "DOHLE_KAFKA_VERSION": KAFKA_VERSION, "DOHLE_CACHE": str(CACHE)},
+        env={**os.environ, "DOHLE_KAFKA_VERSION": version, "DOHLE_CACHE": str(CACHE)},
     )
     if code != 0:
-        raise Failure(f"Apache Kafka {KAFKA_VERSION} cannot be downloaded: {err}")
+        raise Failure(f"Apache Kafka {version} cannot be downloaded: {err}")
     return pathlib.Path(out.strip())
 
 
