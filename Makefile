@@ -3,7 +3,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := build
 # The targets share one build directory, and tests/run_suites decides which suites run at the same time.
 .NOTPARALLEL:
-.PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
+.PHONY: run demo run-broker programs build configure shipped-programs image package push sign manifests clean help
 .PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: kafka-diff cli-reference docs screenshots search
@@ -86,6 +86,9 @@ package: deps-package shipped-programs  ## Writes a Debian package and a relocat
 push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the images and charts to REGISTRY (PRESET, ARCHS, ENGINE=docker, PLAIN_HTTP=1)
 	@python3 packaging/push.py --registry '$(REGISTRY)' $(if $(ENGINE),--engine '$(ENGINE)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
 
+sign: deps-package  ## Adds signatures and bills of materials to the results of `package` and `push` (KEY, PLAIN_HTTP=1); needs micromamba
+	@python3 packaging/sign.py $(if $(KEY),--key '$(KEY)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
+
 manifests: deps-e2e  ## Regenerates the derived files in dashboards/, charts/ and manifests/
 	@dashboards/generate
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
@@ -130,8 +133,8 @@ RELEASE_SUITES ?= sim shipped-tests install-tests arm64 self-contained sanitizer
 test-release:  ## Runs the RELEASE_SUITES, which test other builds than the everyday one, as test-all does; needs root
 	@tests/run_suites $(ARGS) $(RELEASE_SUITES)
 
-shipped-tests: deps-test shipped-programs  ## Runs the scenarios of `make test` on the programs of the packages and images (PRESET)
-	@bin=$(CURDIR)/$(call BUILD_DIR,$(NATIVE_ARCH))/bin; \
+shipped-tests: deps-test $(if $(UNPACKED),,shipped-programs)  ## Runs the scenarios of `make test` on the programs of the packages and images (PRESET, or UNPACKED=directory of an archive)
+	@bin=$(abspath $(or $(UNPACKED),$(call BUILD_DIR,$(NATIVE_ARCH))))/bin; \
 	  DOHLE_BROKER=$$bin/dohle-broker DOHLE_OPERATOR=$$bin/dohle-operator DOHLE_TOOL=$$bin/dohle \
 	  tests/run -- -m quick -n $(SCENARIO_JOBS) -q $(ARGS)
 

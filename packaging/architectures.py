@@ -13,8 +13,16 @@ import sysroot
 # The broker loads this library on demand, so its ELF header does not list it.
 LIBCURL = "libcurl.so.4"
 
-# The programs contain code from these packages, but load none of their files.
-COMPILED_IN = ["libjs-chart.js", "libprotozero-dev"]
+# Maps each pattern of packages to the programs that contain code from them, but load none of their files.
+COMPILED_IN = {
+    "libabsl-dev": {"dohle-broker", "dohle-operator", "dohle"},
+    "libboost[0-9]*[0-9]-dev": {"dohle-operator", "dohle"},  # The headers of cpprest use Boost.
+    "libcli11-dev": {"dohle-broker", "dohle-operator", "dohle"},
+    "libjs-chart.js": {"dohle"},
+    "libprotozero-dev": {"dohle-broker", "dohle"},
+    "libxxhash-dev": {"dohle-broker", "dohle"},
+    "nlohmann-json3-dev": {"dohle-broker", "dohle-operator", "dohle"},
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,9 +81,14 @@ class Architecture:
         """Returns dpkg's record of a package, or an empty string if it is not installed."""
         return self._query("--status", f"{package}:{self.name}") or self._query("--status", package)
 
+    def compiled_in(self, programs):
+        """Returns the names of the Debian packages whose code is part of one of the named programs."""
+        patterns = [pattern for pattern, users in COMPILED_IN.items() if users & set(programs)]
+        listed = self._query("--show", "--showformat=${db:Status-Status} ${Package}\n", *patterns)
+        return sorted(set(re.findall(r"^installed (\S+)", listed, re.MULTILINE)))
+
     def licenses(self, packages):
-        """Maps the name of each package, and of those in COMPILED_IN, to its copyright notice."""
-        packages = [*packages, *COMPILED_IN]
+        """Maps the name of each package to its copyright notice."""
         files = {package: self.root / "usr/share/doc" / package / "copyright" for package in packages}
         return {package: file.read_bytes() for package, file in files.items() if file.exists()}
 

@@ -127,6 +127,20 @@ def time_zones():
     return files
 
 
+def inventory(records):
+    """Returns the files from which scanners read the distribution and the packages, as in distroless images.
+
+    `records` maps each package to dpkg's record of it. The result maps each path to its content.
+    """
+    files = dict.fromkeys(["/etc/os-release", "/usr/lib/os-release"], OS_RELEASE.read_bytes())
+    if DEBIAN_VERSION.exists():
+        files[str(DEBIAN_VERSION)] = DEBIAN_VERSION.read_bytes()
+    for package, record in records.items():
+        if record:
+            files[f"/var/lib/dpkg/status.d/{package}"] = record.encode()
+    return files
+
+
 def root_file_system(program, binary):
     """Returns the files of the program's image in the form that make_tar() takes."""
     architecture = architectures.of(binary)
@@ -156,7 +170,8 @@ def root_file_system(program, binary):
         found[f"/{provider.relative_to(architecture.root)}"] = provider
     for path, file in found.items():
         files[path] = (0o755, 0, architecture.stripped(file))
-    packages = architecture.packages(found.values())
+    programs = ["dohle-broker", "dohle"] if program.replaces_kafka else [program.name]
+    packages = architecture.packages(found.values()) + architecture.compiled_in(programs)
     for package, notice in architecture.licenses(packages).items():
         files[f"/usr/share/doc/dohle/licenses/{package}"] = (0o644, 0, notice)
     records = {package: architecture.status(package) for package in packages}
@@ -166,13 +181,7 @@ def root_file_system(program, binary):
     if program.time_zones:
         files.update({path: (0o644, 0, content) for path, content in time_zones().items()})
         records["tzdata"] = architectures.native().status("tzdata")
-    # Vulnerability scanners read the distribution and the packages from these files, as in distroless images.
-    files["/etc/os-release"] = files["/usr/lib/os-release"] = (0o644, 0, OS_RELEASE.read_bytes())
-    if DEBIAN_VERSION.exists():
-        files[str(DEBIAN_VERSION)] = (0o644, 0, DEBIAN_VERSION.read_bytes())
-    for package, record in records.items():
-        if record:
-            files[f"/var/lib/dpkg/status.d/{package}"] = (0o644, 0, record.encode())
+    files.update({path: (0o644, 0, content) for path, content in inventory(records).items()})
     if f"{DESCRIPTION}/server.properties" in files:
         directories = sorted(path for path, entry in with_parents(files).items() if entry[2] is None)
         files[f"{DESCRIPTION}/directories"] = (0o644, 0, "\n".join(directories).encode())

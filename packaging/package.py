@@ -3,7 +3,8 @@
 
 Both contain the same files. debhelper turns them into the Debian package, which depends on the shared
 libraries of the distribution that it is built on. The archive includes those libraries instead, except for
-the C library.
+the C library. The directory `inventory` beside the output directory records which libraries each package
+contains, for the bills of materials that sign.py writes.
 
 The variables DEBFULLNAME and DEBEMAIL name the maintainer of the Debian package. Without them, it has no
 address.
@@ -106,7 +107,10 @@ def stage(binaries, architecture, tree, date):
 
 
 def build_deb(architecture, tree, date):
-    """Builds the Debian package from the staged files and returns its path."""
+    """Builds the Debian package from the staged files.
+
+    Returns its path, and the names of the Debian packages whose code it contains.
+    """
     debian = tree / "debian"
     shutil.copytree(PACKAGING / "debian", debian)
     # debhelper chooses the directories for these files, which differ between distributions.
@@ -134,11 +138,11 @@ def build_deb(architecture, tree, date):
         cwd=tree,
         env={**os.environ, "SYSROOT": str(architecture.root) if architecture.foreign else ""},
     )
-    return next(tree.parent.glob(f"*_{architecture.name}.deb"))
+    return next(tree.parent.glob(f"*_{architecture.name}.deb")), architecture.compiled_in(PROGRAMS)
 
 
 def build_archive(architecture, tree, date):
-    """Adds the shared libraries to the staged files, packs them, and returns the path of the archive."""
+    """Adds the shared libraries to the staged files, and packs them. Returns the same as build_deb()."""
     libraries = {}
     for program in PROGRAMS:
         binary = tree / "bin" / program
@@ -150,7 +154,8 @@ def build_archive(architecture, tree, date):
     bundled = {name: file for name, file in libraries.items() if not GLIBC.match(name)}
     for name, file in bundled.items():
         write(tree / "lib/dohle" / name, file.read_bytes())
-    for package, notice in architecture.licenses(architecture.packages(bundled.values())).items():
+    packages = architecture.packages(bundled.values()) + architecture.compiled_in(PROGRAMS)
+    for package, notice in architecture.licenses(packages).items():
         write(tree / "share/doc/dohle/licenses" / package, notice)
     if provider := image.legacy_provider(libraries):
         write(tree / "lib/dohle/ossl-modules" / provider.name, provider.read_bytes())
@@ -171,7 +176,13 @@ def build_archive(architecture, tree, date):
         tree.parent,
         tree.name,
     )
-    return archive
+    return archive, packages
+
+
+def write_inventory(directory, architecture, packages):
+    shutil.rmtree(directory, ignore_errors=True)
+    for path, content in image.inventory({name: architecture.status(name) for name in packages}).items():
+        write(directory / path.lstrip("/"), content)
 
 
 def main():
@@ -198,8 +209,13 @@ def main():
             tree = pathlib.Path(directory, f"dohle-{image.version()}-linux-{architecture.name}")
             stage(binaries, architecture, tree, date)
             copy = shutil.copytree(tree, tree.with_name(f"deb-{architecture.name}"), symlinks=True)
-            results += [build_deb(architecture, copy, date), build_archive(architecture, tree, date)]
-        for outdated in options.output.glob("dohle[-_][0-9]*"):
+            for result, packages in (
+                build_deb(architecture, copy, date),
+                build_archive(architecture, tree, date),
+            ):
+                write_inventory(options.output.parent / "inventory" / result.name, architecture, packages)
+                results.append(result)
+        for outdated in [*options.output.glob("dohle[-_][0-9]*"), *options.output.glob("SHA256SUMS.*")]:
             outdated.unlink()
         checksums = ""
         for result in results:

@@ -3,6 +3,7 @@
 operator.
 
 `make push` runs this script. Log in to the registry first. docs/installation.md describes the procedure.
+Without --engine, it lists the digests of the images and charts in build/published.sha256, for sign.py.
 """
 
 import argparse
@@ -18,19 +19,27 @@ sys.dont_write_bytecode = True
 import image  # noqa: E402
 
 CHARTS = ["dohle", "dohle-cluster"]
+PUBLISHED = image.ROOT / "build/published.sha256"  # This file has the format of sha256sum.
 ENGINES = ["docker", "podman", "buildah"]
 # Matches a host with an optional port and path. Docker treats a name without a dot or a port as a path, not a
 # host.
 REGISTRY = re.compile(r"(localhost|[\w-]+(\.[\w-]+)+|[\w-]+(?=:))(:\d+)?(/[a-z0-9][a-z0-9._-]*)*")
 
 
-def run(*command, advice):
-    """Runs a command and shows its output on standard error. If the command fails, exits with the advice."""
+def run(*command, advice, capture=False):
+    """Runs a command, and shows its output on standard error. If the command fails, exits with the advice.
+
+    With `capture`, it also returns the output, and shows it only at the end.
+    """
     command = [str(word) for word in command]
     if not shutil.which(command[0]):
         raise SystemExit(f"Cannot publish, because {command[0]} is not installed.")
-    if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
+    output = subprocess.PIPE if capture else sys.stderr
+    result = subprocess.run(command, stdout=output, stderr=subprocess.STDOUT, text=True, check=False)
+    sys.stderr.write(result.stdout or "")
+    if result.returncode != 0:
         raise SystemExit(f"`{shlex.join(command)}` failed. {advice}")
+    return result.stdout
 
 
 def find_helm():
@@ -49,6 +58,7 @@ def find_helm():
 
 
 def push_image(program, options):
+    """Publishes an image. Returns its digest, or None if a container engine has published it."""
     local = f"localhost/{program}:{image.version()}"
     remote = f"{options.registry}/{program}:{image.version()}"
     advice = (
@@ -56,16 +66,18 @@ def push_image(program, options):
         "If the registry does not use TLS, add PLAIN_HTTP=1."
     )
     if not options.engine:
-        run(
-            "skopeo",
-            "copy",
-            "--all",
-            *["--dest-tls-verify=false"] * options.plain_http,
-            f"oci-archive:{image.ROOT}/build/image/{program}.tar",
-            f"docker://{remote}",
-            advice=advice,
-        )
-        return
+        with tempfile.NamedTemporaryFile() as digest:
+            run(
+                "skopeo",
+                "copy",
+                "--all",
+                f"--digestfile={digest.name}",
+                *["--dest-tls-verify=false"] * options.plain_http,
+                f"oci-archive:{image.ROOT}/build/image/{program}.tar",
+                f"docker://{remote}",
+                advice=advice,
+            )
+            return pathlib.Path(digest.name).read_text().strip()
     run(
         options.engine,
         "tag",
@@ -78,10 +90,11 @@ def push_image(program, options):
     # Docker has no such option. Its daemon's setting insecure-registries decides instead.
     insecure = options.plain_http and options.engine != "docker"
     run(options.engine, "push", *["--tls-verify=false"] * insecure, remote, advice=advice)
+    return None
 
 
 def push_chart(chart, helm, options):
-    """Publishes a copy of the chart whose default values name the published images."""
+    """Publishes a copy of the chart whose default values name the published images. Returns its digest."""
     version = image.version()
     with tempfile.TemporaryDirectory() as directory:
         copy = shutil.copytree(image.ROOT / "charts" / chart, pathlib.Path(directory, chart))
@@ -101,14 +114,18 @@ def push_chart(chart, helm, options):
             directory,
             advice=f"Check the chart with `helm lint charts/{chart}`.",
         )
-        run(
+        output = run(
             helm,
             "push",
             f"{directory}/{chart}-{version}.tgz",
             f"oci://{options.registry}/charts",
             *["--plain-http"] * options.plain_http,
             advice=f"Check that you have run `helm registry login {options.registry.partition('/')[0]}`.",
+            capture=True,
         )
+    if not (digest := re.search(r"^Digest: (sha256:\w+)", output, re.MULTILINE)):
+        raise SystemExit(f"helm did not print the digest of the chart {chart}. Install Helm 3.13 or later.")
+    return digest[1]
 
 
 def main():
@@ -135,10 +152,16 @@ def main():
             "REGISTRY=registry.example.com/team"
         )
     helm = find_helm()
-    for program in image.PROGRAMS:
-        push_image(program, options)
-    for chart in CHARTS:
-        push_chart(chart, helm, options)
+    PUBLISHED.unlink(missing_ok=True)
+    digests = {program: push_image(program, options) for program in image.PROGRAMS}
+    digests |= {f"charts/{chart}": push_chart(chart, helm, options) for chart in CHARTS}
+    if not options.engine:
+        PUBLISHED.write_text(
+            "".join(
+                f"{digest.removeprefix('sha256:')}  {options.registry}/{name}\n"
+                for name, digest in digests.items()
+            )
+        )
     print(
         f"\nThe images and the charts are published. Install the operator with:\n\n"
         f"helm install dohle oci://{options.registry}/charts/dohle --version {image.version()} "

@@ -21,7 +21,7 @@ def make(*arguments, check=True, environment=None, timeout_s=TIMEOUT_S):
     inherited = {
         name: value
         for name, value in os.environ.items()
-        if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE", "ARCHS")
+        if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE", "ARCHS", "KEY")
     }
     return run(
         ["make", "--old-file=shipped-programs", "PRESET=release", *arguments],
