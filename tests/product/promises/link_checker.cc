@@ -170,6 +170,10 @@ void LinkChecker::CheckCopiedRecords(const Comparison& pair, int64_t end) {
           !IsSuperseded(pair.mirror, offset, record.key))
         Violate("A mirror keeps a deleted record", Place(pair, offset));
     } else if (original->second != record) {
+      // The source replaces a lost marker by one with another timestamp, whereas the mirror keeps the original.
+      if (lost && record.marker && original->second.marker &&
+          original->second.producer_id == record.producer_id)
+        continue;
       difference = fmt::format("at offset {}, the mirror has {} and the source has {}", offset,
                                DescribeLogged(record), DescribeLogged(original->second));
       if (must_match) Violate("A mirror differs from its source", Place(pair, offset));

@@ -113,6 +113,14 @@ TEST_F(LinkCheckerTest, ALossOfTheSourceExcusesNoMixture) {
   EXPECT_EQ(Verdict(), "");
 }
 
+TEST_F(LinkCheckerTest, TheSourceMayReplaceOnlyALostMarker) {
+  mirror().records[1].marker = original().records[1].marker = true;
+  ++original().records[1].timestamp_ms;
+  EXPECT_EQ(Verdict(), "A mirror differs from its sourceA mirror mixes two versions of its source");
+  source_.destructions.push_back({.at_ms = 50'000, .first_offsets = {{orders_, 1}}});
+  EXPECT_EQ(Verdict(), "");
+}
+
 TEST_F(LinkCheckerTest, FindsAMirrorThatHasShrunk) {
   h_.comparisons.push_back(h_.comparisons.front());
   h_.comparisons.back().last = false;
