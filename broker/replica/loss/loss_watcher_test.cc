@@ -132,11 +132,13 @@ TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
 
 TEST_F(LossWatcherTest, AProducerContinuesAfterItsLostBatch) {
   ASSERT_TRUE(Produce(0).ok());
-  const std::string kept = *files().ReadFileToString(SegmentPath());
+  // The current timestamp of that batch has started a new segment.
+  const std::string path = Path() + "/t-0/00000000000000000009.log";
+  const std::string kept = *files().ReadFileToString(path);
   ASSERT_TRUE(Produce(1).ok());
-  Restart([&] { ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), kept).ok()); });
-  EXPECT_EQ(Check(), "log-shortened 10 to 10;");
+  Restart([&] { ASSERT_TRUE(files().WriteFileAtomically(path, kept).ok()); });
   EXPECT_EQ(Produce(2), OkStatus());
+  EXPECT_EQ(Check(), "log-shortened 10 to 10;");
 }
 
 TEST_F(LossWatcherTest, ACrashWithoutALossKeepsTheSequenceNumbers) {
