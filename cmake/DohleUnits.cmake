@@ -53,6 +53,7 @@ dohle_unit(api_store operator operator_local reconcile_balancing)
 
 # These sources run rarely or mostly wait for the network, so they are not optimised.
 dohle_unit(external_services operator_unoptimised kerberos "link_(client|source)" oauth object_store_open)
+dohle_unit(json_messages operator_unoptimised backup_messages link_messages)
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
   operator "operator_(command_line|console|metering)")
