@@ -80,6 +80,15 @@ struct ZoneScope {
   }
 };
 
+// Returns true if `node` is a broker in a zone that the spec does not list, and its claims record no removal. The operator
+// drains all brokers of the unlisted zones once it accepts a list, so such a broker shows that it has not done so. A
+// draining broker alone shows nothing, because a scale-in or dohle.dev/remove-brokers may have chosen it.
+bool KeepsUnlistedZone(const api::ClusterSpec& spec, const Node& node) {
+  return node.recorded && node.recorded->removal == Removal::kNone &&
+         !resources::IsDedicated(node.recorded->id) && !node.zone.empty() &&
+         std::ranges::count(spec.zones, node.zone) == 0;
+}
+
 // Returns the zones of the spec. If a partition would lose a zone without the unlisted ones, it also returns those, and
 // explains that in `membership`.
 std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topology* topology,
@@ -88,6 +97,8 @@ std::vector<std::string> ZonesInForce(const api::ClusterSpec& spec, const Topolo
   if (zones.empty() || topology == nullptr || spec.brokers <= std::ssize(zones)) return zones;
   std::vector<std::string> unlisted;
   bool replacing = std::ssize(topology->brokers) > spec.brokers;
+  for (const auto& [id, node] : membership->nodes.by_id)
+    replacing = replacing && !KeepsUnlistedZone(spec, node);
   for (const BrokerInfo& broker : topology->brokers) {
     const Node& node = membership->nodes[broker.id.value()];
     if (node.zone.empty() || std::ranges::count(zones, node.zone) > 0 ||
@@ -219,6 +230,19 @@ void AwaitZones(const api::ClusterSpec& spec, const Topology& topology, Membersh
   });
 }
 
+// While the list of zones is refused, the last broker for which KeepsUnlistedZone() holds must not start to drain. The
+// next pass would otherwise take the list for accepted.
+void PreserveZoneRefusal(const api::ClusterSpec& spec, Membership* membership) {
+  if (membership->zone_refusal.empty()) return;
+  const auto keeps_zone = [&](int32_t id) { return KeepsUnlistedZone(spec, membership->nodes[id]); };
+  for (const Member& member : membership->brokers()) {
+    if (keeps_zone(member.id) && !membership->IsLeaving(member.id)) return;
+  }
+  if (std::erase_if(membership->leaving, keeps_zone) > 0 && membership->drain_blocker.empty())
+    membership->drain_blocker =
+        "another broker must first be ready to stay in a zone that spec.rack.zones omits";
+}
+
 // Returns why the brokers in `to_remove` cannot be removed, or "" if they can.
 std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32_t>& to_remove,
                            size_t current_brokers, const Topology* topology) {
@@ -319,6 +343,7 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
     });
   }
   if (topology != nullptr) AwaitZones(cluster.spec, *topology, membership);
+  PreserveZoneRefusal(cluster.spec, membership);
   membership->broker_replacement =
       ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, scope.storage);
   DOHLE_CHECK(leaving.empty() || !membership->broker_replacement.node);

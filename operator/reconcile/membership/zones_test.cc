@@ -126,6 +126,13 @@ std::string ZonesOfMembers(const Membership& membership) {
   return text;
 }
 
+void RecordDrain(LiveObjects& live, int id) {
+  k8s::Json claim =
+      *live.at("persistentvolumeclaims").at({"ns", fmt::format("data-quickstart-{}", id)})->body;
+  claim["metadata"]["annotations"][std::string(resources::kRemovalAnnotation)] = "draining";
+  Store(live, k8s::kPersistentVolumeClaims, claim);
+}
+
 constexpr std::string_view kThreeZones = R"("a","b","c")";
 
 TEST(ZoneMembershipTest, PinsEachRoleAndRecordsItOnTheClaims) {
@@ -201,10 +208,24 @@ TEST(ZoneMembershipTest, AReplacementContinuesWhileAPartitionUsesBothZones) {
   topology.Topic("orders", {{0, 1, 2, 3}});
   const ClusterResource cluster = ZonedCluster(4, R"("b","c","d")");
   EXPECT_THAT(ComputeMembership(cluster, live, &*topology).zone_refusal, HasSubstr("in 4 zones"));
-  k8s::Json claim = *live.at("persistentvolumeclaims").at({"ns", "data-quickstart-0"})->body;
-  claim["metadata"]["annotations"][std::string(resources::kRemovalAnnotation)] = "draining";
-  Store(live, k8s::kPersistentVolumeClaims, claim);
+  RecordDrain(live, 0);
+  // Broker 4 is empty, but it may be the successor of broker 0 in zone a.
+  EXPECT_THAT(ComputeMembership(cluster, live, &*topology).zone_refusal, HasSubstr("in 4 zones"));
+  RecordDrain(live, 4);
   EXPECT_EQ(ComputeMembership(cluster, live, &*topology).zone_refusal, "");
+}
+
+TEST(ZoneMembershipTest, ARefusalOutlastsTheCancellationOfADrain) {
+  // Zone d was about to replace zone b when the user dropped both.
+  LiveObjects live = ConvergedObjects(ZonedCluster(4, R"("a","b","c","d")"));
+  RecordDrain(live, 1);
+  TestTopology topology({0, 1, 2, 3}, {0, 1, 2});
+  topology.Topic("orders", {{0, 1, 2}});
+  const Membership membership = ComputeMembership(ZonedCluster(3, R"("a","c")"), live, &*topology);
+  EXPECT_THAT(membership.zone_refusal, HasSubstr("in 3 zones"));
+  // Broker 3 only leaves once the claims of broker 1 record that it stays.
+  EXPECT_TRUE(membership.leaving.empty());
+  EXPECT_THAT(membership.drain_blocker, HasSubstr("ready to stay"));
 }
 
 TEST(ZoneMembershipTest, IgnoresAZoneThatNoLabelCanHave) {
