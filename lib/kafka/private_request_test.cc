@@ -13,15 +13,19 @@ TEST(PrivateRequestTest, TheFramesNeverChange) {
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kRounds, "a").view(), "\1a");
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kRestoreReport, "a").view(), "\2a");
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kLosses, "a").view(), "\3a");
+  EXPECT_EQ(FramePrivateRequest(PrivateApi::kLinkReport, "a").view(), "\5a");
+  EXPECT_EQ(FramePrivateRequest(PrivateApi::kLink, "a").view(), "\6a");
   EXPECT_EQ(FramePrivateRequest(PrivateApi::kBackup, "{}").view(), "{}");
 }
 
-TEST(PrivateRequestTest, AClientCanReachOnlyTheBackup) {
+TEST(PrivateRequestTest, AClientCanReachOnlyTheBackupAndTheLink) {
   for (int key = 0; key < 256; ++key) {
     const std::string frame = {static_cast<char>(key), '}'};
     std::string_view field = frame;
-    EXPECT_EQ(ParsePrivateRequest(PrivateRoute::kFromClient, &field) != nullptr, frame == "{}") << key;
-    EXPECT_EQ(field, frame);
+    EXPECT_EQ(ParsePrivateRequest(PrivateRoute::kFromClient, &field) != nullptr, frame == "{}" || key == 6)
+        << key;
+    EXPECT_EQ(field, key == 6 ? "}" : frame);
+    field = frame;
     if (const PrivateApiInfo* info = ParsePrivateRequest(PrivateRoute::kFromNode, &field)) {
       EXPECT_EQ(info->permission, AclOperation::kClusterAction) << key;
       EXPECT_EQ(field, "}");

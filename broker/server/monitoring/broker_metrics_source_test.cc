@@ -363,6 +363,7 @@ TEST_F(BrokerMetricsSourceTest, ServesTheWholeCatalogue) {
     if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
     if (info.name.starts_with("dohle_backup_")) continue;                        // BackupMetrics adds these.
     if (info.name.starts_with("dohle_client_metrics_")) continue;                // ClientMetrics adds these.
+    if (info.name.starts_with("dohle_link_")) continue;                          // LinkPlane adds these.
     if (info.name.starts_with("dohle_share") || info.name.starts_with("kafka_server_share"))
       continue;                                                            // SharePlane adds these.
     if (info.name.starts_with("dohle_authorizer_")) continue;              // NodeAuthorization adds these.
