@@ -57,7 +57,8 @@ def used_keys():
     users = "\n".join(code(path) for path in paths if path.parent != CONFIG)
     fields = {name.replace("_", ".") for name in re.findall(r"(?:\.|->)(\w+)", users)}
     fields |= {f"dohle.restore.{name}" for name in re.findall(r"RestoreSetting\(config, " + KEY, users)}
-    paths += [TABLES / "settings.cc", ROOT / "lib/kafka/restore_properties.h", ROOT / "lib/kafka/key_order.h"]
+    paths.append(TABLES / "settings.cc")
+    paths += [ROOT / f"lib/kafka/{name}.h" for name in ("key_order", "link_properties", "restore_properties")]
     everything = "\n".join(code(path) for path in paths)
     names = set(re.findall(KEY, everything)) - ONLY_CHECKED
     # The three kinds of group with member epochs share the code that composes these keys.
