@@ -239,7 +239,7 @@ def test_documented_metrics_are_the_served_ones(page):
     """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker
     serves.
     """
-    described = documented_families("Metrics of the broker")
+    described = documented_families("Metrics of the broker") | documented_families("Metrics of the link")
     # These families exist only on a node with a TLS listener. tests/interop/test_tls.py checks them.
     wrong = differences(
         page, {name: family for name, family in described.items() if not name.startswith("dohle_tls_")}
@@ -442,7 +442,7 @@ def test_metrics_of_tiered_storage_are_documented(operator_prometheus):
     address = operator_prometheus.targets[1].address
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as response:
         text = response.read().decode()
-    ordinary = documented_families("Metrics of the broker")
+    ordinary = documented_families("Metrics of the broker") | documented_families("Metrics of the link")
     archive = documented_families("Metrics of tiered storage") | documented_families("Metrics of the backup")
     wrong = differences(text, ordinary | archive)
     equal([], [line for line in wrong if re.match(r"\w+", line)[0] not in ordinary], "the differences")
