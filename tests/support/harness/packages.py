@@ -110,6 +110,20 @@ def maven_jars(name, coordinates):
     return made_once(name, "\n".join(coordinates), make) / "jars"
 
 
+def maven_archive(coordinate):
+    """Returns a directory with the files of an archive (group:artifact:version:tar.gz:classifier)."""
+
+    def make(directory):
+        options = [f"-Dartifact={coordinate}", f"-DoutputDirectory={directory}"]
+        _fetch(["mvn", "-q", "-B", "dependency:copy", *options], coordinate, cwd=directory)
+        (archive,) = directory.glob("*.tar.gz")
+        (directory / "files").mkdir()
+        run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", directory / "files"])
+        archive.unlink()
+
+    return made_once(coordinate.split(":")[1], coordinate, make) / "files"
+
+
 def java_clients(version):
     return maven_jars(
         f"kafka-clients-{version}",
@@ -238,9 +252,10 @@ def go_module_files(module, version, subdirectory):
     return made_once(f"go-{module.rpartition('/')[2]}", f"{module} {version} {subdirectory}", make) / "files"
 
 
-def conda_program(name, version):
-    """Installs a package of conda-forge with micromamba, and returns the path of its program of the same
-    name.
+def conda_program(name, version, program=None):
+    """Installs a package of conda-forge with micromamba, and returns the path of one of its programs.
+
+    By default, that program has the name of the package.
     """
 
     def make(directory):
@@ -264,7 +279,7 @@ def conda_program(name, version):
                 env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"},
             )
 
-    return made_once(name, version, make) / "conda/bin" / name
+    return made_once(name, version, make) / "conda/bin" / (program or name)
 
 
 def c_program(source, libraries):
