@@ -47,7 +47,7 @@ dohle_unit(coordinators compact
 dohle_unit(metadata broker_compact "broker_(authorizer|controller|metadata|raft)")
 dohle_unit(archive broker_compact "broker_archive_.*" broker_link_copy)
 dohle_unit(server broker_compact
-  "broker_(adapters|handlers|monitoring|network|node|participant|quotas|share_fetch)")
+  "broker_(adapters|dead_letters|handlers|monitoring|network|node|participant|quotas|share_fetch)")
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
 dohle_unit(api_store operator operator_local reconcile_balancing)
 

@@ -55,9 +55,11 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                     return server::CreateTopicsAutomatically(config_, components_.controller,
                                                              {std::string(server::kShareGroupStateTopic)});
                   }}),
+      dead_letters_(env, {components.config, components.metadata, components.controller, components.workers}),
       leader_context_{config_.config.node_id,
                       env.clock,
                       persister_,
+                      dead_letters_,
                       std::bind_front(&server::FindOffsetOfTime, partitions_, std::ref(components.workers),
                                       std::cref(env.clock)),
                       rules,
@@ -91,12 +93,14 @@ env::Task<void> SharePlane::Publish(const metadata::MetadataUpdate& update) {
   for (const auto& [id, name] : server::DeletedTopicsOf(update)) deleted.push_back(id);
   if (!deleted.empty()) coordinator_.OnTopicsDeleted(deleted);
   channel_.DisconnectFencedBrokers(*update.after);
+  dead_letters_.DisconnectFencedBrokers(*update.after);
   co_return;
 }
 
 env::Task<void> SharePlane::StopPersister() {
   persister_.Stop();
   co_await channel_.Stop();
+  co_await dead_letters_.Stop();
 }
 
 env::Task<void> SharePlane::Stop() {

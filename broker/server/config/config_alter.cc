@@ -86,6 +86,9 @@ ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& bro
       return InvalidConfig(fmt::format("{} must be greater than {}", session, heartbeat));
     }
   }
+  const auto dead_letters = overrides.find("errors.deadletterqueue.topic.name");
+  if (dead_letters != overrides.end() && JavaTrim(dead_letters->second).starts_with("__"))
+    return InvalidConfig("errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
   return {};
 }
 

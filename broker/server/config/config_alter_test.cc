@@ -89,6 +89,8 @@ TEST_F(ConfigAlter, GroupMessages) {
   EXPECT_EQ(Group("share.record.lock.duration.ms", "1001"),
             "40: share.record.lock.duration.ms must be greater than or equal to "
             "group.share.min.record.lock.duration.ms");
+  EXPECT_EQ(Group("errors.deadletterqueue.topic.name", "__consumer_offsets"),
+            "40: errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
   EXPECT_EQ(Group("share.isolation.level", "read_committed"), "OK");
   EXPECT_EQ(Group("streams.heartbeat.interval.ms", "15000"), "OK");
   EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kGroup, "", {}, loaded_)),

@@ -8,6 +8,7 @@
 #include "broker/server/config/internal_topics.h"
 #include "lib/base/check.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
@@ -151,7 +152,29 @@ env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, Contro
   co_return OkStatus();
 }
 
+env::Task<Status> SendDeadLetterTopic(ControllerChannel& controller, std::string name) {
+  CreateTopicsRequest request;
+  request.automatic = true;
+  CreateTopicsRequest::CreatableTopic& topic = request.topics.emplace_back();
+  topic.name = name;
+  topic.num_partitions = kBrokerDefault;
+  topic.replication_factor = kBrokerDefault;
+  AddConfig("errors.deadletterqueue.group.enable", "true", &topic);
+  AddConfig("message.timestamp.type", "CreateTime", &topic);
+  const auto created = co_await controller.Call<kafka::CreateTopicsResponse>(request, kCreationTimeout);
+  if (!created.ok()) co_return created.status();
+  if (created->message.topics.empty())
+    co_return UnavailableError("the controller's response lacks the topic");
+  const auto& result = created->message.topics.front();
+  co_return kafka::client::StatusFromKafka(
+      result.error_code, result.error_message ? result.error_message->view() : std::string_view());
+}
+
 }  // namespace
+
+env::Task<Status> CreateDeadLetterTopic(ControllerChannel& controller, std::string name) {
+  return controller.RunForDataPath(SendDeadLetterTopic(controller, std::move(name)));
+}
 
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
                                           std::vector<std::string> names, const OriginalClient* client) {

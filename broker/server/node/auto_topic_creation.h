@@ -37,6 +37,10 @@ env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, Co
                                           std::vector<std::string> names,
                                           const OriginalClient* client = nullptr);
 
+// Creates a dead-letter topic of share groups (KIP-1191) with the controller's defaults and for this broker. It waits like
+// CreateTopicsAutomatically(). A refusal by the controller is returned as client::StatusFromKafka() describes.
+env::Task<Status> CreateDeadLetterTopic(ControllerChannel& controller, std::string name);
+
 // Creates the repartition topics and changelog topics of streams groups (KIP-1071). Every heartbeat of every member
 // asks for the topics until they exist, so the class remembers the creations that are in progress or have failed.
 // It is thread-safe.

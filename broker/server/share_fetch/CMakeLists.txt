@@ -2,7 +2,7 @@
 dohle_library(broker_share_fetch
   SRCS checked_state.cc fetched_batches.cc share_leader.cc share_leaders.cc share_metrics.cc share_sessions.cc
     share_settings.cc
-  DEPS broker_fetch broker_share_delivery broker_share_persister)
+  DEPS broker_dead_letters broker_fetch broker_share_delivery broker_share_persister)
 
 dohle_test(broker_share_fetch_test
   SRCS fetched_batches_test.cc share_metrics_test.cc share_sessions_test.cc waiting_fetches_test.cc

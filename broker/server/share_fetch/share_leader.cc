@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/server/dead_letters/dead_letter_writer.h"
 #include "broker/server/share_fetch/checked_state.h"
 #include "broker/server/share_fetch/fetched_batches.h"
 #include "lib/env/limited_log.h"
@@ -100,7 +101,9 @@ env::Task<void> ShareLeader::Run() {
   while (!retired_) {
     env::LaneGuard in_lane = co_await lane_.Enter();
     const int64_t now_ms = NowMs();
+    std::vector<share::DeadLetterRange> letters = state_->TakeDeadLetters(now_ms);
     const auto [ticket, departed] = TakeSessionChanges(state_->is_idle());
+    state_->set_dead_letters(context_.dead_letters.IsEnabled(key_.group_id));
     for (const share::MemberHandle member : departed) state_->ReleaseMember(member, now_ms);
     state_->ExpireLocks(now_ms);
     const bool unverified = ticket > verified_ticket_ || now_ms >= stale_at_ms_;
@@ -119,6 +122,8 @@ env::Task<void> ShareLeader::Run() {
     const int64_t wake_at_ms = std::min(state_->next_deadline_ms(), unverified ? verify_at_ms : INT64_MAX);
     if (!verifies && !update) wake_at_ms_ = wake_at_ms;
     in_lane.Leave();
+    if (!letters.empty())
+      env::Spawn(*env::Executor::Current(), WriteDeadLetters(std::move(letters), letter_task_.Take()));
     if (verifies) {
       const bool responded = co_await Verify(ticket);
       if (!responded) verify_at_ms = NowMs() + kVerificationRetryDelayMs;
@@ -130,13 +135,15 @@ env::Task<void> ShareLeader::Run() {
                                      : absl::Milliseconds(std::max<int64_t>(0, wake_at_ms - now_ms)));
     }
   }
-  const env::LaneGuard in_lane = co_await lane_.Enter();
+  env::LaneGuard in_lane = co_await lane_.Enter();
   for (const auto& confirmation : std::exchange(confirmations_, {}))
     confirmation->Set(ErrorCode::kNotLeaderOrFollower);
   state_.reset();
   series_->in_flight_records -= in_flight_records_;
   context_.memory_bytes -= memory_bytes_;
   client_->delivery_bytes -= memory_bytes_;
+  in_lane.Leave();
+  co_await letter_task_.WaitUntilIdle();
 }
 
 env::Task<void> ShareLeader::Load() {
@@ -210,6 +217,23 @@ env::Task<void> ShareLeader::Write(share::ShareState update, Confirmations confi
   if (error == ErrorCode::kNone) stale_at_ms_ = NowMs() + kVerificationIntervalMs;
   Settle();
   for (const auto& confirmation : confirmations) confirmation->Set(error);
+}
+
+env::Task<void> ShareLeader::WriteDeadLetters(std::vector<share::DeadLetterRange> ranges,
+                                              env::RunningTasks::Hold) {
+  // This fetch reads nothing. A leader without sessions has no other way to notice that it was replaced.
+  const replica::FetchedPartition fetched =
+      co_await partition_->Fetch({.offset = ranges.front().first}, nullptr);
+  {
+    const env::LaneGuard in_lane = co_await lane_.Enter();
+    if (retired_ || !FollowLeadership(fetched)) co_return;
+  }
+  const DeadLetterOutcome outcome = co_await context_.dead_letters.Write(key_.group_id, *partition_, ranges);
+  series_->Add(outcome.counts);
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  if (retired_) co_return;
+  state_->OnDeadLettersEnded(outcome.finished, outcome.failed, NowMs());
+  Settle();
 }
 
 std::optional<share::ReadPlan> ShareLeader::Plan(share::AcquireOptions& options) const {
@@ -321,6 +345,7 @@ env::Task<PendingAcknowledgement> ShareLeader::Acknowledge(
     co_return pending;
   }
   state_->set_settings(settings.delivery);
+  state_->set_dead_letters(context_.dead_letters.IsEnabled(key_.group_id));
   pending.result = state_->Acknowledge(member, batches, NowMs());
   if (pending.result.awaits_write)
     pending.written = confirmations_.emplace_back(std::make_shared<env::OneShot<ErrorCode>>());

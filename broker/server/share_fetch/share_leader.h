@@ -1,8 +1,9 @@
 // ShareLeader delivers the records of one partition that this broker leads to one share group (KIP-932). It is the
-// driver of a share::SharePartition: it loads the state, reads the log, performs the writes and ends the locks.
+// driver of a share::SharePartition: it loads the state, reads the log, performs the writes, ends the locks and has
+// the dead letters written.
 //
 // A leader is retired when its state is no longer valid, for example because the leadership has moved. It also retires
-// when no session uses it and all its changes are stored. A later request then creates a new one.
+// when no session uses it and all its changes and dead letters are stored. A later request then creates a new one.
 //
 // The methods may be called on any executor, but not from inside a lane.
 #pragma once
@@ -23,8 +24,11 @@
 #include "lib/base/mutex.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/lane.h"
+#include "lib/env/running_tasks.h"
 
 namespace dohle::server {
+
+class DeadLetterWriter;
 
 // The components that all leaders of a broker use. The references must stay valid until the leaders have stopped.
 struct ShareLeaderContext {
@@ -33,6 +37,7 @@ struct ShareLeaderContext {
   NodeId node_id;
   const env::Clock& clock;
   share::SharePersister& persister;
+  DeadLetterWriter& dead_letters;
   // Returns the offset of the first record whose timestamp is at least `timestamp_ms`, or kNoOffset if none is.
   std::function<env::Task<StatusOr<Offset>>(TopicPartition, int64_t timestamp_ms)> find_offset;
   share::DeliveryRules rules;
@@ -131,6 +136,8 @@ class ShareLeader {
   // Returns false if the share coordinator has not responded.
   env::Task<bool> Verify(uint64_t ticket);
   env::Task<void> Write(share::ShareState update, Confirmations confirmations);
+  // This step runs beside the others, so that a slow dead-letter topic delays no acknowledgement.
+  env::Task<void> WriteDeadLetters(std::vector<share::DeadLetterRange> ranges, env::RunningTasks::Hold);
   // Returns the newest ticket and the members that have left. It retires an unused leader if `is_idle` is true.
   std::pair<uint64_t, std::vector<share::MemberHandle>> TakeSessionChanges(bool is_idle);
 
@@ -152,6 +159,7 @@ class ShareLeader {
   const std::shared_ptr<WaitingFetches> waiting_ = std::make_shared<WaitingFetches>();
   env::AutoResetEvent wake_;  // It wakes Run().
   std::atomic<bool> retired_ = false;
+  env::RunningTasks letter_task_;
 
   // A session ends in a destructor, which cannot wait for the lane.
   Mutex mutex_;  // It guards the next four members and the changes of `retired_`.

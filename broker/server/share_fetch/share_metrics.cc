@@ -29,7 +29,13 @@ constexpr DeliveryCounter kDeliveryCounters[] = {
     {&DeliveryCounts::renewed, kAcknowledgementsMetric, "Renew"},
     {&DeliveryCounts::lock_timeouts, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total"},
     {&DeliveryCounts::redelivered, "dohle_sharegroup_redeliveries_total"},
-    {&DeliveryCounts::reached_limit, "dohle_sharegroup_delivery_limit_reached_total"}};
+    {&DeliveryCounts::reached_limit, "dohle_sharegroup_delivery_limit_reached_total"},
+    {&DeliveryCounts::written_letters, "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count"},
+    {&DeliveryCounts::dropped_letters, "dohle_sharegroup_dead_letters_dropped_total"},
+    {&DeliveryCounts::letter_requests,
+     "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total"},
+    {&DeliveryCounts::failed_letter_requests,
+     "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total"}};
 static_assert(std::size(kDeliveryCounters) == std::tuple_size_v<decltype(DeliverySeries::counters)>);
 
 }  // namespace

@@ -20,7 +20,7 @@ namespace dohle::server {
 struct DeliverySeries {
   void Add(const share::DeliveryCounts& counts);
 
-  std::array<std::atomic<int64_t>, 7> counters{};  // One for each field of DeliveryCounts.
+  std::array<std::atomic<int64_t>, 11> counters{};  // One for each field of DeliveryCounts.
   std::atomic<int64_t> in_flight_records = 0;
 };
 

@@ -25,6 +25,8 @@ inline bool IsFinished(DeliveryState state) {
 struct RecordRun {
   // Tells whether the share coordinator has the latest change of the run.
   enum class Write : uint8_t { kDone, kQueued, kSent };
+  // Tells why a run needs dead letters. The share coordinator does not store the cause.
+  enum class Cause : uint8_t { kUnknown, kRejected, kDeliveryLimit };
 
   int64_t size() const { return last.value() - first.value() + 1; }
   bool is_held_by(MemberHandle holder) const { return state == DeliveryState::kAcquired && member == holder; }
@@ -45,6 +47,7 @@ struct RecordRun {
   std::optional<AcknowledgeType> acknowledgement;
   DeliveryState acknowledged_state = DeliveryState::kAvailable;
   Write write = Write::kDone;
+  Cause cause = Cause::kUnknown;
   // False once the delivery count may have been stored. A lower count would lose against it in the coordinator.
   bool may_undo = false;
 };

@@ -2,15 +2,19 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "lib/base/check.h"
 
 namespace dohle::share {
 namespace {
 
 using kafka::ErrorCode;
+using Cause = RecordRun::Cause;
 using Write = RecordRun::Write;
 
 constexpr int64_t kWriteRetryDelayMs = 1000;
+constexpr Backoff kDeadLetterBackoff = Backoff::FromMs(100, 2000);
+constexpr size_t kMaxDeadLetterRanges = 1000;
 // The delay of a write if DeliveryRules::store_before_confirming is off.
 constexpr int64_t kUnsafeWriteDelayMs = 5000;
 // Larger values in a stored state are damaged, and would overflow.
@@ -96,8 +100,8 @@ SharePartition::SharePartition(const ShareState& stored, Offset reset_offset, De
       run.batch_first = run.first;
       run.batch_records = run.size();
       run.delivery_count = std::clamp<int16_t>(batch.delivery_count, 0, kMaxStoredDeliveryCount);
-      if (IsFinished(batch.state)) run.state = batch.state;
-      if (batch.state == DeliveryState::kArchiving) run.state = DeliveryState::kArchived;
+      if (IsFinished(batch.state) || batch.state == DeliveryState::kArchiving) run.state = batch.state;
+      if (run.state == DeliveryState::kArchiving) letters_due_ms_ = 0;
     });
   }
   records_.DropFinished();
@@ -267,10 +271,15 @@ AcknowledgeResult SharePartition::Acknowledge(MemberHandle member,
   return {.awaits_write = true};
 }
 
-DeliveryState SharePartition::StateAfterRelease(const RecordRun& run) const {
+DeliveryState SharePartition::StateAfterRelease(RecordRun& run) const {
   const bool has_attempts_left = run.delivery_count < settings_.delivery_count_limit;
   return has_attempts_left && rules_.keep_unfinished_records ? DeliveryState::kAvailable
-                                                             : DeliveryState::kArchived;
+                                                             : GiveUp(run, Cause::kDeliveryLimit);
+}
+
+DeliveryState SharePartition::GiveUp(RecordRun& run, Cause cause) const {
+  run.cause = cause;
+  return dead_letters_ ? DeliveryState::kArchiving : DeliveryState::kArchived;
 }
 
 void SharePartition::ApplyAcknowledgement(RecordRun& run, AcknowledgeType type, int64_t now_ms) {
@@ -283,6 +292,7 @@ void SharePartition::ApplyAcknowledgement(RecordRun& run, AcknowledgeType type, 
   run.acknowledged_state = DeliveryState::kArchived;
   if (type == AcknowledgeType::kAccept) run.acknowledged_state = DeliveryState::kAcknowledged;
   if (type == AcknowledgeType::kRelease) run.acknowledged_state = StateAfterRelease(run);
+  if (type == AcknowledgeType::kReject) run.acknowledged_state = GiveUp(run, Cause::kRejected);
   run.write = Write::kQueued;
   run.may_undo = false;
   if (!rules_.store_before_confirming) ConfirmAcknowledgement(run);
@@ -294,7 +304,8 @@ void SharePartition::ConfirmAcknowledgement(RecordRun& run) {
   if (type == AcknowledgeType::kAccept) counts_.accepted += run.size();
   if (type == AcknowledgeType::kReject) counts_.rejected += run.size();
   if (type == AcknowledgeType::kRelease) counts_.released += run.size();
-  if (type == AcknowledgeType::kRelease && IsFinished(run.state)) counts_.reached_limit += run.size();
+  if (type == AcknowledgeType::kRelease && run.state != DeliveryState::kAvailable)
+    counts_.reached_limit += run.size();
 }
 
 void SharePartition::ReleaseMember(MemberHandle member, int64_t now_ms) {
@@ -320,16 +331,22 @@ void SharePartition::ExpireLocks(int64_t now_ms) {
     run.write = Write::kQueued;
     RequestWrite(now_ms);
     if (run.member != kNoMember) counts_.lock_timeouts += run.size();
-    if (IsFinished(run.state)) counts_.reached_limit += run.size();
+    if (run.state != DeliveryState::kAvailable) counts_.reached_limit += run.size();
   });
   records_.DropFinished();
 }
 
 void SharePartition::SetLogStart(Offset log_start, int64_t now_ms) {
   if (log_start <= records_.start()) return;
-  records_.DropBelow(log_start);
-  records_.DropFinished();
-  RequestWrite(now_ms);
+  Offset kept = log_start;
+  records_.Visit(records_.start(), log_start - 1, [&kept](const RecordRun& run) {
+    if (run.future_state() != DeliveryState::kArchiving) return true;
+    kept = run.first;
+    return false;
+  });
+  if (kept > records_.start()) RequestWrite(now_ms);
+  records_.DropBelow(kept);
+  Skip(kept, log_start - 1, now_ms);
 }
 
 std::optional<ShareState> SharePartition::TakeWrite(int64_t now_ms) {
@@ -366,6 +383,8 @@ void SharePartition::OnWriteEnded(bool succeeded, int64_t now_ms) {
   records_.ChangeAll([&](RecordRun& run) {
     if (run.write != Write::kSent) return;
     run.write = succeeded ? Write::kDone : Write::kQueued;
+    if (succeeded && run.future_state() == DeliveryState::kArchiving && letters_due_ms_ == kNever)
+      letters_due_ms_ = now_ms;
     if (!run.acknowledgement) return;
     if (succeeded) return ConfirmAcknowledgement(run);
     run.acknowledgement.reset();
@@ -373,6 +392,39 @@ void SharePartition::OnWriteEnded(bool succeeded, int64_t now_ms) {
   });
   records_.DropFinished();
   ExpireLocks(now_ms);
+}
+
+std::vector<DeadLetterRange> SharePartition::TakeDeadLetters(int64_t now_ms) {
+  std::vector<DeadLetterRange> ranges;
+  if (sending_letters_ || letters_due_ms_ > now_ms) return ranges;
+  records_.Visit(records_.start(), records_.end(), [&](const RecordRun& run) {
+    if (run.state != DeliveryState::kArchiving || run.write != Write::kDone) return true;
+    // Apache Kafka guesses the cause of an earlier leader in the same way.
+    const bool rejected = run.cause == Cause::kUnknown ? run.delivery_count < settings_.delivery_count_limit
+                                                       : run.cause == Cause::kRejected;
+    ranges.push_back({run.first, run.last, run.delivery_count, rejected});
+    return ranges.size() < kMaxDeadLetterRanges;
+  });
+  sending_letters_ = !ranges.empty();
+  if (ranges.empty()) letters_due_ms_ = kNever;
+  return ranges;
+}
+
+void SharePartition::OnDeadLettersEnded(std::span<const DeadLetterRange> finished, bool failed,
+                                        int64_t now_ms) {
+  DOHLE_CHECK(sending_letters_);
+  sending_letters_ = false;
+  letters_due_ms_ = now_ms + (failed ? kDeadLetterBackoff.DelayMs(letter_failures_) : 0);
+  letter_failures_ = failed ? letter_failures_ + 1 : 0;
+  for (const DeadLetterRange& range : finished) {
+    records_.Change(range.first, range.last, [&](RecordRun& run) {
+      DOHLE_CHECK(run.state == DeliveryState::kArchiving && run.write == Write::kDone);
+      run.state = DeliveryState::kArchived;
+      run.write = Write::kQueued;
+      RequestWrite(now_ms);
+    });
+  }
+  records_.DropFinished();
 }
 
 }  // namespace dohle::share

@@ -4,10 +4,13 @@
 // The class keeps these promises, even if writes fail, time out, or take effect late:
 //   - A record is finished only by an acknowledgement or by the delivery limit, or because the log does not have it.
 //   - At most one member holds a record.
+//   - If the group has dead letters (KIP-1191), a record that is rejected or reaches the delivery limit is finished only
+//     after the caller has dealt with its letter. The exception is a record that a member has accepted before, if the
+//     write of that acceptance has failed.
 //   - No leader delivers a record again after its acceptance or rejection was confirmed.
 //
 // The last promise relies on the share coordinator in one case. If a write takes effect after a later one, its start
-// offset must be ignored. Dohle's coordinator does that, but Apache Kafka's moves the start offset back.
+// offset must be ignored. Apache Kafka before 4.4 moves the start offset back instead.
 //
 // Times are monotonic and in milliseconds. The class is not thread-safe.
 #pragma once
@@ -56,6 +59,16 @@ struct AcknowledgeResult {
   bool awaits_write = false;
 };
 
+// Consecutive records that need the same kind of dead letter. Both ends are inclusive.
+struct DeadLetterRange {
+  int64_t size() const { return last.value() - first.value() + 1; }
+
+  Offset first;
+  Offset last;
+  int16_t delivery_count = 0;
+  bool rejected = false;  // Otherwise the records have reached the delivery limit.
+};
+
 // Numbers of records, for metrics. Acknowledgements count once they are confirmed.
 struct DeliveryCounts {
   int64_t accepted = 0;
@@ -65,6 +78,11 @@ struct DeliveryCounts {
   int64_t redelivered = 0;  // SharePartition leaves this count to the caller, which knows what it has sent.
   int64_t lock_timeouts = 0;
   int64_t reached_limit = 0;
+  // The writer of the dead letters provides the remaining counts.
+  int64_t written_letters = 0;
+  int64_t dropped_letters = 0;
+  int64_t letter_requests = 0;
+  int64_t failed_letter_requests = 0;
 };
 
 class SharePartition {
@@ -80,6 +98,8 @@ class SharePartition {
   SharePartition(const ShareState& stored, Offset reset_offset, DeliveryRules rules = {});
 
   void set_settings(const DeliverySettings& settings) { settings_ = settings; }
+  // Decides whether the records that are given up from now on need dead letters.
+  void set_dead_letters(bool enabled) { dead_letters_ = enabled; }
 
   // Returns what to read for Acquire(), or nothing if no record could be acquired whatever the log contains.
   std::optional<ReadPlan> PlanRead(const AcquireOptions& options) const;
@@ -98,7 +118,7 @@ class SharePartition {
   void ReleaseMember(MemberHandle member, int64_t now_ms);
   // Ends the locks that have expired.
   void ExpireLocks(int64_t now_ms);
-  // Gives up the records that retention or DeleteRecords has removed.
+  // Gives up the records that retention or DeleteRecords has removed, except those that wait for a dead letter.
   void SetLogStart(Offset log_start, int64_t now_ms);
 
   // Returns false if the result of SharePersister::ReadSummary() shows that the stored state has been replaced. A
@@ -114,10 +134,25 @@ class SharePartition {
   // locks have ended during the write. The other changes are written again after a delay.
   void OnWriteEnded(bool succeeded, int64_t now_ms);
 
-  // Returns the time at which to call ExpireLocks() and TakeWrite(), or kNever. It may be earlier than necessary.
-  int64_t next_deadline_ms() const { return std::min(next_expiry_ms_, writing_ ? kNever : write_due_ms_); }
-  // Returns true if no record is locked and all changes are stored, so that the object may be discarded.
-  bool is_idle() const { return records_.acquired() == 0 && !writing_ && write_due_ms_ == kNever; }
+  // Returns the oldest records whose dead letters are due, in ascending order. The state of these records is stored, so
+  // the next leader repeats the letters if this one fails. After a result that is not empty, the next one is empty until
+  // OnDeadLettersEnded() is called.
+  std::vector<DeadLetterRange> TakeDeadLetters(int64_t now_ms);
+  // Archives `finished`, which are the parts of the taken records that need no further letter. If the attempt has
+  // `failed`, the next one is delayed.
+  void OnDeadLettersEnded(std::span<const DeadLetterRange> finished, bool failed, int64_t now_ms);
+
+  // Returns the time at which to call ExpireLocks(), TakeWrite() and TakeDeadLetters(), or kNever. It may be earlier
+  // than necessary.
+  int64_t next_deadline_ms() const {
+    return std::min(
+        {next_expiry_ms_, writing_ ? kNever : write_due_ms_, sending_letters_ ? kNever : letters_due_ms_});
+  }
+  // Returns true if no record is locked or waits for its dead letter, and all changes are stored. The object may then be
+  // discarded.
+  bool is_idle() const {
+    return records_.acquired() == 0 && !writing_ && write_due_ms_ == kNever && letters_due_ms_ == kNever;
+  }
   const InFlightRecords& records() const { return records_; }
   // Returns the memory that the object can reach without another acquisition.
   size_t max_bytes() const { return (records_.run_count() + records_.acquired()) * kBytesPerRun; }
@@ -136,7 +171,9 @@ class SharePartition {
   AcknowledgeResult CheckAcknowledgement(MemberHandle member, const AcknowledgementBatch& batch) const;
   void ApplyAcknowledgement(RecordRun& run, AcknowledgeType type, int64_t now_ms);
   void ConfirmAcknowledgement(RecordRun& run);
-  DeliveryState StateAfterRelease(const RecordRun& run) const;
+  // These two methods return the next state of `run`, and record the cause of a dead letter in it.
+  DeliveryState StateAfterRelease(RecordRun& run) const;
+  DeliveryState GiveUp(RecordRun& run, RecordRun::Cause cause) const;
   void StartLock(RecordRun& run, int64_t now_ms);
 
   const DeliveryRules rules_;
@@ -151,6 +188,10 @@ class SharePartition {
   bool writing_ = false;
   int64_t write_due_ms_ = kNever;
   int64_t next_expiry_ms_ = kNever;  // No lock ends earlier, except those that wait for a write.
+  bool dead_letters_ = false;
+  bool sending_letters_ = false;
+  int64_t letters_due_ms_ = kNever;  // It is kNever only if no stored run waits for its dead letters.
+  int64_t letter_failures_ = 0;      // The number of consecutive attempts that have failed.
   DeliveryCounts counts_;
 };
 

@@ -24,6 +24,7 @@ class SharePartitionTest : public testing::Test {
   void Elect() {
     partition_.emplace(stored_, Offset(0));
     partition_->set_settings(settings_);
+    partition_->set_dead_letters(dead_letters_);
   }
   void Append(int64_t first, int64_t last, bool aborted = false) {
     log_.push_back({Offset(first), Offset(last), aborted});
@@ -60,6 +61,7 @@ class SharePartitionTest : public testing::Test {
   void Advance(int64_t ms) { partition_->ExpireLocks(now_ms_ += ms); }
 
   DeliverySettings settings_;
+  bool dead_letters_ = false;
   ShareState stored_{.start_offset = Offset(0)};
   std::vector<LogBatch> log_;
   std::optional<SharePartition> partition_;
@@ -154,6 +156,95 @@ TEST_F(SharePartitionTest, RecordsThatWereNeverSentDoNotCountAsDelivered) {
   EXPECT_EQ(Acquire(2), "0-9#1");
 }
 
+class DeadLetterStateTest : public SharePartitionTest {
+ protected:
+  DeadLetterStateTest() {
+    settings_.delivery_count_limit = 2;
+    dead_letters_ = true;
+    Elect();
+    Append(0, 9);
+    Acquire(1);
+  }
+  // Returns the letters that are due as "first-last#count", followed by "!" for a rejection.
+  std::string TakeLetters() {
+    std::string text;
+    taken_ = partition_->TakeDeadLetters(now_ms_);
+    for (const DeadLetterRange& range : taken_) {
+      text += fmt::format("{}{}-{}#{}{}", text.empty() ? "" : " ", range.first.value(), range.last.value(),
+                          range.delivery_count, range.rejected ? "!" : "");
+    }
+    return text;
+  }
+  void WriteLetters() {
+    partition_->OnDeadLettersEnded(taken_, /*failed=*/false, now_ms_);
+    Store();
+  }
+
+  std::vector<DeadLetterRange> taken_;
+};
+
+TEST_F(DeadLetterStateTest, ALetterFollowsTheStoredRejectionAndPrecedesTheArchiving) {
+  Acknowledge(1, 0, 1, kReject);
+  Acknowledge(1, 2, 2, kGap);
+  Acknowledge(1, 3, 9, kAccept);
+  EXPECT_EQ(TakeLetters(), "");
+  Store();
+  EXPECT_EQ(stored_.batches.front(), (StateBatch{Offset(0), Offset(1), DeliveryState::kArchiving, 1}));
+  EXPECT_EQ(stored_.delivery_complete_count, 8);
+  EXPECT_EQ(TakeLetters(), "0-1#1!");
+  EXPECT_FALSE(partition_->is_idle());
+  WriteLetters();
+  EXPECT_EQ(stored_.start_offset, Offset(10));
+  EXPECT_EQ(TakeLetters(), "");
+  EXPECT_TRUE(partition_->is_idle());
+}
+
+TEST_F(DeadLetterStateTest, EveryWayToTheDeliveryLimitNeedsALetter) {
+  Finish(1, 0, 9, kRelease);
+  EXPECT_EQ(Acquire(1), "0-9#2");
+  Finish(1, 0, 0, kReject);
+  Finish(1, 1, 1, kRelease);
+  Advance(30'000);
+  EXPECT_EQ(Acquire(1), "");
+  EXPECT_EQ(TakeLetters(), "0-0#2! 1-1#2") << "the end of the other locks is not stored yet";
+  WriteLetters();
+  EXPECT_EQ(TakeLetters(), "2-9#2");
+  EXPECT_EQ(partition_->TakeCounts().reached_limit, 9);
+}
+
+TEST_F(DeadLetterStateTest, TheNextLeaderRepeatsTheLettersButNotTheDelivery) {
+  Finish(1, 0, 4, kReject);
+  EXPECT_EQ(TakeLetters(), "0-4#1!");
+  Elect();
+  EXPECT_EQ(Acquire(2), "5-9#1");
+  EXPECT_EQ(TakeLetters(), "0-4#1!");
+}
+
+TEST_F(DeadLetterStateTest, AFailedAttemptIsRepeatedAfterADelay) {
+  Finish(1, 0, 9, kReject);
+  TakeLetters();
+  const DeadLetterRange written[] = {{Offset(0), Offset(3)}};
+  partition_->OnDeadLettersEnded(written, /*failed=*/true, now_ms_);
+  Store();
+  EXPECT_EQ(stored_.start_offset, Offset(4));
+  EXPECT_EQ(TakeLetters(), "");
+  now_ms_ = partition_->next_deadline_ms();
+  EXPECT_EQ(TakeLetters(), "4-9#1!");
+}
+
+TEST_F(DeadLetterStateTest, RetentionDoesNotCancelALetter) {
+  Finish(1, 3, 3, kReject);
+  Finish(1, 4, 9, kRelease);
+  Append(20, 29);
+  partition_->SetLogStart(Offset(20), now_ms_);
+  Store();
+  EXPECT_EQ(stored_.start_offset, Offset(3));
+  EXPECT_EQ(Acquire(2), "20-29#1");
+  EXPECT_EQ(TakeLetters(), "3-3#1!");
+  WriteLetters();
+  EXPECT_EQ(stored_.start_offset, Offset(20));
+}
+
 // Members acquire and acknowledge at random, while writes fail with or without an effect and leaders change.
 class RandomDeliveryTest : public SharePartitionTest, public testing::WithParamInterface<uint64_t> {
  protected:
@@ -182,7 +273,7 @@ class RandomDeliveryTest : public SharePartitionTest, public testing::WithParamI
     const AcknowledgeResult result = Acknowledge(lock.member, offset, offset, type);
     EXPECT_TRUE(result.error == ErrorCode::kNone || lock.end_ms <= now_ms_) << offset;
     if (result.error != ErrorCode::kNone || type == kRelease) return;
-    processed_.insert(offset);
+    if (type == kAccept || !dead_letters_) processed_.insert(offset);
     (result.awaits_write ? queued_ : confirmed_).insert(offset);
   }
   void ContinueWrite() {
@@ -196,7 +287,20 @@ class RandomDeliveryTest : public SharePartitionTest, public testing::WithParamI
     write_.reset();
     partition_->OnWriteEnded(succeeds, now_ms_);
   }
+  void ContinueLetters() {
+    if (letters_.empty()) {
+      letters_ = partition_->TakeDeadLetters(now_ms_);
+      return;
+    }
+    letters_.resize(static_cast<size_t>(Below(letters_.size() + 1)));
+    for (const DeadLetterRange& range : letters_) {
+      for (int64_t offset = range.first.value(); offset <= range.last.value(); ++offset)
+        processed_.insert(offset);
+    }
+    partition_->OnDeadLettersEnded(std::exchange(letters_, {}), Below(2) == 0, now_ms_);
+  }
   void ChangeLeader() {
+    letters_.clear();
     if (write_ && Below(2) == 0) ApplyUpdate(*write_, &stored_);
     write_.reset();
     queued_.clear();
@@ -207,12 +311,15 @@ class RandomDeliveryTest : public SharePartitionTest, public testing::WithParamI
   Xoshiro random_{GetParam()};
   std::map<int64_t, Lock> locks_;
   std::optional<ShareState> write_;
-  // These sets have the offsets that members have accepted or rejected, by the progress of their writes.
+  std::vector<DeadLetterRange> letters_;
+  // These sets have the offsets that members have accepted or rejected, by the progress of their writes. With dead
+  // letters, a rejected record counts as processed only when its letter is written.
   std::set<int64_t> processed_, queued_, sent_, confirmed_;
 };
 
 TEST_P(RandomDeliveryTest, NoRecordIsLostHeldTwiceOrDeliveredAfterItsConfirmation) {
   settings_ = {.delivery_count_limit = 10'000, .max_record_locks = 50};
+  dead_letters_ = GetParam() % 2 == 0;
   Elect();
   for (int64_t first = 0; first < kRecords; first += 10) Append(first, first + 9);
   for (int step = 0; stored_.start_offset < Offset(kRecords); ++step) {
@@ -222,8 +329,10 @@ TEST_P(RandomDeliveryTest, NoRecordIsLostHeldTwiceOrDeliveredAfterItsConfirmatio
       Take(static_cast<MemberHandle>(1 + Below(3)));
     } else if (choice < 130) {
       AcknowledgeOne(static_cast<AcknowledgeType>(1 + Below(3)));
-    } else if (choice < 190) {
+    } else if (choice < 170) {
       ContinueWrite();
+    } else if (choice < 190) {
+      ContinueLetters();
     } else if (choice < 199) {
       Advance(Below(10'000));
     } else {

@@ -35,7 +35,7 @@ enum class DeliveryState : int8_t {
   kAvailable = 0,
   kAcquired = 1,  // A member holds the lock. A leader never stores this state.
   kAcknowledged = 2,
-  kArchiving = 3,  // Apache Kafka 4.4 uses this state for its dead-letter queue.
+  kArchiving = 3,  // The record is never delivered again, and waits for its dead letter (KIP-1191).
   kArchived = 4,   // The record was rejected, has reached the delivery limit, or does not exist.
 };
 

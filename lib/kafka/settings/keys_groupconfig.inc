@@ -6,6 +6,10 @@ DOHLE_KEY(consumer_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLea
  "The heartbeat interval that is sent to members. Members whose partitions are moving get a shorter one.")
 DOHLE_KEY(consumer_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The time without a heartbeat after which a member is removed.")
+DOHLE_KEY(errors_deadletterqueue_copy_record_enable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "Whether a dead letter has the key and the value of its record. Otherwise it has only headers.")
+DOHLE_KEY(errors_deadletterqueue_topic_name, kString, "", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "The topic that receives a dead letter for each record that a share group rejects or gives up.")
 DOHLE_KEY(share_assignment_interval_ms, kInt, "1000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two assignments.")
 DOHLE_KEY(share_auto_offset_reset, kString, "latest", kMedium, kDynamic, OffsetReset(), kHonoured, kPlain,

@@ -1,11 +1,17 @@
 // Apache Kafka's broker keys for share groups and streams groups.
 // config_def.h explains the rows.
+DOHLE_SETTING(errors_deadletterqueue_auto_create_topics_enable, kBoolean, "false", kMedium, kClusterWide, Any(), kHonoured, kPlain,
+ "Whether a missing dead-letter topic of a share group is created.")
+DOHLE_SETTING(errors_deadletterqueue_topic_name_prefix, kString, "dlq.", kMedium, kClusterWide, Any(), kHonoured, kPlain,
+ "The prefix that the name of a dead-letter topic must have. It may be empty.")
 DOHLE_KEY(group_share_assignment_interval_ms, kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two target assignments of a share group. Unless it is set, it applies only to a burst of changes.")
 DOHLE_KEY(group_share_assignors, kList, "simple", kMedium, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPlain,
  "The assignor of share groups, which must be simple.")
 DOHLE_KEY(group_share_delivery_count_limit, kInt, "5", kMedium, kReadOnly, Between("2", "10"), kHonoured, kPlain,
  "The maximum number of delivery attempts for a record in a share group.")
+DOHLE_KEY(group_share_dlq_manager_class_name, kString, "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", kMedium, kReadOnly, Any(), kAccepted, kInternal,
+ "The Java class that writes dead letters. This setting has no effect.")
 DOHLE_KEY(group_share_heartbeat_interval_ms, kInt, "5000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The heartbeat interval that is sent to members of share groups.")
 DOHLE_KEY(group_share_initialize_retry_interval_ms, kInt, "30000", kLow, kReadOnly, AtLeast("1"), kAccepted, kInternal,

@@ -38,6 +38,8 @@ DOHLE_SETTING(dohle_restore_source, kString, "", kLow, kDynamic, Any(), kHonoure
  "The point from which the topic is being restored. Only the controller can change it.")
 DOHLE_SETTING(dohle_retention_hold_until_ms, kLong, "0", kLow, kDynamic, AtLeast("0"), kHonoured, kDohleOnly | kInternal,
  "The time, in milliseconds since the epoch, before which retention.ms deletes nothing. A restore sets it.")
+DOHLE_SETTING(errors_deadletterqueue_group_enable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "Whether share groups may use the topic for their dead letters.")
 DOHLE_SETTING(file_delete_delay_ms, kLong, "60000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "How long a deleted segment stays on disk.",
  .synonyms = "log.segment.delete.delay.ms", .synonym_importance = kHigh)
