@@ -66,13 +66,15 @@ class ShareStateShardTest : public testing::Test, public ShareShardHost {
 };
 
 TEST_F(ShareStateShardTest, EarlierLeadersAndEarlierStatesAreFenced) {
-  EXPECT_EQ(Send(kRead), ErrorCode::kInvalidRequest);
+  EXPECT_EQ(Send(kRead, {0, LeaderEpoch(0)}), ErrorCode::kInvalidRequest);
   Send(kInitialize, {2});
   Send(kRead, {.leader_epoch = LeaderEpoch(5)});
   Reload();
   EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(4), Offset(9)}), ErrorCode::kFencedLeaderEpoch);
   EXPECT_EQ(Send(kWrite, {1, LeaderEpoch(5), Offset(9)}), ErrorCode::kFencedStateEpoch);
   EXPECT_EQ(Send(kInitialize, {1}), ErrorCode::kFencedStateEpoch);
+  EXPECT_EQ(Send(kWrite, {2, kNoLeaderEpoch, Offset(9)}), ErrorCode::kInvalidRequest);
+  EXPECT_EQ(Send(kInitialize, {-1}), ErrorCode::kInvalidRequest);
   EXPECT_EQ(Stored()->start_offset, kNoOffset);
 }
 
@@ -94,7 +96,7 @@ TEST_F(ShareStateShardTest, TheLeaderOfADeletedStateCannotChangeItsSuccessor) {
 
 TEST_F(ShareStateShardTest, LateRequestsDoNotUndoProgress) {
   Send(kInitialize, {2});
-  Send(kRead);
+  Send(kRead, {0, LeaderEpoch(0)});
   Send(kWrite, {2, LeaderEpoch(0), Offset(9)});
   EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(5)}), ErrorCode::kNone);
   EXPECT_EQ(Send(kInitialize, {2}), ErrorCode::kNone);
@@ -109,10 +111,10 @@ TEST_F(ShareStateShardTest, TheLogEpochFollowsTheProgressAndNotTheReaders) {
   };
   Send(kInitialize, {.start_offset = Offset(5), .log_epoch = LeaderEpoch(3)});
   for (int32_t epoch = 4; epoch < 20; ++epoch) EXPECT_EQ(read_log_epoch(epoch), 3);
-  Send(kWrite, {.start_offset = Offset(9), .log_epoch = LeaderEpoch(20)});
-  Send(kWrite, {.start_offset = Offset(7), .log_epoch = LeaderEpoch(19)});
+  Send(kWrite, {.leader_epoch = LeaderEpoch(20), .start_offset = Offset(9), .log_epoch = LeaderEpoch(20)});
+  Send(kWrite, {.leader_epoch = LeaderEpoch(19), .start_offset = Offset(7), .log_epoch = LeaderEpoch(19)});
   EXPECT_EQ(read_log_epoch(21), 20);
-  Send(kWrite, {.start_offset = Offset(12)});  // This is how a leader that runs Apache Kafka writes.
+  Send(kWrite, {0, LeaderEpoch(21), Offset(12)});  // This is how a leader that runs Apache Kafka writes.
   EXPECT_EQ(read_log_epoch(22), -1);
 }
 
@@ -128,7 +130,7 @@ TEST_F(ShareStateShardTest, AcknowledgementsAreStoredWhenTheMemoryIsExhausted) {
   int32_t partitions = 0;
   while (Send(kInitialize, {}, partitions) == ErrorCode::kNone) ASSERT_LT(++partitions, 10'000);
   EXPECT_EQ(result_.error, ErrorCode::kCoordinatorNotAvailable);
-  Send(kRead);
+  Send(kRead, {0, LeaderEpoch(0)});
   EXPECT_EQ(Send(kWrite, {0, LeaderEpoch(0), Offset(9)}), ErrorCode::kNone);
 }
 
@@ -139,7 +141,7 @@ TEST_F(ShareStateShardTest, TheBatchesOfOneAddressLeaveRoomForOthers) {
   int32_t partitions = 0;
   const auto write_as = [&](int32_t address_hash) {
     EXPECT_EQ(Send(kInitialize, {}, partitions), ErrorCode::kNone);
-    Send(kRead, {}, partitions);
+    Send(kRead, {0, LeaderEpoch(0)}, partitions);
     gaps.address_hash = address_hash;
     return Send(kWrite, gaps, partitions++);
   };
@@ -172,7 +174,7 @@ TEST_F(ShareStateShardTest, FailoversDoNotLetOneAddressFillTheMemory) {
       gaps.batches.push_back({Offset(offset), Offset(offset), share::DeliveryState::kAcknowledged, 1});
     gaps.address_hash = address_hash;
     EXPECT_EQ(Send(kInitialize, {}, partitions), ErrorCode::kNone);
-    Send(kRead, {}, partitions);
+    Send(kRead, {0, LeaderEpoch(0)}, partitions);
     return Send(kWrite, gaps, partitions++);
   };
   while (write_as(1, 1000) == ErrorCode::kNone) ASSERT_LT(partitions, 100);

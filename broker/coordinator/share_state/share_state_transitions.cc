@@ -21,16 +21,20 @@ share::PersisterResult CheckShareCall(const ShareStateCall& call, const StoredSh
                                       const ShareStateContext& context) {
   if (call.key.partition < PartitionIndex(0))
     return {ErrorCode::kInvalidRequest, "The partition id cannot be a negative number."};
+  const share::ShareState& state = call.state;
+  const bool has_leader_epoch = call.kind == CallKind::kRead || call.kind == CallKind::kWrite;
+  const bool has_state_epoch = call.kind == CallKind::kInitialize || call.kind == CallKind::kWrite;
+  if (has_leader_epoch && state.leader_epoch < LeaderEpoch(0))
+    return {ErrorCode::kInvalidRequest, "The leader epoch cannot be a negative number."};
+  if (has_state_epoch && state.state_epoch < 0)
+    return {ErrorCode::kInvalidRequest, "The state epoch cannot be a negative number."};
   if (call.kind == CallKind::kRead && stored == nullptr)
     return {ErrorCode::kInvalidRequest, "Read operation on uninitialized share partition not allowed."};
   if (call.kind == CallKind::kWrite && stored == nullptr)
     return {ErrorCode::kInvalidRequest, "Write operation on uninitialized share partition not allowed."};
-  const share::ShareState& state = call.state;
-  if ((call.kind == CallKind::kRead || call.kind == CallKind::kWrite) &&
-      state.leader_epoch != kNoLeaderEpoch && state.leader_epoch < stored->highest_leader_epoch)
+  if (has_leader_epoch && state.leader_epoch < stored->highest_leader_epoch)
     return ShareStateError(ErrorCode::kFencedLeaderEpoch);
-  if ((call.kind == CallKind::kInitialize || call.kind == CallKind::kWrite) && stored != nullptr &&
-      state.state_epoch != -1 && state.state_epoch < stored->highest_state_epoch)
+  if (has_state_epoch && stored != nullptr && state.state_epoch < stored->highest_state_epoch)
     return ShareStateError(ErrorCode::kFencedStateEpoch);
   if (!context.partition_exists) return ShareStateError(ErrorCode::kUnknownTopicOrPartition);
   return {};
@@ -73,7 +77,7 @@ ShareStateTransition DecideShareRead(LeaderEpoch leader_epoch, const StoredShare
   transition.result.state = {state.state_epoch, kNoLeaderEpoch, state.start_offset, -1,
                              state.batches,     state.log_epoch};
   // The comparison uses the epoch that the next snapshot would have, so that the fence outlasts the pruning.
-  if (leader_epoch != kNoLeaderEpoch && leader_epoch != state.leader_epoch) {
+  if (leader_epoch != state.leader_epoch) {
     transition.record = RecordOfChange(
         {0, leader_epoch, state.start_offset, state.delivery_complete_count, {}, state.log_epoch}, stored,
         context);
@@ -86,9 +90,11 @@ ShareStateRecord RecordOfWrite(const share::ShareState& update, const StoredShar
   const share::ShareState& state = stored.snapshot.state;
   // Only a read raises the leader epoch.
   share::ShareState change{0, state.leader_epoch, update.start_offset, update.delivery_complete_count};
-  if (update.start_offset != kNoOffset && update.start_offset < state.start_offset) {
+  if (update.start_offset < state.start_offset) {
     change.start_offset = state.start_offset;
     change.delivery_complete_count = state.delivery_complete_count;
+  } else if (update.start_offset == state.start_offset) {
+    change.delivery_complete_count = std::max(update.delivery_complete_count, state.delivery_complete_count);
   }
   change.batches = share::MergeBatches(update.batches, change.start_offset);
   // A late write must not lower the log epoch. A write without one can refer to any epoch.

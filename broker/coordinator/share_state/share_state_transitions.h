@@ -1,6 +1,6 @@
-// Decides a call on the state of one share partition, with the errors of Apache Kafka 4.3.1. The functions are pure.
+// Decides a call on the state of one share partition, with the errors of Apache Kafka 4.4.0. The functions are pure.
 //
-// Two rules protect against a request that arrives after its sender has repeated it. Apache Kafka lacks them:
+// Two rules protect against a request that arrives after its sender has repeated it. Apache Kafka lacks the second:
 // - A write never lowers the start offset, which would deliver acknowledged records again.
 // - An initialisation without a start offset has no effect if its state epoch is the stored one and the start offset
 //   is known. Otherwise, share.auto.offset.reset would apply again and could skip records.
