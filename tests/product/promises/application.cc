@@ -21,6 +21,7 @@ constexpr absl::Duration kRetryBackoff = absl::Milliseconds(500);
 // The producers find new partitions before the consumers, which must nevertheless skip no record.
 constexpr absl::Duration kProducerMetadataAge = absl::Seconds(3);
 constexpr int kRefreshesForConsumers = 3;
+constexpr int kDefaultDeliveryLimit = 5;
 
 }  // namespace
 
@@ -39,6 +40,9 @@ StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words
       options.keyed = true;
     } else if (word == "ordered") {
       options.ordered = true;
+    } else if (word == "dead-letters" || word == "dead-copies") {
+      options.dead_letters = true;
+      options.copies_records = word == "dead-copies";
     } else if (word == "cooperative") {
       options.cooperative = true;
     } else if (ParseNumber<int>(word).value_or(0) > 0) {
@@ -78,6 +82,12 @@ Application::Application(env::Env& env, std::vector<env::Endpoint> bootstrap, Hi
              .kind = kDefaultClient} {
   queue_.on_delivery = [this](const TopicPartition& partition, const std::string& value) {
     OnReceived(sim::ParseValue(value), partition);
+  };
+  if (!options_.dead_letters) return;
+  queue_.history.delivery_limit = kDefaultDeliveryLimit;
+  queue_.on_given_up = [this](const TopicPartition& partition, int64_t offset, const std::string& value) {
+    GroupRecord().copies_records = options_.copies_records;
+    GroupRecord().given_up.push_back({partition, offset, sim::ParseValue(value), metadata_.wall_ms()});
   };
 }
 
@@ -159,9 +169,12 @@ void Application::Collect() {
 }
 
 env::Task<void> Application::WatchTopic() {
-  const std::map<std::string, std::string> isolation{{"share.isolation.level", "read_committed"}};
+  std::map<std::string, std::string> settings{{"share.isolation.level", "read_committed"}};
+  if (options_.dead_letters)
+    settings["errors.deadletterqueue.topic.name"] = std::string(kDeadLetterPrefix) + options_.topic;
+  if (options_.copies_records) settings["errors.deadletterqueue.copy.record.enable"] = "true";
   for (bool configured = options_.group != GroupKind::kShare; !configured && !journal_.killed();) {
-    configured = co_await sim::AlterGroup(&metadata_, options_.topic, isolation);
+    configured = co_await sim::AlterGroup(&metadata_, options_.topic, settings);
     co_await env::Sleep(kRetryBackoff);
   }
   for (int refreshes = 0; consuming_ || !control_.stopping;) {

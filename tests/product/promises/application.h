@@ -36,6 +36,9 @@ struct ApplicationOptions {
   bool replays = false;
   GroupKind group = GroupKind::kNone;
   bool cooperative = false;  // Whether a classic group rebalances cooperatively.
+  // Whether a share group rejects some records and has a dead-letter topic, and whether the letters copy the records.
+  bool dead_letters = false;
+  bool copies_records = false;
   int members = 1;
   int records_per_batch = 1;  // Each partition gets about one batch in a second.
   bool produces = true;

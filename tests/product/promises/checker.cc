@@ -44,6 +44,7 @@ class Checker {
  private:
   void CheckServed(const Scan& scan);
   void CheckMissing(const Scan& scan);
+  void CheckDeadLetters(const std::string& name, const Group& group);
   void CheckWait(const Wait& wait);
   void CheckLag(const LagReading& reading);
   // Accepts that `scan` lacks the record, or reports a violation.
@@ -351,6 +352,32 @@ bool Checker::CheckDeliveries(const std::string& name, const Group& group) {
   return complete;
 }
 
+void Checker::CheckDeadLetters(const std::string& name, const Group& group) {
+  if (!group.dead_letters) return;
+  for (const DeadLetter& record : group.given_up) {
+    const auto write = writes_.find(record.id);
+    if (write == writes_.end() || record.at_ms >= group.until_ms) continue;
+    const bool has_letter = std::ranges::any_of(*group.dead_letters, [&](const DeadLetter& letter) {
+      if (letter.partition != record.partition || letter.offset != record.offset) return false;
+      if (letter.id.tracked()) return group.copies_records && letter.id == record.id;
+      return !group.copies_records || MayBeCleanedUp(write->second, letter.at_ms);
+    });
+    // A broker confirms and ignores the acknowledgement of a record that it has already removed.
+    if (has_letter || MayBeCleanedUp(write->second, record.at_ms)) continue;
+    const Destruction* cause = nullptr;
+    if (ExcuseOf(write->second, h_.ended_ms, &cause))
+      continue;  // The scans judge the loss of the record itself.
+    const bool destroyed = std::ranges::any_of(h_.destructions, [&](const Destruction& destruction) {
+      return destruction.at_ms >= write->second.sent_ms() &&
+             (Hits(destruction, std::string(kDeadLetterPrefix) + name) ||
+              Hits(destruction, kafka::kShareGroupStateTopic));
+    });
+    if (destroyed) continue;
+    Violate("A dead letter is missing", fmt::format("the group {} has given up {}, at {}", name,
+                                                    Describe(write->second), Time(record.at_ms)));
+  }
+}
+
 void Checker::CheckWait(const Wait& wait) {
   const int64_t until_ms = std::min(wait.until_ms, h_.ended_ms);
   const auto details = [&] {
@@ -391,7 +418,10 @@ Judgement Checker::Run() {
     CheckServed(scan);
     CheckMissing(scan);
   }
-  for (const auto& [name, group] : h_.groups) CheckDeliveries(name, group);
+  for (const auto& [name, group] : h_.groups) {
+    CheckDeliveries(name, group);
+    CheckDeadLetters(name, group);
+  }
   for (const Wait& wait : h_.waits) CheckWait(wait);
   for (const Failure& failure : h_.failures) {
     if (!IsDisturbed(failure.at_ms, failure.at_ms))

@@ -1,7 +1,8 @@
 // Judges the history of a simulated Cluster by the promises that Dohle makes to its users. The functions are pure.
 //
 //  1. An acknowledged record is served as long as an intact copy exists on a volume or in the bucket, and every group
-//     receives it. A durable record stays durable. Deleted and aborted records never return.
+//     receives it. A durable record stays durable. Deleted and aborted records never return. A record that a share
+//     group gives up gets its dead letter.
 //  2. Without a fault, no client fails, skips a record, or pauses for longer than kMaxPauseMs.
 //  3. If clients cannot work or records were lost, the status reports it in time. The published lag is the true lag.
 //  4. Following the advice in the status loses nothing more, and every complete restore point restores.

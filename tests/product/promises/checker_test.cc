@@ -66,6 +66,19 @@ class PromiseCheckerTest : public testing::Test {
 constexpr char kLost[] = "A record with an intact copy is lost";
 constexpr char kUnreported[] = "A loss is not reported";
 
+TEST_F(PromiseCheckerTest, ARecordThatAGroupGivesUpNeedsItsDeadLetter) {
+  Group& group = h_.groups["readers"];
+  group.given_up = {{orders_, 1, sim::RecordId{1, 0}, 20'200}};
+  group.dead_letters = std::vector<DeadLetter>{{orders_, 0}};
+  EXPECT_EQ(Verdict(), "A dead letter is missing");
+  group.dead_letters->push_back({orders_, 1});
+  EXPECT_EQ(Verdict(), "");
+  group.copies_records = true;
+  EXPECT_EQ(Verdict(), "A dead letter is missing");
+  group.dead_letters->back().id = sim::RecordId{1, 0};
+  EXPECT_EQ(Verdict(), "");
+}
+
 TEST_F(PromiseCheckerTest, ALossMustBeReportedEvenIfItsRecordsExpireBeforeTheAudit) {
   Destroy();
   scan().settled = false;

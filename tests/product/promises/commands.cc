@@ -499,6 +499,14 @@ Status Observer::CheckFinalState() {
     const GroupKind kind = application->options().group;
     for (size_t i = 0; i < scans.size() && kind != GroupKind::kNone; ++i)
       DOHLE_RETURN_IF_ERROR(Await([this, scan = scans[i]] { return MeasureLag(scan); }));
+    // The brokers resume the letters of a group only when it fetches, which it no longer does after a move.
+    if (!application->options().dead_letters || kind == GroupKind::kNone) continue;
+    const auto letters = std::make_shared<std::vector<DeadLetter>>();
+    DOHLE_RETURN_IF_ERROR(
+        Await([this, group = topic, letters] { return ReadDeadLetters(&client_, group, letters); }));
+    world_.Note(fmt::format("The group {} has given up {} records, and has {} dead letters.", topic,
+                            history_.groups.at(topic).given_up.size(), letters->size()));
+    history_.groups.at(topic).dead_letters = *letters;
   }
   for (const api::BrokerStatus& broker : api::DecodeClusterStatus(*world_.Get("Cluster", "main")).brokers) {
     const std::string page = world_.Scrape(broker.pod).value_or("");

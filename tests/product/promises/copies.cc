@@ -45,7 +45,8 @@ void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
       StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
       for (kafka::Record record; reader.ok() && reader->Next(&record);) {
         const sim::RecordId id = IdOf(record);
-        if (!id.tracked()) continue;
+        // A dead letter is no copy from which its record could be recovered.
+        if (!id.tracked() || partition->topic.starts_with(kDeadLetterPrefix)) continue;
         records.insert(id);
         if (batch->is_transactional()) open.push_back(id);
       }

@@ -478,6 +478,28 @@ void DrawAccidents(uint64_t seed, DrawnScenario& drawn) {
   }
 }
 
+// Gives most share groups a dead-letter topic.
+void DrawDeadLetters(uint64_t seed, DrawnScenario& drawn) {
+  Xoshiro random(seed ^ 0x6c657474657273);
+  // No edit changes the topic, so it must fit the smallest number of brokers.
+  int replicas = 3;
+  while (replicas > 1 && (drawn.text.find("rokers: 1") != std::string::npos ||
+                          drawn.text.find(fmt::format("rokers: {}", replicas - 1)) != std::string::npos))
+    --replicas;
+  for (const char* topic : {"t0", "t1", "t2"}) {
+    const std::string clients = fmt::format("clients {} share", topic);
+    const size_t at = drawn.text.find(clients);
+    if (at == std::string::npos || !random.Chance(0.7)) continue;
+    const std::string feature = random.Chance(0.6) ? "dead-copies" : "dead-letters";
+    drawn.features.insert({"dead-letters", feature});
+    drawn.text.insert(at + clients.size(), " " + feature);
+    drawn.text.insert(drawn.text.find("wait healthy\n"),
+                      fmt::format("topic dlq.{} {{partitions: {}, replicas: {}, config: "
+                                  "{{errors.deadletterqueue.group.enable: true, segment.ms: 15000}}}}\n",
+                                  topic, random.Between(1, 2), replicas));
+  }
+}
+
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
@@ -485,6 +507,7 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);
   if (extras.accidents) DrawAccidents(seed, drawn);
+  if (extras.dead_letters) DrawDeadLetters(seed, drawn);
   if (extras.link) DrawLink(seed, drawn);
   return drawn;
 }

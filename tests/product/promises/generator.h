@@ -21,10 +21,11 @@ struct DrawnScenario {
 
 // The features that have their own random numbers. A seed draws the rest of its scenario alike with and without them.
 struct Extras {
-  bool key_order = true;  // Its feature is "key-order".
-  bool accidents = true;  // Its features are "damage-journal" and "delete-cluster".
-  bool zones = true;      // Its feature is "zones".
-  bool link = true;       // Its feature is "link".
+  bool key_order = true;     // Its feature is "key-order".
+  bool accidents = true;     // Its features are "damage-journal" and "delete-cluster".
+  bool zones = true;         // Its feature is "zones".
+  bool link = true;          // Its feature is "link".
+  bool dead_letters = true;  // Its features are "dead-letters" and "dead-copies".
 };
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras = {});

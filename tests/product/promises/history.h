@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/sim/transactions/history.h"
@@ -82,6 +83,17 @@ struct OffsetReset {
   int64_t to = 0;
 };
 
+// A record that a share group has given up, or the dead letter for such a record.
+struct DeadLetter {
+  TopicPartition partition;
+  int64_t offset = 0;
+  sim::RecordId id;   // It is not tracked in a letter that has only headers.
+  int64_t at_ms = 0;  // The time at which the broker confirmed the acknowledgement, or wrote the letter.
+};
+
+// The name of a share group's dead-letter topic is this prefix and the name of the group.
+inline constexpr std::string_view kDeadLetterPrefix = "dlq.";
+
 // A group of consumers.
 struct Group {
   std::string topic;
@@ -97,6 +109,10 @@ struct Group {
   std::vector<OffsetReset> resets;
   // It is set once the group has left for the standby. Here, it owes only the records below these offsets.
   std::optional<std::map<int32_t, int64_t>> left_at;
+  // These members are set only for a share group with a dead-letter topic. The letters are read at the end.
+  bool copies_records = false;
+  std::vector<DeadLetter> given_up = {};
+  std::optional<std::vector<DeadLetter>> dead_letters = std::nullopt;
 };
 
 // The time that a client needed for one operation, including its retries.

@@ -1,8 +1,10 @@
 #include "tests/product/promises/reader.h"
 
+#include <map>
 #include <set>
 #include <utility>
 
+#include "lib/base/parse_number.h"
 #include "lib/kafka/messages/describe_share_group_offsets_request.h"
 #include "lib/kafka/messages/describe_share_group_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -102,6 +104,24 @@ void AddToLog(const sim::FetchedEntries& fetched, bool read_committed, Partition
   if (read_committed) log.stable_end = log.end;
 }
 
+// Appends the letters in the response to a fetch. FetchEntries() has already checked the batches.
+void AddDeadLetters(std::string_view batches, std::vector<DeadLetter>& letters) {
+  kafka::BatchCursor cursor(batches);
+  while (const auto batch = cursor.Next()) {
+    StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
+    for (kafka::Record record; reader->Next(&record);) {
+      std::map<std::string_view, std::string> headers;
+      for (const kafka::RecordHeader& header : record.headers.Decode())
+        headers[header.key] = header.value.value_or("");
+      const PartitionIndex index(ParseNumber<int32_t>(headers["__dlq.errors.partition"]).value_or(-1));
+      letters.push_back({{headers["__dlq.errors.topic"], index},
+                         ParseNumber<int64_t>(headers["__dlq.errors.offset"]).value_or(-1),
+                         record.value ? sim::ParseValue(*record.value) : sim::RecordId(),
+                         record.timestamp_ms});
+    }
+  }
+}
+
 }  // namespace
 
 sim::RecordId IdOf(const kafka::Record& record) {
@@ -188,6 +208,30 @@ env::Task<Status> ScanTopic(sim::Client* client, std::string topic,
     const TopicPartition partition{topic, PartitionIndex(i)};
     DOHLE_CO_ASSIGN_OR_RETURN(Scan scan, co_await ScanPartition(client, partition));
     scans->push_back(std::move(scan));
+  }
+  co_return OkStatus();
+}
+
+env::Task<Status> ReadDeadLetters(sim::Client* client, std::string group,
+                                  std::shared_ptr<std::vector<DeadLetter>> letters) {
+  const std::string topic = std::string(kDeadLetterPrefix) + group;
+  DOHLE_CO_ASSIGN_OR_RETURN(const TopicShape shape, co_await LookUpTopic(client, topic));
+  letters->clear();
+  for (int32_t i = 0; i < shape.partitions; ++i) {
+    sim::FetchOptions options{.partition = {topic, PartitionIndex(i)}, .wait_ms = 100};
+    DOHLE_CO_ASSIGN_OR_RETURN(const int64_t end,
+                              co_await sim::ListOffset(client, options.partition, sim::kLogEnd));
+    DOHLE_CO_ASSIGN_OR_RETURN(options.offset,
+                              co_await sim::ListOffset(client, options.partition, sim::kLogStart));
+    for (const int64_t began_ms = client->wall_ms(); options.offset < end;) {
+      DOHLE_CO_ASSIGN_OR_RETURN(const sim::FetchedEntries fetched,
+                                co_await sim::FetchEntries(client, options));
+      AddDeadLetters(fetched.batches, *letters);
+      options.offset = fetched.next_offset;
+      if (client->wall_ms() - began_ms > kMaxScanMs)
+        co_return UnavailableError("{} is stuck at offset {} of {}", ToString(options.partition),
+                                   options.offset, end);
+    }
   }
   co_return OkStatus();
 }

@@ -46,6 +46,10 @@ env::Task<StatusOr<Scan>> ScanPartition(sim::Client* client, TopicPartition part
 // Scans all partitions of a topic, and replaces `scans` with the result.
 env::Task<Status> ScanTopic(sim::Client* client, std::string topic, std::shared_ptr<std::vector<Scan>> scans);
 
+// Reads all dead letters of a share group, and replaces `letters` with the result.
+env::Task<Status> ReadDeadLetters(sim::Client* client, std::string group,
+                                  std::shared_ptr<std::vector<DeadLetter>> letters);
+
 // Reads a partition with read_committed as far as possible, and the rest with read_uncommitted.
 env::Task<StatusOr<PartitionLog>> ReadWholeLog(sim::Client* client, TopicPartition partition);
 

@@ -60,7 +60,8 @@ void SearchRevertedFault(const Step& fix) {
   const Extras extras{.key_order = lists("key-order"),
                       .accidents = lists("damage-journal") || lists("delete-cluster"),
                       .zones = lists("zones"),
-                      .link = lists("link")};
+                      .link = lists("link"),
+                      .dead_letters = lists("dead-letters")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;

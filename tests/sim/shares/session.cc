@@ -16,6 +16,7 @@ using kafka::ErrorCode;
 
 // The consumers release each record whose offset is a multiple of this, so that it reaches the delivery limit.
 constexpr int64_t kPoisonInterval = 47;
+constexpr int64_t kRejectionInterval = 7;
 // This covers the rounding of the broker's timers.
 constexpr absl::Duration kLockMargin = absl::Milliseconds(10);
 
@@ -94,6 +95,7 @@ AcknowledgeType Session::Judge(int64_t offset, bool may_renew) {
   if (may_renew && workload_.Misbehave(0.5)) return AcknowledgeType::kRenew;
   if (offset % kPoisonInterval == kPoisonInterval - 1 || workload_.Misbehave(0.1))
     return AcknowledgeType::kRelease;
+  if (workload_.on_given_up && offset % kRejectionInterval == 0) return AcknowledgeType::kReject;
   return workload_.Misbehave(0.05) ? AcknowledgeType::kReject : AcknowledgeType::kAccept;
 }
 
@@ -200,6 +202,11 @@ void Session::OnAcknowledged(const TopicPartition& partition, Exchange& exchange
       workload_.history.partitions[partition].offsets[offset].verdicts.push_back(
           {broker_, confirmed ? std::optional(client_.now()) : std::nullopt});
     }
+    const bool gives_up =
+        type == AcknowledgeType::kReject ||
+        (type == AcknowledgeType::kRelease && delivery->delivery_count >= workload_.history.delivery_limit);
+    if (confirmed && gives_up && workload_.on_given_up)
+      workload_.on_given_up(partition, offset, delivery->value);
     // After an expiry, the renewal may apply to a later lock that a lost response has acquired.
     if (type == AcknowledgeType::kRenew && confirmed && client_.now() < delivery->locked_until) {
       delivery->locked_until = exchange.sent_at + (lock_duration_ - kLockMargin);

@@ -56,6 +56,10 @@ struct ShareWorkload {
   bool suspended = false;
   // If this is set, it is called for each record that a consumer acquires.
   std::function<void(const TopicPartition& partition, const std::string& value)> on_delivery = {};
+  // If this is set, the consumers reject every seventh offset. It is called when a broker has confirmed a rejection,
+  // or the release of a record at the delivery limit.
+  std::function<void(const TopicPartition& partition, int64_t offset, const std::string& value)> on_given_up =
+      {};
 
   std::string group = kGroupId;
   std::set<std::string> all_topics = {kGrowingTopic, kFixedTopic, kKeyedTopic};
