@@ -18,7 +18,7 @@ from conformance.wire.transcript import RECORD_TIME, Transcript
 from harness import wire
 from harness.broker import KINDS
 from harness.scenario import eventually
-from harness.share_consumer import ACCEPT, GAP, RECORD_LIMIT, REJECT, RELEASE, RENEW
+from harness.share_consumer import ACCEPT, GAP, RECORD_LIMIT, REJECT, RELEASE, RENEW, decode_records
 
 TRANSCRIPTS = "share_groups"
 CONFIG = {
@@ -34,8 +34,10 @@ APACHE_CONFIG = {
     "group.share.assignment.interval.ms": "0",
     "group.share.initialize.retry.interval.ms": "5000",
 }
-_GROUP_RESOURCE, _SHARE_KEY = 32, 2
-_AVAILABLE, _ACKNOWLEDGED, _ARCHIVED = 0, 2, 4
+_TOPIC_RESOURCE, _BROKER_RESOURCE, _GROUP_RESOURCE, _SHARE_KEY = 2, 4, 32, 2
+_LETTER_TOPIC, _COPIES = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
+_ACCEPTS_LETTERS = ("errors.deadletterqueue.group.enable", "true")
+_AVAILABLE, _ACKNOWLEDGED, _ARCHIVING, _ARCHIVED = 0, 2, 3, 4
 _UPGRADE, _SAFE_DOWNGRADE = 1, 2
 # Apache Kafka needs one more epoch than Dohle for a new topic. The test of the first join shows that.
 _EPOCHS = ("memberEpoch", "groupEpoch", "assignmentEpoch")
@@ -62,10 +64,10 @@ class Queue:
         )
         self.t.note(f"the group has {settings}")
 
-    def produce(self, *sizes, timestamp=RECORD_TIME):
+    def produce(self, *sizes, timestamp=RECORD_TIME, value=b"v"):
         """Appends one batch of each size to partition 0."""
         for size in sizes:
-            batch = wire.batch([wire.record(i, b"k", b"v") for i in range(size)], timestamp)
+            batch = wire.batch([wire.record(i, b"k", value) for i in range(size)], timestamp)
             data = [{"name": self.name, "partitionData": [{"index": 0, "records": batch}]}]
             self.t.ask("Produce", 9, quiet=True, acks=-1, timeoutMs=30_000, topicData=data)
         self.t.note(f"partition 0 gets batches of {list(sizes)} records")
@@ -529,6 +531,115 @@ def test_matches_apache_kafka_on_share_coordinator_keys(t, verify):
     configs = t.ask("DescribeConfigs", 4, quiet=True, resources=resources)["results"][0]["configs"]
     t.note(f"the topic has {sorted((c['name'], c['value']) for c in configs if c['configSource'] == 1)}")
     t.ask("Metadata", 12, topics=[{"name": "__share_group_state"}])
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_negative_epochs(t, queue, verify):
+    queue.state("Initialize", stateEpoch=-1, startOffset=0)
+    queue.state("Read", leaderEpoch=-1)
+    for state_epoch, leader_epoch in ((-1, -1), (-1, 0)):
+        queue.state("Write", stateEpoch=state_epoch, leaderEpoch=leader_epoch, startOffset=0)
+    verify(t.lines)
+
+
+def _note_dead_letters(queue, topic):
+    """Waits until partition 0 has no lag, and records the first partition of `topic` by source offset."""
+
+    def finished(answer):
+        partitions = answer["groups"][0]["topics"][0]["partitions"]
+        return any(p["partitionIndex"] == 0 and p["lag"] == 0 for p in partitions)
+
+    t = queue.t
+    t.settle("DescribeShareGroupOffsets", 1, finished, groups=[{"groupId": queue.name, "topics": None}])
+    topics = [{"topic": topic, "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}]
+    fetched = t.ask("Fetch", 12, quiet=True, replicaId=-1, maxBytes=1 << 20, topics=topics)
+    partition = fetched["responses"][0]["partitions"][0]
+    t.note(f"{topic} has the error code {partition['errorCode']} and these letters:")
+    for key, value, headers in sorted(
+        decode_records(partition["records"], True).values(), key=lambda r: r[2]
+    ):
+        t.note(f"{key} {value} {b' '.join(b'='.join(header) for header in headers).decode()}")
+
+
+def _reject_one(queue, topic):
+    queue.configure({_LETTER_TOPIC: topic})
+    queue.produce(1)
+    member = queue.joined()
+    member.fetch()
+    member.acknowledge(acknowledgement(0, 0, REJECT))
+    _note_dead_letters(queue, topic)
+
+
+@pytest.mark.parametrize("copies", ["false", "true"])
+def test_matches_apache_kafka_on_dead_letters(t, copies, verify):
+    queue, topic = Queue(t, f"letters-{copies}"), f"dlq.{copies}"
+    t.topic(topic, 2, [_ACCEPTS_LETTERS, ("max.message.bytes", "2000")])
+    queue.configure({_LETTER_TOPIC: topic, _COPIES: copies, "share.delivery.count.limit": "2"})
+    queue.produce(6)
+    queue.produce(1, value=b"x" * 3000)
+    member = queue.joined()
+    member.fetch()
+    member.acknowledge(acknowledgement(0, 6, REJECT, ACCEPT, GAP, RELEASE, RELEASE, RELEASE, REJECT))
+    member.fetch()
+    member.acknowledge(acknowledgement(3, 4, REJECT, RELEASE), shareSessionEpoch=CLOSE)
+    _note_dead_letters(queue, topic)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_dead_letters_of_an_earlier_leader(t, queue, verify):
+    t.topic("dlq.earlier", 1, [_ACCEPTS_LETTERS])
+    queue.configure({_LETTER_TOPIC: "dlq.earlier", _COPIES: "true"})
+    queue.produce(4)
+    member = queue.joined()
+    batches = [_state_batch(0, 1, _ARCHIVING), _state_batch(2, 2, _ARCHIVING, 5)]
+    queue.state("Initialize", stateEpoch=100, startOffset=0)
+    queue.state("Read", leaderEpoch=0)
+    queue.state("Write", 1, stateEpoch=100, leaderEpoch=0, startOffset=0, stateBatches=batches)
+    member.fetch()
+    member.acknowledge(acknowledgement(3, 3, ACCEPT))
+    _note_dead_letters(queue, "dlq.earlier")
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_dead_letters_that_are_refused(t, queue, verify):
+    configs = [{"name": _LETTER_TOPIC, "value": "__consumer_offsets"}]
+    resource = {"resourceType": _GROUP_RESOURCE, "resourceName": queue.name, "configs": configs}
+    t.ask("IncrementalAlterConfigs", 1, resources=[resource])
+    t.topic("dlq.unwilling")
+    t.topic("unprefixed", 1, [_ACCEPTS_LETTERS])
+    t.topic("dlq.compacted", 1, [_ACCEPTS_LETTERS, ("cleanup.policy", "compact")])
+    for topic in ("dlq.missing", "dlq.unwilling", "unprefixed", "dlq.compacted"):
+        _reject_one(Queue(t, f"to-{topic}"), topic)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_dead_letters_in_a_new_topic(t, queue, verify):
+    def create_topics(value):
+        key = "errors.deadletterqueue.auto.create.topics.enable"
+        resource = {"resourceType": _BROKER_RESOURCE, "resourceName": ""}
+        t.ask(
+            "IncrementalAlterConfigs", 1, resources=[{**resource, "configs": [{"name": key, "value": value}]}]
+        )
+
+    create_topics("true")
+    _reject_one(queue, "dlq.new")
+    _reject_one(Queue(t, "to-an-illegal-name"), "dlq.!")
+    create_topics("false")
+    keys = [_ACCEPTS_LETTERS[0], "message.timestamp.type"]
+    resource = {"resourceType": _TOPIC_RESOURCE, "resourceName": "dlq.new", "configurationKeys": keys}
+    t.ask("DescribeConfigs", 4, resources=[resource])
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_dead_letters_at_feature_level_1(t, queue, verify):
+    def set_level(level, upgrade_type):
+        update = {"feature": "share.version", "maxVersionLevel": level, "upgradeType": upgrade_type}
+        t.ask("UpdateFeatures", 2, timeoutMs=30_000, featureUpdates=[update])
+
+    set_level(1, _SAFE_DOWNGRADE)
+    t.topic("dlq.disabled", 1, [_ACCEPTS_LETTERS])
+    _reject_one(queue, "dlq.disabled")
+    set_level(2, _UPGRADE)
     verify(t.lines)
 
 

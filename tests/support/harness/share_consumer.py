@@ -28,8 +28,11 @@ Record = collections.namedtuple("Record", "topic partition offset key value deli
 _protocol = functools.cache(wire.Protocol)
 
 
-def decode_records(data):
-    """Returns {offset: (key, value)} for the complete data batches in `data`."""
+def decode_records(data, headers=False):
+    """Returns {offset: (key, value)} for the complete data batches in `data`.
+
+    With `headers`, each tuple also has the list of the record's (name, value) pairs.
+    """
     found, batches = {}, wire.Reader(data or b"")
 
     def signed():
@@ -53,6 +56,8 @@ def decode_records(data):
             signed()  # This is the timestamp.
             offset = base + signed()
             found[offset] = sized(), sized()
+            if headers:
+                found[offset] += ([(sized(), sized()) for _ in range(signed())],)
             reader.at = end
     return found
 
@@ -85,7 +90,8 @@ class ShareConsumer:
 
     def configure(self, **settings):
         """Changes settings of the group, such as auto_offset_reset="earliest", and waits for all brokers."""
-        wanted = {f"share.{name.replace('_', '.')}": str(value) for name, value in settings.items()}
+        keys = {name: name if name.startswith("errors_") else f"share_{name}" for name in settings}
+        wanted = {keys[name].replace("_", "."): str(value) for name, value in settings.items()}
         resource = {"resourceType": _GROUP_RESOURCE, "resourceName": self.group}
         configs = [{"name": name, "value": value} for name, value in wanted.items()]
         response = self._ask_any("IncrementalAlterConfigs", 1, resources=[{**resource, "configs": configs}])
