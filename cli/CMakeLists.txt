@@ -7,6 +7,7 @@ set(parts
   cluster
   configs
   core
+  decode
   direct
   doctor
   export

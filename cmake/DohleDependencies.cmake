@@ -40,6 +40,9 @@ set_target_properties(PkgConfig::KRB5 PROPERTIES
   INTERFACE_LINK_LIBRARIES "${GSSAPI_KRB5_LIBRARY};${KRB5_CORE_LIBRARY}")
 find_package(CLI11 REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
+# Only `dohle` links these two. Protobuf must be a shared library, because a static one would lose the well-known types.
+find_library(AVRO_LIBRARY avro REQUIRED)
+find_library(PROTOBUF_LIBRARY libprotobuf.so REQUIRED)
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)  # The library consists of headers.
 # `dohle ui` embeds this script. It is the same for all architectures, so it does not come from a sysroot.
 find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_CMAKE_FIND_ROOT_PATH REQUIRED)
