@@ -54,6 +54,8 @@ class Session {
   StatusOr<Access> Open();
   // Returns the resources of the target's Cluster, as Target::Api() does.
   StatusOr<ClusterApi> Api() { return target_.Api(); }
+  // Returns the result of Target::ClientProperties().
+  auto ClientProperties() const { return target_.ClientProperties(); }
   // Returns the client, which the session owns. The first call checks that a broker responds, and its
   // failure is final.
   StatusOr<kafka::client::ClusterClient*> Connect();

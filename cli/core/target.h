@@ -3,6 +3,7 @@
 // may call them.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,6 +48,8 @@ class Target {
   // Selects the Cluster without contacting a broker, so it also works while no broker runs. It may be called
   // repeatedly, and before Open(). Returns kUnimplemented if the target is only a list of addresses.
   virtual StatusOr<ClusterApi> Api() { return absl::UnimplementedError("the target is not a Cluster"); }
+  // Returns the properties of a Java client that Open() has read. A Cluster has none.
+  virtual std::map<std::string, std::string, std::less<>> ClientProperties() const { return {}; }
   // Ends the background work while the executors still run. The target is destroyed after they have stopped.
   virtual void Close() {}
 };

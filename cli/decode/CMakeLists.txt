@@ -2,5 +2,5 @@
 set(DOHLE_PROFILE operator)
 
 dohle_library(cli_decode
-  SRCS json_output.cc protobuf_schema.cc protobuf_types.cc
-  DEPS cli_core k8s ${PROTOBUF_LIBRARY})
+  SRCS avro_schema.cc json_output.cc protobuf_schema.cc protobuf_types.cc record_decoder.cc registry_client.cc schema.cc
+  DEPS broker_client_security cli_core env_posix k8s oauth ${AVRO_LIBRARY} ${PROTOBUF_LIBRARY})

@@ -14,7 +14,8 @@ constexpr char kBootstrapKey[] = "bootstrap.servers";
 
 bool IsConnectionProperty(std::string_view key) {
   return key == kBootstrapKey || key == "security.protocol" || key.starts_with("ssl.") ||
-         key.starts_with("sasl.") || key.starts_with("config.providers");
+         key.starts_with("sasl.") || key.starts_with("config.providers") ||
+         key.starts_with("schema.registry.") || key.starts_with("basic.auth.");
 }
 
 // Java clients ignore the name of a listener before an address, as in PLAINTEXT://localhost:9092.
@@ -36,11 +37,14 @@ class DirectTarget : public Target {
     if (started_) env::RunAndWait(*env_.executors[0], security_.Stop());
   }
 
+  server::ConfigMap ClientProperties() const override { return properties_; }
+
   StatusOr<Access> Open() override {
     if (access_) return *access_;
     if (invocation_.Has("--as-user"))
       return absl::InvalidArgumentError("--as-user cannot be combined with --bootstrap-server.");
-    DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, ClientProperties(invocation_, terminal_));
+    DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, cli::ClientProperties(invocation_, terminal_));
+    properties_ = properties;
     DOHLE_ASSIGN_OR_RETURN(auto bootstrap, kafka::client::ParseBootstrapServers(
                                                WithoutListenerNames(properties[kBootstrapKey])));
     properties.erase(kBootstrapKey);
@@ -64,6 +68,7 @@ class DirectTarget : public Target {
   env::Env& env_;
   Terminal& terminal_;
   const server::Environment variables_;
+  server::ConfigMap properties_;
   server::ClientSecurity security_{env_};
   std::optional<Access> access_;
   bool started_ = false;
@@ -89,7 +94,7 @@ StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Termi
     if (!IsConnectionProperty(key)) {
       return InvalidArgumentError(
           "The property {} would have no effect, because dohle only reads bootstrap.servers, "
-          "security.protocol, ssl.* and sasl.*.",
+          "security.protocol, ssl.*, sasl.*, schema.registry.* and basic.auth.*.",
           key);
     }
     properties[key] = value;

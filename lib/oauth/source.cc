@@ -20,20 +20,6 @@ constexpr absl::Duration kFetchTimeout = absl::Seconds(10);
 
 using SharedTlsContext = std::shared_ptr<const tls::Context>;
 
-std::string DecodePercents(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-        absl::ascii_isxdigit(text[i + 2])) {
-      decoded += absl::HexStringToBytes(std::string(text.substr(i + 1, 2)));
-      i += 2;
-    } else {
-      decoded += text[i];
-    }
-  }
-  return decoded;
-}
-
 std::optional<env::Endpoint> ParseUrlAuthority(std::string_view text, int port) {
   const size_t colon = text.rfind(':');
   if (colon != std::string_view::npos && !text.ends_with(']')) {
@@ -61,6 +47,20 @@ StatusOr<SharedTlsContext> LoadSourceContext(env::FileSystem& files, const Sourc
 }
 
 }  // namespace
+
+std::string DecodePercents(std::string_view text) {
+  std::string decoded;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
+        absl::ascii_isxdigit(text[i + 2])) {
+      decoded += absl::HexStringToBytes(std::string(text.substr(i + 1, 2)));
+      i += 2;
+    } else {
+      decoded += text[i];
+    }
+  }
+  return decoded;
+}
 
 std::string Url::ToString() const {
   if (scheme == Scheme::kFile) return "file:" + path;

@@ -24,6 +24,9 @@ struct Url {
   std::string path;      // The path of the file, or the target of the request with its query.
 };
 
+// Replaces each %XX in a part of a URL with its byte. Any other percent sign stays as it is.
+std::string DecodePercents(std::string_view text);
+
 // Returns nullopt unless `text` is an absolute file, http or https URL without a user name.
 std::optional<Url> ParseUrl(std::string_view text);
 
