@@ -19,7 +19,8 @@ constexpr Flag kCommonFlags[] = {
     {"--controllers", "",
      "Treats those addresses as controllers. Only a few commands, such as `cluster quorum`, then work."},
     {"--command-config", "FILE",
-     "Reads bootstrap.servers, security.protocol, ssl.* and sasl.* from the properties of a Java client. The "
+     "Reads bootstrap.servers, security.protocol, ssl.*, sasl.* and schema.registry.* from the properties of "
+     "a Java client. The "
      "default is $DOHLE_COMMAND_CONFIG."},
     {"-X", "KEY=VALUE", "Sets one of those properties. Repeat it for more."},
     {"--profile", "PROFILE",

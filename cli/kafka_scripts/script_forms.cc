@@ -103,7 +103,7 @@ std::vector<ScriptForm> ConsoleForms() {
       {"kafka-console-consumer",
        "",
        "topic consume",
-       "--follow --offset end",
+       "--follow --offset end --schema-registry none",
        {kTopicArgument,
         {"--group= --command-property=group.id=", "--group"},
         {"--from-beginning --offset=earliest --command-property=auto.offset.reset=earliest",

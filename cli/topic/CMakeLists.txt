@@ -1,7 +1,7 @@
 # This code runs for every record, so it is optimised for speed.
 dohle_library(cli_topic_records PROFILE common
   SRCS input_record.cc record_format.cc record_printer.cc
-  DEPS cli_core kafka PkgConfig::JANSSON)
+  DEPS cli_core cli_decode kafka PkgConfig::JANSSON)
 
 dohle_library(cli_topic PROFILE compact
   SRCS topic_changes.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc

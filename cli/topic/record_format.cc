@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -29,14 +30,21 @@ void AppendJsonBytes(std::string_view name, std::optional<std::string_view> byte
   }
 }
 
+void AppendJsonDecoded(std::string_view name, const decode::DecodedField& field, std::string& out) {
+  if (!field.json.empty()) out.append(",\"").append(name).append("_decoded\":").append(field.json);
+  if (!field.error.empty()) AppendJsonString(field.error, out.append(",\"").append(name).append("_error\":"));
+}
+
 void AppendJsonRecord(std::string_view topic, int32_t partition, const kafka::Record& record,
-                      std::string& out) {
+                      const DecodedRecord& decoded, std::string& out) {
   AppendJsonString(topic, out.append("{\"topic\":"));
   AppendDecimal(partition, out.append(",\"partition\":"));
   AppendDecimal(record.offset.value(), out.append(",\"offset\":"));
   AppendDecimal(record.timestamp_ms, out.append(",\"timestamp\":"));
   AppendJsonBytes("key", record.key, out.append(","));
+  AppendJsonDecoded("key", decoded.key, out);
   AppendJsonBytes("value", record.value, out.append(","));
+  AppendJsonDecoded("value", decoded.value, out);
   out += ",\"headers\":[";
   for (const char* opening = "{"; const kafka::RecordHeader& header : record.headers.Decode()) {
     AppendJsonBytes("key", header.key, out.append(std::exchange(opening, ",{")));
@@ -75,17 +83,23 @@ RecordFormat RecordFormat::JsonLines() {
   return format;
 }
 
+bool RecordFormat::Shows(decode::RecordPart part) const {
+  const char placeholder = part == decode::RecordPart::kKey ? 'k' : 's';
+  return json_ || std::any_of(pieces_.begin(), pieces_.end(),
+                              [&](const Piece& piece) { return piece.placeholder == placeholder; });
+}
+
 void RecordFormat::Append(std::string_view topic, int32_t partition, const kafka::Record& record,
-                          std::string& out) const {
-  if (json_) return AppendJsonRecord(topic, partition, record, out);
+                          std::string& out, const DecodedRecord& decoded) const {
+  if (json_) return AppendJsonRecord(topic, partition, record, decoded, out);
   for (const Piece& piece : pieces_) {
     if (!piece.literal.empty()) out += piece.literal;
     switch (piece.placeholder) {
       case 's':
-        AppendBytes(record.value.value_or(""), out);
+        AppendBytes(decoded.value.json.empty() ? record.value.value_or("") : decoded.value.json, out);
         break;
       case 'k':
-        AppendBytes(record.key.value_or(""), out);
+        AppendBytes(decoded.key.json.empty() ? record.key.value_or("") : decoded.key.json, out);
         break;
       case 'S':
         AppendDecimal(record.value ? std::ssize(*record.value) : -1, out);

@@ -6,10 +6,16 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/decode/record_decoder.h"
 #include "lib/base/status.h"
 #include "lib/kafka/record.h"
 
 namespace dohle::cli {
+
+struct DecodedRecord {
+  decode::DecodedField key;
+  decode::DecodedField value;
+};
 
 class RecordFormat {
  public:
@@ -21,8 +27,13 @@ class RecordFormat {
   // becomes the field "key_base64" or "value_base64". ParseJsonRecord() reads such lines.
   static RecordFormat JsonLines();
 
-  // Appends the text for `record` to `out`.
-  void Append(std::string_view topic, int32_t partition, const kafka::Record& record, std::string& out) const;
+  // Returns whether the text contains that part of a record.
+  bool Shows(decode::RecordPart part) const;
+
+  // Appends the text for `record` to `out`. In a format, the JSON of `decoded` replaces the key or the value. A
+  // JSON line keeps the bytes, and gets further fields such as "value_decoded" and "value_error".
+  void Append(std::string_view topic, int32_t partition, const kafka::Record& record, std::string& out,
+              const DecodedRecord& decoded = {}) const;
 
  private:
   struct Piece {

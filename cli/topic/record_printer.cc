@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "cli/core/report.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::cli {
@@ -48,7 +49,14 @@ Status RecordPrinter::Print(std::string_view topic, const kafka::FetchResponse::
   constexpr size_t kWriteBytes = 64 << 10;
   if (remaining_ <= 0) return OkStatus();
   const Status status = VisitRecords(data, kMaxDecompressedBytes, range, [&](const kafka::Record& record) {
-    format_.Append(topic, data.partition_index, record, buffer_);
+    const int32_t partition = data.partition_index;
+    if (decode_) {
+      format_.Append(topic, partition, record, buffer_,
+                     {Decode(topic, partition, record, decode::RecordPart::kKey),
+                      Decode(topic, partition, record, decode::RecordPart::kValue)});
+    } else {
+      format_.Append(topic, partition, record, buffer_);
+    }
     return --remaining_ > 0 && (buffer_.size() < kWriteBytes || Flush().ok());
   });
   DOHLE_RETURN_IF_ERROR(Flush());
@@ -57,6 +65,32 @@ Status RecordPrinter::Print(std::string_view topic, const kafka::FetchResponse::
       "Cannot decode partition {} of topic {} at offset {}: {}. To read the later records, pass "
       "--partition and a higher --offset.",
       data.partition_index, topic, range.next, Message(status));
+}
+
+void RecordPrinter::DecodeWith(std::function<decode::DecodedField(const decode::EncodedField&)> decode,
+                               std::function<void(std::string_view)> note) {
+  decode_ = std::move(decode);
+  note_ = std::move(note);
+}
+
+decode::DecodedField RecordPrinter::Decode(std::string_view topic, int32_t partition,
+                                           const kafka::Record& record, decode::RecordPart part) {
+  constexpr size_t kMaxReportedReasons = 100;
+  if (!format_.Shows(part)) return {};
+  const std::optional<decode::EncodedField> encoded = decode::EncodedFieldOf(record, part);
+  if (!encoded) return {};
+  decode::DecodedField decoded = decode_(*encoded);
+  if (decoded.error.empty() || reported_reasons_.size() == kMaxReportedReasons) return decoded;
+  const char* name = part == decode::RecordPart::kKey ? "key" : "value";
+  if (reported_reasons_.insert(name + decoded.error).second) {
+    Flush().IgnoreError();  // The note should follow the earlier records. Print() returns the error.
+    note_(fmt::format("Showing the {} at offset {} of {}-{} as bytes: {}.", name, record.offset.value(),
+                      topic, partition, Printable(decoded.error)));
+    if (reported_reasons_.size() == 1)
+      note_("Each reason is reported only once. With -o json, every record has its own.");
+    if (reported_reasons_.size() == kMaxReportedReasons) note_("No further reasons are reported.");
+  }
+  return decoded;
 }
 
 Status RecordPrinter::Flush() {

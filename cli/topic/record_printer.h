@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,11 @@ class RecordPrinter {
   RecordPrinter(RecordFormat format, int64_t max_records, std::function<Status(std::string_view)> write)
       : format_(std::move(format)), write_(std::move(write)), remaining_(max_records) {}
 
+  // Makes the printer pass each key and value that it shows to `decode`. If that fails, the printer shows the bytes,
+  // and passes a sentence with the reason to `note`. It reports each reason once, and at most 100 of them.
+  void DecodeWith(std::function<decode::DecodedField(const decode::EncodedField&)> decode,
+                  std::function<void(std::string_view)> note);
+
   // Prints the records of `data` that lie in `range`, and advances `range.next`. An incomplete last batch is
   // ignored. Returns the error of `write`, or kDataLoss after printing the records before a damaged batch.
   Status Print(std::string_view topic, const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
@@ -40,10 +46,15 @@ class RecordPrinter {
   int64_t remaining() const { return remaining_; }
 
  private:
+  decode::DecodedField Decode(std::string_view topic, int32_t partition, const kafka::Record& record,
+                              decode::RecordPart part);
   Status Flush();
 
   RecordFormat format_;
   std::function<Status(std::string_view)> write_;
+  std::function<decode::DecodedField(const decode::EncodedField&)> decode_;
+  std::function<void(std::string_view)> note_;
+  std::set<std::string> reported_reasons_;
   int64_t remaining_;
   std::string buffer_;
   Status write_status_;

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "cli/configs/topic_client.h"
 #include "cli/core/flag_hints.h"
+#include "cli/decode/record_decoder.h"
 #include "cli/topic/group_membership.h"
 #include "cli/topic/record_printer.h"
 #include "lib/env/auto_reset_event.h"
@@ -451,6 +452,17 @@ Status RunTopicConsume(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(auto* client, session.Connect());
   RecordPrinter printer(std::move(format), count,
                         [&](std::string_view text) { return terminal.Write(text); });
+  DOHLE_ASSIGN_OR_RETURN(auto registry, decode::RegistryClient::Open(invocation, session));
+  std::optional<decode::RecordDecoder> decoder;
+  if (registry != nullptr) {
+    decoder.emplace(std::move(registry), session.env().clock);
+    printer.DecodeWith(
+        [&](const decode::EncodedField& field) {
+          if (decoder->NeedsSchema(field)) session.Wait(decoder->FetchSchema(&field));
+          return decoder->Decode(field);
+        },
+        [&](std::string_view sentence) { session.Note(sentence); });
+  }
   return TopicConsumer(session, *client, printer, options).Run(invocation);
 }
 
@@ -473,7 +485,8 @@ CommandSpec TopicConsumeCommand() {
            {"-f,--follow", "", "Waits for new records instead of stopping at the current end."},
            {"--idle-timeout", "DURATION", "Follows the topic until no record has arrived for this long."},
            {"--format", "FORMAT", "Prints each record in this format. The default is '%s\\n'."},
-           {"--read-committed", "", "Omits aborted transactions, and does not read past an open one."}},
+           {"--read-committed", "", "Omits aborted transactions, and does not read past an open one."},
+           decode::kRegistryFlag},
           "Without --group, the command commits no offset. With it, --offset applies only to the partitions "
           "without a committed offset, and the group's other members never receive the printed records. The "
           "command keeps the order within each partition, and fails if a partition is unavailable for longer "

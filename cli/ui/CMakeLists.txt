@@ -11,6 +11,6 @@ dohle_library(cli_ui_files PROFILE plain SRCS ${CMAKE_CURRENT_BINARY_DIR}/page_f
 
 dohle_library(cli_ui
   SRCS collector.cc record_sample.cc routes.cc snapshot.cc ui_command.cc
-  DEPS cli_link_status cli_plugin cli_topic_records cli_ui_files http kafka_cluster_lag kafka_health_observer kafka_scram)
+  DEPS cli_decode cli_link_status cli_plugin cli_topic_records cli_ui_files http kafka_cluster_lag kafka_health_observer kafka_scram)
 
 dohle_test(cli_ui_test SRCS ui_test.cc DEPS cli_ui)

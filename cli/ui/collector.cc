@@ -32,9 +32,11 @@ constexpr int kMaxRecordReads = 2;
 
 }  // namespace
 
-Collector::Collector(env::Env& env, kafka::health::Deployment deployment, std::optional<cli::ClusterApi> api)
+Collector::Collector(env::Env& env, kafka::health::Deployment deployment, std::optional<cli::ClusterApi> api,
+                     std::unique_ptr<decode::RegistryClient> registry)
     : env_(env), started_(env.clock.Now()), deployment_(std::move(deployment)), api_(std::move(api)) {
   observation_.status = absl::UnavailableError("the brokers have not been contacted yet");
+  if (registry != nullptr) decoder_.emplace(std::move(registry), env.clock);
 }
 
 void Collector::SetAccess(const StatusOr<cli::Access>& access) {
@@ -140,7 +142,9 @@ env::Task<std::string> Collector::Records(RecordQuery query) {
     co_return ErrorJson("The last observation of the cluster has no such topic or partition.");
   DOHLE_CHECK(client_ != nullptr);
   ++record_reads_;
-  std::string json = co_await SampleRecords(client_.get(), &env_.clock, std::move(partitions), query.offset);
+  decode::RecordDecoder* const decoder = decoder_ ? &*decoder_ : nullptr;
+  std::string json =
+      co_await SampleRecords(client_.get(), &env_.clock, decoder, std::move(partitions), query.offset);
   --record_reads_;
   co_return json;
 }

@@ -23,8 +23,10 @@ namespace dohle::ui {
 
 class Collector {
  public:
-  // `api` is empty if no operator manages the cluster. `env` must outlive this object.
-  Collector(env::Env& env, kafka::health::Deployment deployment, std::optional<cli::ClusterApi> api);
+  // `api` is empty if no operator manages the cluster, and `registry` is null if records are not decoded. `env` must
+  // outlive this object.
+  Collector(env::Env& env, kafka::health::Deployment deployment, std::optional<cli::ClusterApi> api,
+            std::unique_ptr<decode::RegistryClient> registry);
 
   // Provides the way to the brokers, or the error that the page shows until there is one. It must not be
   // called again after it has received a way.
@@ -57,6 +59,7 @@ class Collector {
   const env::MonotonicTime started_;
   const kafka::health::Deployment deployment_;
   const std::optional<cli::ClusterApi> api_;
+  std::optional<decode::RecordDecoder> decoder_;
   // These three are set together, once the brokers can be reached.
   std::shared_ptr<kafka::client::ClusterClient> client_;
   std::optional<kafka::health::Observer> observer_;

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "cli/topic/record_printer.h"
 #include "cli/ui/snapshot.h"
+#include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/fetch_request.h"
 
@@ -33,8 +34,44 @@ std::string BytesJson(std::optional<std::string_view> bytes, size_t limit) {
                      absl::Base64Escape({bytes->data(), std::min(bytes->size(), limit)}));
 }
 
-// The JSON of the records by timestamp.
-using SampledRecords = std::multimap<int64_t, std::string>;
+struct SampledRecord {
+  std::string json;
+  std::optional<decode::EncodedField> key = {}, value = {};
+};
+
+struct SampledRecords {
+  bool to_decode = false;
+  std::multimap<int64_t, SampledRecord> by_time = {};
+};
+
+// Adds the result for the key or the value to the JSON object of its record.
+env::Task<void> AddDecoded(decode::RecordDecoder* decoder, const decode::EncodedField* field,
+                           const char* name, bool in_time, std::string* json) {
+  if (in_time && decoder->NeedsSchema(*field)) co_await decoder->FetchSchema(field);
+  decode::DecodedField decoded;
+  decoded.error = "decoding the newer records has taken too long";
+  if (in_time) decoded = decoder->Decode(*field);
+  DOHLE_CHECK(json->ends_with('}'));
+  json->insert(json->size() - 1,
+               decoded.error.empty()
+                   ? fmt::format(R"(,"{}Json":{})", name, BytesJson(decoded.json, kShownValueBytes))
+                   : fmt::format(R"(,"{}Error":{})", name, Quoted(decoded.error)));
+}
+
+// Returns the JSON array of the records without its closing bracket, with the newest record first.
+env::Task<std::string> ListRecords(SampledRecords* records, decode::RecordDecoder* decoder,
+                                   const env::Clock* clock) {
+  const env::MonotonicTime deadline = clock->Now() + kSampleTime;
+  std::string list = "[";
+  for (auto entry = records->by_time.rbegin(); entry != records->by_time.rend(); ++entry) {
+    SampledRecord& record = entry->second;
+    if (record.value)
+      co_await AddDecoded(decoder, &*record.value, "value", clock->Now() < deadline, &record.json);
+    if (record.key) co_await AddDecoded(decoder, &*record.key, "key", clock->Now() < deadline, &record.json);
+    AppendElement(record.json, list);
+  }
+  co_return list;
+}
 
 // Adds the first `count` records of `range` to `records`, and keeps only the newest of all.
 env::Task<Status> SamplePartition(kafka::client::ClusterClient* client, PartitionWithLeader partition,
@@ -42,8 +79,13 @@ env::Task<Status> SamplePartition(kafka::client::ClusterClient* client, Partitio
                                   env::MonotonicTime deadline, const env::Clock* clock,
                                   SampledRecords* records) {
   const auto keep = [&](const kafka::Record& record) {
-    records->emplace(record.timestamp_ms, RecordJson(partition.partition, record));
-    if (records->size() > kSampledRecords) records->erase(records->begin());
+    SampledRecord sampled{RecordJson(partition.partition, record)};
+    if (records->to_decode) {
+      sampled.key = decode::EncodedFieldOf(record, decode::RecordPart::kKey);
+      sampled.value = decode::EncodedFieldOf(record, decode::RecordPart::kValue);
+    }
+    records->by_time.emplace(record.timestamp_ms, std::move(sampled));
+    if (records->by_time.size() > kSampledRecords) records->by_time.erase(records->by_time.begin());
     return --count > 0;
   };
   for (int fetches = 0; count > 0 && range.next < range.end; ++fetches) {
@@ -92,13 +134,14 @@ std::string RecordJson(int32_t partition, const kafka::Record& record) {
 }
 
 env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const env::Clock* clock,
+                                     decode::RecordDecoder* decoder,
                                      std::vector<PartitionWithLeader> partitions,
                                      std::optional<int64_t> offset) {
   const env::MonotonicTime deadline = clock->Now() + kSampleTime;
   kafka::client::LogAdmin admin(*client);
   const std::vector<StatusOr<int64_t>> starts = co_await admin.EarliestOffsets(partitions);
   const std::vector<StatusOr<int64_t>> stable = co_await admin.LastStableOffsets(partitions);
-  SampledRecords records;
+  SampledRecords records{.to_decode = decoder != nullptr};
   std::string notes = "[";
   int sampled = 0, failed = 0;
   for (size_t i = 0; i < partitions.size(); ++i) {
@@ -126,9 +169,7 @@ env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const
   }
   if (failed > 1)
     AppendElement(Quoted(fmt::format("In all, {} partitions could not be read.", failed)), notes);
-  std::string list = "[";
-  for (auto record = records.rbegin(); record != records.rend(); ++record)
-    AppendElement(record->second, list);
+  const std::string list = co_await ListRecords(&records, decoder, clock);
   co_return fmt::format(R"({{"records":{}],"notes":{}]}})", list, notes);
 }
 

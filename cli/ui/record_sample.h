@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/decode/record_decoder.h"
 #include "lib/env/clock.h"
 #include "lib/env/task.h"
 #include "lib/kafka/client/log_admin.h"
@@ -27,8 +28,12 @@ std::string RecordJson(int32_t partition, const kafka::Record& record);
 
 // Returns {"records": [...], "notes": [...]} with the newest committed records of `partitions`, or with the
 // record at `offset` of the only partition. The notes are sentences that name the omitted partitions. The
-// task must run on the executor of `client`. `client` and `clock` must outlive it.
+// task must run on the executor of `client`. The pointers must outlive it.
+//
+// Unless `decoder` is null, a record may also have `keyJson` and `valueJson` in the form [SIZE, BASE64], or
+// `keyError` and `valueError` with the reason why that part cannot be decoded.
 env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const env::Clock* clock,
+                                     decode::RecordDecoder* decoder,
                                      std::vector<kafka::client::PartitionWithLeader> partitions,
                                      std::optional<int64_t> offset);
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "cli/core/session.h"
+#include "cli/decode/registry_client.h"
 #include "cli/ui/collector.h"
 #include "cli/ui/routes.h"
 #include "lib/env/posix/posix_process_launcher.h"
@@ -42,9 +43,11 @@ Status ServePage(const Invocation& invocation, Session& session) {
   // The page is most useful while the brokers are down, so only a mistake of the user ends the command.
   StatusOr<Access> access = session.Open();
   if (!access.ok() && !IsTransient(access.status())) return access.status();
+  DOHLE_ASSIGN_OR_RETURN(auto registry, decode::RegistryClient::Open(invocation, session));
 
   env::Env& env = session.env();
-  ui::Collector collector(env, session.deployment(), api.ok() ? std::optional(*api) : std::nullopt);
+  ui::Collector collector(env, session.deployment(), api.ok() ? std::optional(*api) : std::nullopt,
+                          std::move(registry));
   session.OnExecutor([&] { collector.SetAccess(access); });
   const std::string token = absl::BytesToHexString(kafka::SecureRandomBytes(kPageTokenBytes));
   const std::vector<http::HttpRoute> routes =
@@ -93,7 +96,8 @@ Subject UiCommands() {
             "Serves a read-only web page with the health, the replicas, the lag and the newest records.",
             ServePage,
             {{"--port", "PORT", "Prefers this port of 127.0.0.1. The default is any free port."},
-             {"--no-browser", "", "Only prints the address. By default, a desktop's browser also opens it."}},
+             {"--no-browser", "", "Only prints the address. By default, a desktop's browser also opens it."},
+             decode::kRegistryFlag},
             "The page reads the cluster with your credentials. Its address contains a secret token, which is "
             "valid until you stop the command."}}};
 }

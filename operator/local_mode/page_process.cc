@@ -58,7 +58,9 @@ void PageProcess::Stop() {
 
 void PageProcess::Launch(const k8s::ObjectName& cluster) {
   DOHLE_CHECK(process_ == nullptr);
+  // The page reads DOHLE_SCHEMA_REGISTRY, and the variables to which that configuration refers.
   env::ProcessSpec spec{.argv = command_, .capture_output = true};
+  spec.inherit_environment = true;
   spec.argv.push_back(cluster.name);
   if (cluster.ns != "default") spec.argv.insert(spec.argv.end(), {"--namespace", cluster.ns});
   StatusOr<std::unique_ptr<env::Process>> process = launcher_.Launch(executor_, spec);

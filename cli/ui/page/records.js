@@ -1,4 +1,5 @@
-// Shows records in the dialog. Their bytes appear as text if they are UTF-8, and in hexadecimal otherwise.
+// Shows records in the dialog. Their bytes appear as text if they are UTF-8, and in hexadecimal otherwise. If the
+// server has decoded a key or a value with a schema, its JSON appears instead.
 import { get } from "./api.js";
 import { $, counted, element, fill, sentence, size } from "./view.js";
 
@@ -7,32 +8,53 @@ let reload = () => {};
 let requests = 0;
 
 // A field is null, or its size followed by its first bytes in Base64.
-function textOf(field) {
+function textOf(field, binary = false) {
   if (!field) return "(null)";
   const [length, encoded] = field, bytes = Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0));
   const cut = bytes.length < length, rest = cut ? ` … (${size(length - bytes.length)} more)` : "";
+  const hex = () => `(binary) ${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ")}${rest}`;
+  if (binary) return hex();
   try {
     // A stream may end in the middle of a character.
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes, { stream: cut }) + rest;
   } catch {
-    return `(binary) ${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ")}${rest}`;
+    return hex();
   }
 }
+
+// Puts each member of the outermost object on its own line. JSON.parse() would round large numbers, and it would
+// refuse a text that has been cut.
+function withLineBreaks(json) {
+  if (!json.startsWith('{"')) return json;
+  let depth = 0;
+  return json.replace(/"(?:\\.|[^"\\])*"?|[{}[\],:]/g, (token) => {
+    if (token === "{" || token === "[") return ++depth === 1 ? "{\n  " : token;
+    if (token === "}" || token === "]") return --depth === 0 ? "\n}" : token;
+    if (token === ",") return depth === 1 ? ",\n  " : ", ";
+    return token === ":" ? ": " : token;
+  });
+}
+
+const failure = (part, reason) => reason && element("p", "warning", `The ${part} is shown as bytes: ${reason}.`);
 
 function articleOf(record) {
   const date = new Date(record.time), omitted = record.headerCount - record.headers.length;
   const timeless = record.time < 0 || isNaN(date);
   const time = timeless ? "No valid time" : date.toISOString().replace("T", " ").replace("Z", " UTC");
+  const value = record.valueJson ? withLineBreaks(textOf(record.valueJson)) : textOf(record.value, record.valueError);
   return element("article", "", [
     element("div", "line", [
       element("b", "", `Partition ${record.partition}, offset ${record.offset}`),
       element("span", "note", record.value && size(record.value[0])),
       element("time", "", time),
     ]),
-    record.key && element("p", "", "Key ", element("code", "", textOf(record.key))),
-    record.headers.map((header) => element("p", "", "Header ", element("code", "", header.map(textOf).join(": ")))),
+    record.key && element("p", "", "Key ", element("code", "", textOf(record.keyJson ?? record.key, record.keyError))),
+    failure("key", record.keyError),
+    record.headers.map(([key, value]) =>
+      element("p", "", "Header ", element("code", "", `${textOf(key)}: ${textOf(value)}`))),
     omitted > 0 && element("p", "", `The page omits ${counted(omitted, "header")}.`),
-    element("pre", "", textOf(record.value)),
+    failure("value", record.valueError),
+    element("pre", "", value),
   ]);
 }
 
