@@ -217,7 +217,8 @@ bool SurvivesReplacement(const DecisionContext& context, const ConfigMap& existi
   if (kafka::IsCopiedSetting(name)) return existing.contains(kafka::kLinkSourceProperty);
   if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
   return name == kRestartPermit || name == "dohle.object.storage.archive.id" ||
-         kafka::IsRestoreRecord(name) || kafka::IsLinkRecord(name) || name == kafka::kRetentionHoldProperty ||
+         name == "dohle.object.storage.archive.writer" || kafka::IsRestoreRecord(name) ||
+         kafka::IsLinkRecord(name) || name == kafka::kRetentionHoldProperty ||
          name == kafka::kGrowthsProperty || name == kafka::kPartitionerProperty ||
          name == kafka::kLateRecordsProperty;
 }

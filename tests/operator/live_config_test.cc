@@ -22,7 +22,7 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
     const bool needs_restart = !server::IgnoredStaticSettingReason(key.name) &&
                                server::IgnoredStoredSettingReason(server::ConfigResource::kBroker, key.name);
     // The balancer manages the throttles, and the active controller manages the id of the archive.
-    const bool managed = IsThrottle(key.name) || key.name == "dohle.object.storage.archive.id" ||
+    const bool managed = IsThrottle(key.name) || key.name.starts_with("dohle.object.storage.archive.") ||
                          key.name == "dohle.restore.state";
     EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !managed) << key.name;
   }

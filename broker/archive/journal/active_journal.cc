@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/record.h"
@@ -11,17 +12,23 @@
 namespace dohle::archive {
 
 env::Task<Status> ActiveJournal::ConfirmLeadership(const ArchiveAnchor* anchor) {
-  metadata::VersionedRecord record{kafka::NoOpRecord()};
-  if (anchor != nullptr) {
-    record = controller::ConfigChange({metadata::ConfigResourceType::kBroker, ""}, kArchiveIdProperty,
-                                      EncodeAnchor(*anchor));
+  std::vector<metadata::VersionedRecord> changes;
+  if (anchor == nullptr) {
+    changes.push_back(metadata::VersionedRecord{kafka::NoOpRecord()});
+  } else {
+    const metadata::ConfigResource cluster{metadata::ConfigResourceType::kBroker, ""};
+    changes.push_back(controller::ConfigChange(cluster, kArchiveWriterProperty, EncodeAnchor(*anchor)));
+    if (anchor->confirmed)
+      changes.push_back(controller::ConfigChange(cluster, kArchiveIdProperty, anchor->id));
   }
   bool in_term = false;
   const auto decide = [&](const metadata::WriteContext& context) {
     // The first records of a new cluster must be the controller's.
     in_term = context.epoch == period_.epoch && context.image.features.metadata_version() > 0;
     metadata::EncodedRecords records;
-    if (in_term) records.push_back(kafka::EncodeMetadataRecord(record.record, record.version));
+    if (!in_term) return records;
+    for (const metadata::VersionedRecord& change : changes)
+      records.push_back(kafka::EncodeMetadataRecord(change.record, change.version));
     return records;
   };
   const StatusOr<Offset> written = co_await log_.Write(decide);
@@ -33,7 +40,7 @@ CommitHeader ActiveJournal::NextHeader() const {
   const CommitHeader& last = writer_.state().last;
   return {.archive_id = last.archive_id,
           .sequence = last.sequence + 1,
-          .id = env_.random.Next(),
+          .id = NewCommitId(env_.random.Next()),
           .previous_id = last.id,
           .cluster_id = options_.cluster_id,
           .owner = options_.owner,
@@ -75,11 +82,10 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
   if (!term_.running()) co_return UnavailableError("The active controller is changing.");
   for (const TopicId& id : takeover.stray_topics) {
-    log::Warning(
-        "archive",
-        "The recovered metadata lacks the archived topic with the id {0}. Its objects are kept. Delete "
-        "{1}{0}/ from the bucket if you do not need them.",
-        ToString(id), kChunkPrefix);
+    log::Warning("archive",
+                 "The metadata lacks the archived topic with the id {0}. Its objects are kept. Delete "
+                 "{1}{0}/ from the bucket if you do not need them.",
+                 ToString(id), kChunkPrefix);
   }
   feed_ = CatalogFeed();
   for (JournalObject& commit : loaded.last_commits) feed_.Add(std::move(commit));

@@ -8,10 +8,16 @@
 namespace dohle::archive {
 namespace {
 
-// The value has the form "ID tentative epoch=5 end=120", in which only the id is required.
+// The value has the form "ID tentative epoch=5 end=120 successor=7", in which only the id is required.
 constexpr std::string_view kTentativeWord = "tentative";
 constexpr std::string_view kEpochWord = "epoch=";
 constexpr std::string_view kEndWord = "end=";
+constexpr std::string_view kSuccessorWord = "successor=";
+
+// The upper 24 bits of a commit's id have this value. The ids of an earlier version are entirely random. If one of
+// them matches by chance, the takeover is refused, which is safe.
+constexpr uint64_t kRecordedWriterTag = 0xA9C407;
+constexpr int kRandomIdBits = 40;
 
 std::string_view TakeWord(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));
@@ -19,11 +25,9 @@ std::string_view TakeWord(std::string_view& text) {
   return word;
 }
 
-}  // namespace
-
-ArchiveAnchor AnchorOf(const metadata::MetadataImage& image) {
+ArchiveAnchor ParseAnchor(const metadata::MetadataImage& image, std::string_view property) {
   const metadata::ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
-  const auto found = defaults.find(kArchiveIdProperty);
+  const auto found = defaults.find(property);
   if (found == defaults.end()) return {};
   std::string_view rest = found->second;
   ArchiveAnchor anchor{.id = std::string(TakeWord(rest)), .confirmed = true};
@@ -38,9 +42,24 @@ ArchiveAnchor AnchorOf(const metadata::MetadataImage& image) {
     } else if (word.starts_with(kEndWord)) {
       if (const auto end = ParseNumber<int64_t>(word.substr(kEndWord.size())))
         anchor.writer_end = Offset(*end);
+    } else if (word.starts_with(kSuccessorWord)) {
+      if (const auto epoch = ParseNumber<int32_t>(word.substr(kSuccessorWord.size())))
+        anchor.successor_epoch = LeaderEpoch(*epoch);
     }
   }
   return anchor;
+}
+
+}  // namespace
+
+ArchiveAnchor AnchorOf(const metadata::MetadataImage& image) {
+  const ArchiveAnchor named = ParseAnchor(image, kArchiveIdProperty);
+  ArchiveAnchor recorded = ParseAnchor(image, kArchiveWriterProperty);
+  // A confirmed anchor ends when an administrator removes the id.
+  if (named.id.empty()) return recorded.confirmed ? ArchiveAnchor() : recorded;
+  if (recorded.id != named.id) return named;
+  recorded.confirmed = named.confirmed;
+  return recorded;
 }
 
 std::string EncodeAnchor(const ArchiveAnchor& anchor) {
@@ -49,6 +68,7 @@ std::string EncodeAnchor(const ArchiveAnchor& anchor) {
   if (!anchor.confirmed) text += fmt::format(" {}", kTentativeWord);
   if (anchor.writer_epoch) text += fmt::format(" {}{}", kEpochWord, anchor.writer_epoch->value());
   if (anchor.writer_end) text += fmt::format(" {}{}", kEndWord, anchor.writer_end->value());
+  if (anchor.successor_epoch) text += fmt::format(" {}{}", kSuccessorWord, anchor.successor_epoch->value());
   return text;
 }
 
@@ -58,10 +78,12 @@ std::string AnchoredArchiveId(const metadata::MetadataImage& image) {
 }
 
 ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term) {
-  if (!anchor.writer_epoch || anchor.writer_end) return anchor;
+  if (anchor.id.empty() || anchor.writer_end) return anchor;
   // The anchor names `term` itself if its controller has lost the sequence of its takeover to another writer.
-  anchor.writer_epoch = std::min(*anchor.writer_epoch, LeaderEpoch(term.epoch.value() - 1));
+  if (anchor.writer_epoch)
+    anchor.writer_epoch = std::min(*anchor.writer_epoch, LeaderEpoch(term.epoch.value() - 1));
   anchor.writer_end = term.start_offset;
+  anchor.successor_epoch = term.epoch;
   return anchor;
 }
 
@@ -69,6 +91,16 @@ bool AccountsFor(const ArchiveAnchor& anchor, const CommitHeader& commit) {
   if (!anchor.writer_epoch) return false;
   DOHLE_CHECK(anchor.writer_end.has_value());
   return commit.controller_epoch <= *anchor.writer_epoch && commit.metadata_offset <= *anchor.writer_end;
+}
+
+uint64_t NewCommitId(uint64_t random) {
+  return (kRecordedWriterTag << kRandomIdBits) | (random & ((uint64_t{1} << kRandomIdBits) - 1));
+}
+
+bool IsFromEarlierVersion(const ArchiveAnchor& anchor, const CommitHeader& commit) {
+  if (commit.id >> kRandomIdBits == kRecordedWriterTag || !anchor.successor_epoch) return false;
+  DOHLE_CHECK(anchor.writer_end.has_value());
+  return commit.controller_epoch < *anchor.successor_epoch && commit.metadata_offset <= *anchor.writer_end;
 }
 
 }  // namespace dohle::archive

@@ -3,9 +3,13 @@
 //
 // The current epoch and offset of the metadata prove nothing, because any cluster reaches them if it runs long
 // enough. The anchor therefore holds their values for the last controller that was allowed to write. These values do
-// not grow while a cluster is refused. The functions are pure.
+// not grow while a cluster is refused.
+//
+// An *earlier version* of Dohle knows only the id, and its controllers write the journal without recording themselves.
+// Such a controller can be active before an upgrade, during it, and after a rollback. The functions are pure.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,7 +19,10 @@
 
 namespace dohle::archive {
 
+// This setting holds the id of a confirmed anchor and nothing else, because an earlier version compares the whole value.
 inline constexpr std::string_view kArchiveIdProperty = "dohle.object.storage.archive.id";
+// This setting holds the whole anchor. It counts only while it agrees with kArchiveIdProperty.
+inline constexpr std::string_view kArchiveWriterProperty = "dohle.object.storage.archive.writer";
 
 // The period in which one node is the active controller.
 struct ControllerTerm {
@@ -27,17 +34,20 @@ struct ArchiveAnchor {
   std::string id;  // It is empty if the metadata names no archive.
   // False until the cluster's first commit is known to be durable. The bucket may lack the archive until then.
   bool confirmed = false;
-  // The epoch of the last controller that was allowed to write. It is absent if an administrator has set the id.
+  // The epoch of the last controller that was allowed to write. It is absent if an administrator or an earlier
+  // version has set the id.
   std::optional<LeaderEpoch> writer_epoch;
   // The end of that controller's metadata. It is absent until a successor has recorded it.
   std::optional<Offset> writer_end;
+  // The epoch of that successor. Controllers of an earlier version may have written in any lower epoch.
+  std::optional<LeaderEpoch> successor_epoch;
 
   friend bool operator==(const ArchiveAnchor&, const ArchiveAnchor&) = default;
 };
 
-// Parses the value of kArchiveIdProperty. It accepts any text.
+// Parses the two settings. It accepts any text.
 ArchiveAnchor AnchorOf(const metadata::MetadataImage& image);
-// Returns the value of kArchiveIdProperty for `anchor`, whose id must not be empty.
+// Returns the value of kArchiveWriterProperty for `anchor`, whose id must not be empty.
 std::string EncodeAnchor(const ArchiveAnchor& anchor);
 
 // Returns the id of a confirmed anchor, and otherwise an empty string.
@@ -49,5 +59,14 @@ ArchiveAnchor WithEndOfWriter(ArchiveAnchor anchor, ControllerTerm term);
 // Returns whether a predecessor in this cluster's metadata can have written `commit`. `anchor` must be a result of
 // WithEndOfWriter().
 bool AccountsFor(const ArchiveAnchor& anchor, const CommitHeader& commit);
+
+// Turns a random number into the id of a commit. The id shows that the writer has recorded itself in the anchor. The
+// header has no room for a flag, because an earlier version refuses unknown fields and records.
+uint64_t NewCommitId(uint64_t random);
+
+// Returns whether a controller of an earlier version has written `commit`, and can be a predecessor in this cluster's
+// metadata. That version applies the same test to its own predecessors, but it is weaker evidence than AccountsFor().
+// `anchor` must be a result of WithEndOfWriter().
+bool IsFromEarlierVersion(const ArchiveAnchor& anchor, const CommitHeader& commit);
 
 }  // namespace dohle::archive

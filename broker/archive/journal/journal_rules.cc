@@ -91,8 +91,11 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   // A recovery of the quorum can lose the records of later writers, and an administrator has confirmed it.
   const bool recovered = anchor.writer_epoch && recovery::GenerationOf(last.metadata_offset.value()) <
                                                     recovery::GenerationOf(term.start_offset.value());
-  const bool is_own = last.owner == options.owner && (AccountsFor(anchor, last) || recovered);
-  if (is_own && !recovered) return takeover;
+  const bool accounted = AccountsFor(anchor, last);
+  const bool is_own =
+      last.owner == options.owner && (accounted || recovered || IsFromEarlierVersion(anchor, last));
+  // In all other cases the metadata may be older than the archive, so no topic is taken for deleted.
+  if (is_own && accounted && !recovered) return takeover;
   if (!is_own && last.owner != options.previous_owner) {
     return MakeStatus(
         StatusCode::kAlreadyExists, ErrorCause::kForeignOwner,

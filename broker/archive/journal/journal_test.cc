@@ -239,6 +239,82 @@ TEST_F(JournalTest, AnIdThatAnAdministratorHasSetNeedsConsentToo) {
   EXPECT_TRUE(objects_.contains(key));
 }
 
+class EarlierVersionTest : public JournalFixture {
+ protected:
+  // Lets a controller of an earlier version have the next term. It commits, and changes no setting.
+  void RunEarlierVersion() {
+    active_->journal->Stop();
+    Wait(5);
+    ++active_->log.epoch;
+    for (int i = 0; i < 10; ++i) active_->log.Publish();
+    const CommitHeader last = Await(LoadJournal(*inspector_, nullptr)).value()->state.last;
+    ASSERT_EQ(settings().at(std::string(kArchiveIdProperty)), ToString(last.archive_id));
+    CommitHeader next = last;
+    next.previous_id = last.id;
+    next.id = static_cast<uint64_t>(++next.sequence);
+    next.controller_epoch = active_->log.epoch;
+    next.metadata_offset = image().provenance.end_offset();
+    objects_[JournalKey(kCommitPrefix, next.sequence)] = EncodeCommit({.header = next});
+  }
+  metadata::ConfigMap settings() { return image().configs.Find(metadata::ConfigResourceType::kBroker, ""); }
+  // Makes the metadata look as if only an earlier version had ever run.
+  void ForgetWriter() {
+    metadata::ConfigMap kept = settings();
+    kept.erase(std::string(kArchiveWriterProperty));
+    image().configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
+                                    kept);
+  }
+};
+
+TEST_F(EarlierVersionTest, UpgradesAndRollbacksNeedNoConsent) {
+  SetTiered("true");
+  Append();
+  for (const bool first_upgrade : {true, false}) {
+    RunEarlierVersion();
+    if (first_upgrade) ForgetWriter();
+    FailOver();
+    EXPECT_EQ(problem(), ArchiveProblem::kNone);
+    Append();
+  }
+  EXPECT_EQ(End(), 30);
+}
+
+TEST_F(EarlierVersionTest, AnUpgradeKeepsTheTopicsThatTheMetadataLacks) {
+  AddTopic(image(), kSecond);
+  const std::string key = Append(kSecond);
+  RunEarlierVersion();
+  ForgetWriter();
+  image().topics = initial_.topics;
+  FailOver();
+  Append();
+  Wait(600);
+  EXPECT_TRUE(objects_.contains(key));
+}
+
+TEST_F(EarlierVersionTest, AnUpgradedCopyDoesNotOutgrowTheOwner) {
+  Append();
+  ForgetWriter();
+  const metadata::MetadataImage copy = image();
+  RunEarlierVersion();
+  bucket_.counts() = {};
+  StartOtherCluster(copy, 2);
+  for (int restart = 0; restart < 3; ++restart) {
+    for (int i = 0; i < 100; ++i) active_->log.Publish();
+    FailOver();
+    Wait(60);
+    EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
+  }
+  EXPECT_EQ(bucket_.counts().creates + bucket_.counts().deletes, 0);
+}
+
+TEST_F(EarlierVersionTest, AnotherOwnerStillNeedsConsent) {
+  Append();
+  RunEarlierVersion();
+  options_.owner = "b";
+  FailOver();
+  EXPECT_EQ(problem(), ArchiveProblem::kForeignOwner);
+}
+
 TEST_F(JournalTest, TheFirstStartSurvivesACrashBeforeOrAfterItsFirstCommit) {
   for (const bool committed : {false, true}) {
     active_->journal->Stop();

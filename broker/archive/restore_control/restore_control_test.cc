@@ -141,8 +141,8 @@ TEST_F(RestoreControlTest, OperatingTheClusterDoesNotChangeTheArchivedMetadata) 
   source_.AddBroker(4);
   source_.SetConfig(Type::kTopic, "orders", "leader.replication.throttled.replicas", "*");
   source_.SetConfig(Type::kBroker, "1", "num.io.threads", "3");
-  for (const char* key :
-       {"leader.replication.throttled.rate", "dohle.object.storage.archive.id", "dohle.restore.state"})
+  for (const char* key : {"leader.replication.throttled.rate", "dohle.object.storage.archive.id",
+                          "dohle.object.storage.archive.writer", "dohle.restore.state"})
     source_.SetConfig(Type::kBroker, "", key, "1");
   EXPECT_EQ(Encoded(), before);
 }

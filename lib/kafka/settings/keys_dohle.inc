@@ -85,6 +85,8 @@ DOHLE_SETTING(dohle_object_storage_delete_delay_ms, kLong, "3600000", kMedium, k
  "How long an object is kept after retention or a deletion has removed its records.")
 DOHLE_KEY(dohle_object_storage_archive_id, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
  "The id of the cluster's archive. The controller stores it, and then refuses a bucket that lacks this archive.")
+DOHLE_KEY(dohle_object_storage_archive_writer, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
+ "The last controller that was allowed to write the archive. The controller stores it to recognise copies of the volumes.")
 DOHLE_SETTING(dohle_object_storage_encryption_keys_dir, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
  "A directory with one file for each named encryption key. If it is empty, the backup omits all secrets.")
 DOHLE_SETTING(dohle_object_storage_encryption_key, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,

@@ -25,8 +25,8 @@ class ControllerLog : public metadata::FakeMetadataLog {
     for (const std::string& bytes : decide({image, Offset(0), epoch, 0})) {
       const auto record = kafka::DecodeMetadataRecord(bytes);
       if (const auto* setting = std::get_if<kafka::ConfigRecord>(&*record)) {
-        metadata::ConfigMap settings;
-        settings.emplace(setting->name.view(), setting->value->view());
+        metadata::ConfigMap settings = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
+        settings.insert_or_assign(std::string(setting->name.view()), std::string(setting->value->view()));
         image.configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
                                       settings);
       }
