@@ -3,7 +3,7 @@
 namespace dohle::controller {
 namespace {
 
-// Returns the message from org.apache.kafka.common.protocol.Errors in Kafka 4.3.1. Only the errors for which
+// Returns the message from org.apache.kafka.common.protocol.Errors in Kafka 4.4.0. Only the errors for which
 // the controller has no message of its own are listed.
 std::string_view StandardMessage(ErrorCode error) {
   switch (error) {

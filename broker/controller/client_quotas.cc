@@ -60,8 +60,8 @@ ApiError CheckQuota(const QuotaEntity& entity, std::string_view key, double valu
     return InvalidQuota(fmt::format("{} is not an IPv4 or IPv6 address.", *address));
   const QuotaType type = TypeOfQuota(entity, key);
   if (type == QuotaType::kUnknown) return InvalidQuota(fmt::format("Invalid configuration key {}", key));
-  if (std::isnan(value) || value <= 0)
-    return InvalidQuota(fmt::format("Quota {} must be greater than 0", key));
+  if (!std::isfinite(value)) return InvalidQuota(fmt::format("Quota {} must be a finite number", key));
+  if (value <= 0) return InvalidQuota(fmt::format("Quota {} must be greater than 0", key));
   if (type == QuotaType::kFractional) return ApiError();
   if (value > (of_address ? double{INT32_MAX} : static_cast<double>(INT64_MAX))) {
     return InvalidQuota(

@@ -19,6 +19,7 @@
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
+#include "lib/kafka/messages/unregister_controller_request.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
@@ -193,9 +194,10 @@ env::Task<StatusOr<kafka::AlterConfigsResponse>> Controller::AlterConfigs(
 
 env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
     const kafka::UpdateFeaturesRequest& request, int16_t version) {
-  std::vector<NodeId> voters;
+  QuorumNodes nodes;
   const metadata::QuorumDescription quorum = log_.Describe();
-  for (const raft::Voter& voter : quorum.voter_set.voters) voters.push_back(voter.key.id);
+  for (const raft::Voter& voter : quorum.voter_set.voters) nodes.voters.push_back(voter.key.id);
+  for (const raft::ReplicaProgress& observer : quorum.observers) nodes.observers.push_back(observer.key.id);
   // The kraft.version upgrade is validated first, so that no other feature changes if it is impossible.
   const std::optional<int16_t> raise = KraftVersionToRaise(*log_.cache().Current(), request, version);
   Status raised;
@@ -203,8 +205,8 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   if (absl::IsUnavailable(raised)) co_return raised;
   if (!raised.ok()) co_return KraftVersionRefusal(*raise, raised);
   ResponseDecision<kafka::UpdateFeaturesResponse> decide =
-      [&request, version, voters = std::move(voters)](const DecisionContext& context) {
-        return controller::UpdateFeatures(context, request, version, voters);
+      [&request, version, nodes = std::move(nodes)](const DecisionContext& context) {
+        return controller::UpdateFeatures(context, request, version, nodes);
       };
   auto response =
       co_await runner_->Run<kafka::UpdateFeaturesResponse>(std::move(decide), request.feature_updates.size());
@@ -298,6 +300,13 @@ env::Task<StatusOr<kafka::UnregisterBrokerResponse>> Controller::UnregisterBroke
 env::Task<StatusOr<kafka::ControllerRegistrationResponse>> Controller::RegisterController(
     const kafka::ControllerRegistrationRequest& request) {
   return ServeNode(*runner_, request, controller::RegisterController);
+}
+
+env::Task<StatusOr<kafka::UnregisterControllerResponse>> Controller::UnregisterController(
+    const kafka::UnregisterControllerRequest& request) {
+  return runner_->Run<kafka::UnregisterControllerResponse>([&request](const DecisionContext& context) {
+    return controller::UnregisterController(context, NodeId(request.controller_id));
+  });
 }
 
 env::Task<StatusOr<kafka::AssignReplicasToDirsResponse>> Controller::AssignReplicasToDirs(

@@ -118,6 +118,8 @@ class Controller {
       const kafka::UnregisterBrokerRequest& request);
   env::Task<StatusOr<kafka::ControllerRegistrationResponse>> RegisterController(
       const kafka::ControllerRegistrationRequest& request);
+  env::Task<StatusOr<kafka::UnregisterControllerResponse>> UnregisterController(
+      const kafka::UnregisterControllerRequest& request);
   env::Task<StatusOr<kafka::AllocateProducerIdsResponse>> AllocateProducerIds(
       const kafka::AllocateProducerIdsRequest& request);
 

@@ -25,6 +25,7 @@ constexpr std::string_view kClusterMetadataTopic = "__cluster_metadata";
 constexpr int64_t kMaxPartitionsPerRequest = 10'000;
 
 constexpr char kTooManyPartitions[] = "Excessively large number of partitions per request.";
+constexpr char kTooManyAddedPartitions[] = "Excessively large number of additional partitions per request.";
 
 // Returns the names that occur more than once in `topics`.
 template <typename Topic>
@@ -287,7 +288,7 @@ struct GrowthBudget {
 
   ApiError Take(size_t new_partitions, size_t replication_factor) {
     if (new_partitions > partitions || new_partitions * replication_factor > replicas) {
-      return ApiError(ErrorCode::kPolicyViolation, kTooManyPartitions);
+      return ApiError(ErrorCode::kPolicyViolation, kTooManyAddedPartitions);
     }
     partitions -= new_partitions;
     replicas -= new_partitions * replication_factor;
@@ -331,9 +332,6 @@ ApiError Grow(const DecisionContext& context,
         ErrorCode::kInvalidReplicaAssignment,
         "Attempted to add {} additional partition(s), but only {} assignment(s) were specified.", additional,
         wanted.assignments->size());
-  }
-  if (additional > kMaxPartitionsPerRequest) {
-    return ApiError(ErrorCode::kUnknownServerError);  // Unlike CreateTopics, Kafka returns this code.
   }
   const PartitionRegistration* first = topic->Partition(PartitionIndex(0));
   if (first == nullptr) {
@@ -416,9 +414,19 @@ Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext
   for (const std::string_view name : duplicates) {
     AddResult(name, ApiError(ErrorCode::kInvalidRequest, "Duplicate topic name."), &results);
   }
+  int64_t added = 0;
+  for (const auto& wanted : request.topics) {
+    const metadata::TopicImage* topic = context.image.topics.Find(wanted.name.view());
+    if (topic != nullptr && !duplicates.contains(wanted.name))
+      added += std::max<int64_t>(int64_t{wanted.count} - topic->partition_count(), 0);
+  }
   GrowthBudget budget;
   for (const auto& topic : request.topics) {
     if (duplicates.contains(topic.name)) continue;
+    if (added > kMaxPartitionsPerRequest) {
+      AddResult(topic.name, ApiError(ErrorCode::kPolicyViolation, kTooManyAddedPartitions), &results);
+      continue;
+    }
     AddResult(topic.name, Grow(context, topic, /*prepared=*/false, &budget, &decision.records), &results);
   }
   DOHLE_CHECK(results.size() == request.topics.size() || !duplicates.empty());

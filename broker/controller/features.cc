@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
 #include "broker/metadata/format.h"
 
@@ -36,8 +37,8 @@ std::optional<std::string> ReasonNotSupported(const metadata::SupportedFeatures&
 }
 
 std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& context,
-                                                       const std::vector<NodeId>& voters,
-                                                       std::string_view feature, int16_t level) {
+                                                       const QuorumNodes& quorum, std::string_view feature,
+                                                       int16_t level) {
   auto reason = ReasonNotSupported(metadata::NodeFeatures(context.config.max_format_level), feature, level,
                                    fmt::format("Local controller {}", context.config.node_id.value()));
   if (reason.has_value()) return reason;
@@ -47,13 +48,14 @@ std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& co
   }
   for (const auto& [id, controller] : context.image.cluster.controllers) {
     if (id == context.config.node_id) continue;
+    if (!Contains(quorum.voters, id) && !Contains(quorum.observers, id)) continue;
     reason =
         ReasonNotSupported(controller.features, feature, level, fmt::format("Controller {}", id.value()));
     if (reason.has_value()) return reason;
   }
   // Controllers do not register below this version, so their supported levels cannot be checked.
   if (context.metadata_version() < kControllerRegistrationVersion) return std::nullopt;
-  for (const NodeId voter : voters) {
+  for (const NodeId voter : quorum.voters) {
     if (voter == context.config.node_id || context.image.cluster.controllers.Contains(voter)) continue;
     return fmt::format("controller {} has not registered, and may not support this feature", voter.value());
   }
@@ -98,15 +100,15 @@ ApiError CheckMetadataVersion(const DecisionContext& context, int16_t level, Upg
   return refuse("Refusing to perform the requested downgrade because it might delete metadata information.");
 }
 
-ApiError UpdateOne(const DecisionContext& context, const std::vector<NodeId>& voters,
-                   std::string_view feature, int16_t level, UpgradeType type,
+ApiError UpdateOne(const DecisionContext& context, const QuorumNodes& quorum, std::string_view feature,
+                   int16_t level, UpgradeType type,
                    const std::map<std::string, int16_t, std::less<>>& proposed, RecordList* records) {
   if (type == UpgradeType::kUnknown) {
     return Invalid(feature, level, "The controller does not support the given upgrade type.");
   }
   const int16_t current = context.image.features.Level(feature);
   if (level < 0) return Invalid(feature, level, "A feature version cannot be less than 0.");
-  if (const auto reason = ReasonNotSupportedByCluster(context, voters, feature, level); reason.has_value()) {
+  if (const auto reason = ReasonNotSupportedByCluster(context, quorum, feature, level); reason.has_value()) {
     return Invalid(feature, level, *reason);
   }
   if (level < current && feature == kafka::kFormatFeature)
@@ -156,7 +158,7 @@ ApiError CheckFeatureNames(const kafka::UpdateFeaturesRequest& request) {
 
 Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& context,
                                                        const kafka::UpdateFeaturesRequest& request,
-                                                       int16_t version, const std::vector<NodeId>& voters) {
+                                                       int16_t version, const QuorumNodes& quorum) {
   if (const ApiError invalid = CheckFeatureNames(request); !invalid.ok())
     return Reject<kafka::UpdateFeaturesResponse>(invalid);
   Decision<kafka::UpdateFeaturesResponse> decision;
@@ -165,7 +167,7 @@ Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& co
     proposed[std::string(update.feature.view())] = update.max_version_level;
   }
   for (const auto& update : request.feature_updates) {
-    const ApiError error = UpdateOne(context, voters, update.feature, update.max_version_level,
+    const ApiError error = UpdateOne(context, quorum, update.feature, update.max_version_level,
                                      TypeOf(update, version), proposed, &decision.records);
     if (!error.ok()) {
       return Reject<kafka::UpdateFeaturesResponse>(MakeApiError(

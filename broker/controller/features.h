@@ -11,12 +11,21 @@
 
 namespace dohle::controller {
 
-// Applies either all updates of the request or none. Every registered broker and controller must support a
-// new level. All `voters` of the quorum must be registered, because their supported levels are otherwise
+// The nodes that replicate the metadata log.
+struct QuorumNodes {
+  std::vector<NodeId> voters;
+  std::vector<NodeId> observers;  // The other nodes that have fetched from this leader recently.
+};
+
+// Applies either all updates of the request or none. Every registered broker, and every registered controller in
+// `quorum`, must support a new level. All voters must be registered, because their supported levels are otherwise
 // unknown. `version` is the API version of the request.
+//
+// Apache Kafka also considers the controllers that have left the quorum. Their registrations can only be removed
+// from metadata.version 4.4-IV2 on, so they would keep a cluster below that level forever.
 Decision<kafka::UpdateFeaturesResponse> UpdateFeatures(const DecisionContext& context,
                                                        const kafka::UpdateFeaturesRequest& request,
-                                                       int16_t version, const std::vector<NodeId>& voters);
+                                                       int16_t version, const QuorumNodes& quorum);
 
 // Returns the level to which `request` raises kraft.version, or nullopt if it does not. UpdateFeatures()
 // produces no record for this feature, so the caller must use MetadataLog::RaiseKraftVersion().

@@ -11,8 +11,9 @@ using testing::TestCluster;
 class FeaturesTest : public ::testing::Test {
  protected:
   // Applies `request` and returns its error message, or an empty string on success.
-  std::string Update(const kafka::UpdateFeaturesRequest& request, const std::vector<NodeId>& voters = {}) {
-    auto decision = UpdateFeatures(cluster.Context(), request, 1, voters);
+  std::string Update(const kafka::UpdateFeaturesRequest& request, const std::vector<NodeId>& voters = {},
+                     const std::vector<NodeId>& observers = {}) {
+    auto decision = UpdateFeatures(cluster.Context(), request, 1, {voters, observers});
     cluster.Replay(decision.records);
     if (decision.response.error_code == 0) return "";
     EXPECT_EQ(decision.response.error_code, kafka::ToCode(ErrorCode::kInvalidUpdateVersion));
@@ -52,11 +53,17 @@ TEST_F(FeaturesTest, EveryBrokerMustSupportTheLevel) {
 
 TEST_F(FeaturesTest, EveryControllerMustSupportTheLevel) {
   RegisterController(101, 28);
-  EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 29)),
+  EXPECT_NE(Update(ToLevel(metadata::kMetadataVersion, 29), {NodeId(100), NodeId(101)}), "");
+  EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 29), {NodeId(100)}, {NodeId(101)}),
             std::string(kFailed) +
                 "Invalid update version 29 for feature metadata.version. Controller 101 "
                 "only supports versions 7-28");
   EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 28), {NodeId(100), NodeId(101)}), "");
+}
+
+TEST_F(FeaturesTest, ControllerThatHasLeftDoesNotBlockAnUpgrade) {
+  RegisterController(101, 30);
+  EXPECT_EQ(Update(ToLevel(metadata::kMetadataVersion, 33), {NodeId(100)}), "");
 }
 
 TEST_F(FeaturesTest, RejectsUpdateIfVoterIsNotRegistered) {

@@ -241,17 +241,23 @@ ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Plac
 }
 
 ApiError CheckManualAssignment(const metadata::MetadataImage& image, const std::vector<int32_t>& broker_ids,
-                               std::optional<size_t> replication_factor) {
+                               std::optional<size_t> replication_factor, const metadata::Replicas& existing) {
   const auto invalid = [](std::string message) {
     return ApiError(ErrorCode::kInvalidReplicaAssignment, std::move(message));
   };
   if (broker_ids.empty()) return invalid("The manual partition assignment includes an empty replica list.");
   const std::vector<int32_t> sorted = Sorted(broker_ids);
   for (size_t i = 0; i < sorted.size(); ++i) {
-    if (image.cluster.Broker(NodeId(sorted[i])) == nullptr) {
+    const metadata::BrokerRegistration* broker = image.cluster.Broker(NodeId(sorted[i]));
+    if (broker == nullptr) {
       return invalid(
           fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.",
                       sorted[i]));
+    }
+    if (FullyCordoned(*broker) && !Contains(existing, broker->id)) {
+      return invalid(fmt::format(
+          "The manual partition assignment includes broker {}, but all its log directories are cordoned.",
+          sorted[i]));
     }
     if (i > 0 && sorted[i] == sorted[i - 1]) {
       return invalid(

@@ -36,9 +36,11 @@ ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Plac
                             env::Random& random, Placement* placement);
 
 // Validates the replicas that a client assigned to a partition. They must be distinct and registered, and
-// their number must equal `replication_factor` if that is set. Otherwise, returns INVALID_REPLICA_ASSIGNMENT
-// with Kafka's message.
+// their number must equal `replication_factor` if that is set. A broker whose log directories are all cordoned
+// must be among the partition's `existing` replicas. Apache Kafka refuses such a broker in any case, so that two
+// brokers could not be drained one after the other. Returns INVALID_REPLICA_ASSIGNMENT with Kafka's message.
 ApiError CheckManualAssignment(const metadata::MetadataImage& image, const std::vector<int32_t>& broker_ids,
-                               std::optional<size_t> replication_factor);
+                               std::optional<size_t> replication_factor,
+                               const metadata::Replicas& existing = {});
 
 }  // namespace dohle::controller

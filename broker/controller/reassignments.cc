@@ -70,7 +70,8 @@ ApiError Cancel(const DecisionContext& context, const PartitionView& partition, 
 ApiError Start(const DecisionContext& context, const PartitionView& partition,
                const std::vector<int32_t>& wanted, bool allow_replication_factor_change,
                RecordList* records) {
-  DOHLE_RETURN_IF_API_ERROR(CheckManualAssignment(context.image, wanted, std::nullopt));
+  DOHLE_RETURN_IF_API_ERROR(
+      CheckManualAssignment(context.image, wanted, std::nullopt, partition.state.replicas));
   if (const size_t current = ReplicationFactor(partition.state);
       !allow_replication_factor_change && current != wanted.size()) {
     return MakeApiError(ErrorCode::kInvalidReplicationFactor,

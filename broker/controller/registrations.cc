@@ -261,4 +261,25 @@ Decision<kafka::ControllerRegistrationResponse> RegisterController(
   return decision;
 }
 
+Decision<kafka::UnregisterControllerResponse> UnregisterController(const DecisionContext& context,
+                                                                   NodeId id) {
+  constexpr int16_t kControllerRemovalVersion = 33;  // 4.4-IV2
+  ApiError error;
+  if (id == context.config.node_id) {
+    error = ApiError(ErrorCode::kInvalidRequest, "Controller cannot unregister itself while it is active.");
+  } else if (context.metadata_version() < kControllerRemovalVersion) {
+    error = ApiError(ErrorCode::kUnsupportedVersion,
+                     "The current MetadataVersion is too old to support controller unregistration.");
+  } else if (!context.image.cluster.controllers.Contains(id)) {
+    error = MakeApiError(ErrorCode::kControllerIdNotRegistered,
+                         "Controller ID {} is not currently registered.", id.value());
+  }
+  if (!error.ok()) return Reject<kafka::UnregisterControllerResponse>(error);
+  Decision<kafka::UnregisterControllerResponse> decision;
+  // If the node is also a broker, its permit belongs to the broker.
+  if (context.image.cluster.Broker(id) == nullptr) AppendEndOfPermit(context.image, id, &decision.records);
+  decision.records.push_back({kafka::UnregisterControllerRecord{.controller_id = id.value()}, 0});
+  return decision;
+}
+
 }  // namespace dohle::controller

@@ -1,5 +1,5 @@
-// Decides the registration and removal of brokers (KIP-631, KIP-858, KIP-966), and the registration of
-// controllers (KIP-919). The functions are pure.
+// Decides the registration and removal of brokers (KIP-631, KIP-858, KIP-966), and the registration and
+// removal of controllers (KIP-919). The functions are pure.
 #pragma once
 
 #include <optional>
@@ -11,6 +11,7 @@
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/controller_registration_response.h"
 #include "lib/kafka/messages/unregister_broker_response.h"
+#include "lib/kafka/messages/unregister_controller_response.h"
 
 namespace dohle::controller {
 
@@ -39,5 +40,10 @@ bool AppendOwnRegistration(const DecisionContext& context, RecordList* records);
 // INVALID_REGISTRATION if the request exceeds a limit.
 Decision<kafka::ControllerRegistrationResponse> RegisterController(
     const DecisionContext& context, const kafka::ControllerRegistrationRequest& request);
+// Deletes the registration of `controller`, which registers again if it is still running. Responds with
+// INVALID_REQUEST for the active controller, with UNSUPPORTED_VERSION below metadata.version 4.4-IV2, and with
+// CONTROLLER_ID_NOT_REGISTERED if there is no such controller.
+Decision<kafka::UnregisterControllerResponse> UnregisterController(const DecisionContext& context,
+                                                                   NodeId controller);
 
 }  // namespace dohle::controller

@@ -466,15 +466,15 @@ env::Task<kafka::OffsetCommitResponse> OffsetRequests::Commit(const kafka::Offse
 env::Task<kafka::TxnOffsetCommitResponse> OffsetRequests::TxnCommit(
     const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read,
     TransactionCheck check, RequestOrigin origin) const {
-  // This version of OffsetCommit has the same fields and error codes as TxnOffsetCommit.
-  constexpr int16_t kEquivalentCommitVersion = 8;
+  // This version of OffsetCommit has the same fields and error codes as the request. Version 6 has added topic IDs,
+  // GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-1319).
+  const int16_t commit_version = version >= 6 ? kFirstCommitWithTopicIds : int16_t{8};
   CommitTransaction transaction{std::make_shared<TransactionalWrite>(), std::move(check)};
   transaction.write->producer_id = ProducerId(request.producer_id);
   transaction.write->producer_epoch = ProducerEpoch(request.producer_epoch);
   const kafka::OffsetCommitRequest commit = ToOffsetCommit(request);
-  kafka::OffsetCommitResponse response =
-      co_await CommitOffsets(shards_, topics_, commit, kEquivalentCommitVersion, std::move(may_read), origin,
-                             std::move(transaction));
+  kafka::OffsetCommitResponse response = co_await CommitOffsets(
+      shards_, topics_, commit, commit_version, std::move(may_read), origin, std::move(transaction));
   co_return ToTxnOffsetCommit(std::move(response), version);
 }
 

@@ -14,12 +14,13 @@ namespace dohle::coordinator {
 inline kafka::OffsetCommitRequest ToOffsetCommit(const kafka::TxnOffsetCommitRequest& request) {
   kafka::OffsetCommitRequest commit;
   commit.group_id = request.group_id;
-  commit.generation_id_or_member_epoch = request.generation_id;
+  commit.generation_id_or_member_epoch = request.generation_id_or_member_epoch;
   commit.member_id = request.member_id;
   commit.group_instance_id = request.group_instance_id;
   for (const auto& topic : request.topics) {
     auto& converted = commit.topics.emplace_back();
     converted.name = topic.name;
+    converted.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
       converted.partitions.push_back({partition.partition_index, partition.committed_offset,
                                       partition.committed_leader_epoch, partition.committed_metadata});
@@ -36,6 +37,7 @@ inline kafka::TxnOffsetCommitResponse ToTxnOffsetCommit(kafka::OffsetCommitRespo
   for (auto& topic : response.topics) {
     auto& result = converted.topics.emplace_back();
     result.name = std::move(topic.name);
+    result.topic_id = topic.topic_id;
     for (auto& partition : topic.partitions) {
       if (version < kFirstVersionWithLoadInProgress &&
           partition.error_code == Code(ErrorCode::kCoordinatorLoadInProgress))

@@ -11,7 +11,7 @@
 namespace dohle {
 namespace {
 
-// Formatting writes this snapshot, which holds only the initial voters.
+// Formatting writes this snapshot, which holds no committed record.
 constexpr std::string_view kInitialSnapshot = "00000000000000000000-0000000000.checkpoint";
 
 // Returns true if `directory` certainly holds neither a partition nor a metadata record.

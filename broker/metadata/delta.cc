@@ -304,6 +304,11 @@ class RecordReplay {
     image_.cluster.controllers.Set(controller.id, std::move(controller));
     return OkStatus();
   }
+  Status operator()(const kafka::UnregisterControllerRecord& record) {
+    changes_.controllers.insert(NodeId(record.controller_id));
+    image_.cluster.controllers.Erase(NodeId(record.controller_id));
+    return OkStatus();
+  }
 
   // ---- ACLs
 

@@ -95,6 +95,29 @@ Status WriteVoters(env::FileSystem& file_system, const std::string& dir, const r
   return WriteSnapshotFile(file_system, env::JoinPath(log_dir, SnapshotFileName({})), checkpoint);
 }
 
+// Returns the framed metadata records of the snapshot at `path`.
+StatusOr<std::vector<std::string>> ReadDataRecords(env::FileSystem& file_system, const std::string& path) {
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(path));
+  std::vector<std::string> records;
+  kafka::BatchCursor cursor(bytes);
+  while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
+    if (const Status status = kafka::CheckCrc(*batch); !status.ok()) {
+      return DataLossError("{}: {}", path, Message(status));
+    }
+    if (batch->is_control()) continue;
+    DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader,
+                           kafka::RecordReader::Open(*batch, kMaxBatchContentBytes));
+    kafka::Record record;
+    while (reader.Next(&record)) {
+      if (record.value.has_value()) records.emplace_back(*record.value);
+    }
+    DOHLE_RETURN_IF_ERROR(reader.status());
+  }
+  if (!cursor.rest().empty())
+    return DataLossError("{} is not a complete snapshot of bootstrap records", path);
+  return records;
+}
+
 }  // namespace
 
 Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& path) {
@@ -110,12 +133,14 @@ std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
   constexpr int16_t kElrByDefault = 26;             // 4.1-IV0
   constexpr int16_t kShareGroupsByDefault = 28;     // 4.2-IV0
   constexpr int16_t kStreamsGroupsByDefault = 29;   // 4.2-IV1
+  constexpr int16_t kDeadLettersByDefault = 31;     // 4.4-IV0
   std::map<std::string, int16_t> levels{{std::string(kMetadataVersion), metadata_version}};
   if (metadata_version >= kConsumerGroupsByDefault) levels[std::string(kGroupVersion)] = 1;
   if (metadata_version >= kTransactionsV2ByDefault) levels[std::string(kTransactionVersion)] = 2;
   if (metadata_version >= kElrByDefault) levels[std::string(kElrVersion)] = 1;
   if (metadata_version >= kShareGroupsByDefault) levels[std::string(kShareVersion)] = 1;
   if (metadata_version >= kStreamsGroupsByDefault) levels[std::string(kStreamsVersion)] = 1;
+  if (metadata_version >= kDeadLettersByDefault) levels[std::string(kShareVersion)] = 2;
   return levels;
 }
 
@@ -235,31 +260,18 @@ StorageInfo DescribeStorage(env::FileSystem& file_system, const std::vector<std:
   return info;
 }
 
-// ---- bootstrap.checkpoint
+// ---- The first records of a cluster
 
 StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_system,
                                                         const std::string& log_dir) {
+  const std::string snapshot =
+      env::JoinPath(env::JoinPath(log_dir, kMetadataLogDirectory), SnapshotFileName({}));
+  StatusOr<std::vector<std::string>> records = ReadDataRecords(file_system, snapshot);
+  if (records.ok() ? !records->empty() : !absl::IsNotFound(records.status())) return records;
   const std::string path = env::JoinPath(log_dir, kBootstrapCheckpoint);
   if (!file_system.Exists(path)) return FeatureRecords(DefaultFeatureLevels(kLatestMetadataVersion));
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(path));
-  std::vector<std::string> records;
-  kafka::BatchCursor cursor(bytes);
-  while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
-    if (const Status status = kafka::CheckCrc(*batch); !status.ok()) {
-      return DataLossError("{}: {}", path, Message(status));
-    }
-    if (batch->is_control()) continue;
-    DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader,
-                           kafka::RecordReader::Open(*batch, kMaxBatchContentBytes));
-    kafka::Record record;
-    while (reader.Next(&record)) {
-      if (record.value.has_value()) records.emplace_back(*record.value);
-    }
-    DOHLE_RETURN_IF_ERROR(reader.status());
-  }
-  if (!cursor.rest().empty() || records.empty()) {
-    return DataLossError("{} is not a complete snapshot of bootstrap records", path);
-  }
+  records = ReadDataRecords(file_system, path);
+  if (records.ok() && records->empty()) return DataLossError("{} has no bootstrap records", path);
   return records;
 }
 

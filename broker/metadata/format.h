@@ -1,5 +1,5 @@
 // Formats and inspects log directories for the `storage format` and `storage info` commands, with the same
-// files and output as Apache Kafka 4.3.1. This header also declares the supported metadata versions and
+// output as Apache Kafka. This header also declares the supported metadata versions and
 // features. Functions that take a file system block on the disk.
 #pragma once
 
@@ -19,12 +19,14 @@ namespace dohle::metadata {
 // Creates the directory `path` and syncs its parent, so that the directory survives a power failure.
 Status CreateDirectoryDurably(env::FileSystem& file_system, const std::string& path);
 
-// The supported levels of metadata.version (Kafka's MetadataVersion). Level 7 is 3.3-IV3, and 30 is 4.3-IV0.
+// The supported levels of metadata.version (Kafka's MetadataVersion). Level 7 is 3.3-IV3, and 33 is 4.4-IV2.
 inline constexpr int16_t kMinMetadataVersion = 7;
-inline constexpr int16_t kLatestMetadataVersion = 30;
+inline constexpr int16_t kLatestMetadataVersion = 33;
 // The first levels with SCRAM credentials (3.5-IV2) and with delegation tokens (3.6-IV2).
 inline constexpr int16_t kFirstMetadataVersionWithScram = 11;
 inline constexpr int16_t kFirstMetadataVersionWithTokens = 14;
+// The first level whose ACLs can name a range of addresses (4.4-IV1).
+inline constexpr int16_t kFirstMetadataVersionWithCidrAcls = 32;
 // Returns the name of `level`, such as "4.3-IV0", or an empty string if the level is unknown.
 std::string_view MetadataVersionName(int16_t level);
 // Returns the level with the given name, or nullopt if there is none. `name` is either a full name such as
@@ -57,7 +59,8 @@ struct FormatOptions {
   std::vector<std::string> credential_records;        // The framed records that --add-scram creates.
   bool ignore_formatted = false;                      // Set by --ignore-formatted.
 };
-// Formats the log directories and returns the lines that Kafka's kafka-storage tool would print. Returns
+// Formats the log directories and returns the lines that Kafka's kafka-storage tool would print. The first records
+// of the cluster go into bootstrap.checkpoint, which every release of Dohle and Apache Kafka reads. Returns
 // kAlreadyExists if a directory is already formatted and `ignore_formatted` is false. Returns
 // kInvalidArgument if an ID, a directory or a feature level is invalid.
 StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, env::Random& random,
@@ -70,9 +73,10 @@ struct StorageInfo {
 // Reports which of `log_dirs` are formatted, and whether their cluster IDs and node IDs agree.
 StorageInfo DescribeStorage(env::FileSystem& file_system, const std::vector<std::string>& log_dirs);
 
-// Returns the framed records in bootstrap.checkpoint, which become the first records of a new cluster. If the
-// file does not exist, returns records for the default feature levels. Returns kDataLoss if the file is
-// damaged.
+// Returns the framed records that become the first records of a new cluster. Since 4.4, Apache Kafka formats a
+// directory with these records in the metadata log's snapshot at offset 0 (KIP-1170). They are otherwise in
+// bootstrap.checkpoint. If neither file has any, returns records for the default feature levels. Returns kDataLoss
+// if a file is damaged.
 StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_system,
                                                         const std::string& log_dir);
 // Returns the finalized feature levels of a cluster that is formatted at `metadata_version`. Only features

@@ -1,4 +1,4 @@
-// The levels of metadata.version, as in org.apache.kafka.server.common.MetadataVersion of Kafka 4.3.1.
+// The levels of metadata.version, as in org.apache.kafka.server.common.MetadataVersion of Kafka 4.4.0.
 #include <algorithm>
 #include <array>
 
@@ -18,7 +18,8 @@ constexpr std::array<Level, kLatestMetadataVersion - kMinMetadataVersion + 1> kL
     {"3.6-IV0", false}, {"3.6-IV1", true},  {"3.6-IV2", true},  {"3.7-IV0", true},  {"3.7-IV1", false},
     {"3.7-IV2", true},  {"3.7-IV3", false}, {"3.7-IV4", false}, {"3.8-IV0", false}, {"3.9-IV0", false},
     {"4.0-IV0", false}, {"4.0-IV1", true},  {"4.0-IV2", false}, {"4.0-IV3", false}, {"4.1-IV0", false},
-    {"4.1-IV1", false}, {"4.2-IV0", false}, {"4.2-IV1", false}, {"4.3-IV0", true},
+    {"4.1-IV1", false}, {"4.2-IV0", false}, {"4.2-IV1", false}, {"4.3-IV0", true},  {"4.4-IV0", false},
+    {"4.4-IV1", true},  {"4.4-IV2", true},
 }};
 
 }  // namespace
@@ -48,14 +49,14 @@ bool MetadataChangedBetween(int16_t to, int16_t from) {
 }
 
 SupportedFeatures NodeFeatures(int16_t max_format_level) {
-  // These are the ranges that Apache Kafka 4.3.1 registers. A broker cannot join a cluster whose finalized
+  // These are the ranges that Apache Kafka 4.4.0 registers. A broker cannot join a cluster whose finalized
   // levels are outside its ranges, so narrower ranges would reject data that Apache Kafka wrote.
   SupportedFeatures supported = {
       {std::string(kMetadataVersion), {kMinMetadataVersion, kLatestMetadataVersion}},
       {std::string(kKraftVersion), {0, 1}},
       {std::string(kElrVersion), {0, 1}},
       {std::string(kGroupVersion), {0, 1}},
-      {std::string(kShareVersion), {0, 1}},
+      {std::string(kShareVersion), {0, 2}},
       {std::string(kStreamsVersion), {0, 1}},
       {std::string(kTransactionVersion), {0, 2}},
   };

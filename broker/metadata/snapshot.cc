@@ -63,9 +63,10 @@ Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogR
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     if (replay->saw_footer()) return DataLossError("{} has data after the snapshot footer", file.path);
-    if (const Status status = replay->Apply(*batch); !status.ok()) {
-      return MakeStatus(status.code(), "{}: {}", file.path, Message(status));
-    }
+    // The metadata in the snapshot at offset 0 is not committed. The first leader appends it to the log.
+    const bool is_bootstrap = file.id == raft::OffsetAndEpoch() && !batch->is_control();
+    const Status status = is_bootstrap ? kafka::CheckCrc(*batch) : replay->Apply(*batch);
+    if (!status.ok()) return MakeStatus(status.code(), "{}: {}", file.path, Message(status));
   }
   if (!cursor.rest().empty() || !replay->saw_header() || !replay->saw_footer() || replay->in_transaction()) {
     return DataLossError("{} is not a complete snapshot", file.path);

@@ -41,7 +41,7 @@ function(join_messages list)
 endfunction()
 
 # No program uses these messages, so they are compiled only for the tests that compare all schemas with Apache Kafka's.
-set(unused "/[a-z_]*(remote_|producer_snapshot|quorum_state_data)[a-z_]*\\.cc$")
+set(unused "/[a-z_]*(aborted_txn|remote_|producer_snapshot|quorum_state_data)[a-z_]*\\.cc$")
 set(unused_messages ${message_sources})
 list(FILTER unused_messages INCLUDE REGEX ${unused})
 list(FILTER message_sources EXCLUDE REGEX ${unused})

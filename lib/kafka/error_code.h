@@ -1,4 +1,4 @@
-// The error codes of the Kafka protocol. They match org.apache.kafka.common.protocol.Errors in Kafka 4.3.1,
+// The error codes of the Kafka protocol. They match org.apache.kafka.common.protocol.Errors in Kafka 4.4.0,
 // which a conformance test verifies. error_codes.inc lists them.
 #pragma once
 

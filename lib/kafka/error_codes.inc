@@ -136,3 +136,7 @@ DOHLE_KAFKA_ERROR(kStreamsInvalidTopology, 130, "STREAMS_INVALID_TOPOLOGY", fals
 DOHLE_KAFKA_ERROR(kStreamsInvalidTopologyEpoch, 131, "STREAMS_INVALID_TOPOLOGY_EPOCH", false)
 DOHLE_KAFKA_ERROR(kStreamsTopologyFenced, 132, "STREAMS_TOPOLOGY_FENCED", false)
 DOHLE_KAFKA_ERROR(kShareSessionLimitReached, 133, "SHARE_SESSION_LIMIT_REACHED", true)
+DOHLE_KAFKA_ERROR(kGroupDeletionFailed, 134, "GROUP_DELETION_FAILED", false)
+DOHLE_KAFKA_ERROR(kStreamsTopologyDescriptionUpdateFailed, 135, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED",
+                  false)
+DOHLE_KAFKA_ERROR(kControllerIdNotRegistered, 136, "CONTROLLER_ID_NOT_REGISTERED", false)

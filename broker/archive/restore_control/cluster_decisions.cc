@@ -87,6 +87,8 @@ RecordList RestoreBatches::Begin(const DecisionContext& context) {
   rest.producer_ids_allocated = rest.next_producer_id > context.image.next_producer_id;
   metadata::WriteImage(rest, [this](std::string framed) { framed_.push_back(std::move(framed)); });
 
+  controller::QuorumNodes quorum;
+  for (const auto& [id, registration] : context.image.cluster.controllers) quorum.observers.push_back(id);
   RecordList records;
   for (const auto& [name, level] : DifferingFeatures(archived, context.image)) {
     if (name == metadata::kMetadataVersion)
@@ -97,7 +99,8 @@ RecordList RestoreBatches::Begin(const DecisionContext& context) {
     update.max_version_level = level;
     update.allow_downgrade = level < context.image.features.Level(name);
     // DescribeDifferences() reports a level that is refused.
-    controller::AppendAll(controller::UpdateFeatures(context, request, /*version=*/0, {}).records, &records);
+    controller::AppendAll(controller::UpdateFeatures(context, request, /*version=*/0, quorum).records,
+                          &records);
   }
   return records;
 }

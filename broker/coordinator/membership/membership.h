@@ -194,7 +194,8 @@ ErrorCode Membership<G>::AcceptCommit(Group& any, const Call& call, const kafka:
   if (member->is_classic()) return ErrorCode::kIllegalGeneration;
   if (epoch >= 0 && epoch < member->current.epoch && HasOwnedAllSince(group, *member, request, epoch))
     return ErrorCode::kNone;
-  return transactional ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
+  return call.version < kFirstCommitWithMemberEpoch ? ErrorCode::kIllegalGeneration
+                                                    : ErrorCode::kStaleMemberEpoch;
 }
 
 template <typename G>
@@ -405,6 +406,8 @@ void Membership<G>::Remove(G& group, const std::vector<const Member*>& members, 
   // The new epoch is in the same write, so every coordinator that sees the removal also computes a new
   // target.
   UpdateEpoch(writer, /*force=*/true);
+  // No heartbeat would complete the target of an empty group. The timestamp 0 does not delay the next target.
+  if (group.member_count() == 0) writer.SetAssignmentEpoch(group.epoch(), 0);
   writer.Append();
   TrackRebalance(group);
 }

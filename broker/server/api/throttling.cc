@@ -19,17 +19,12 @@ bool IsMutation(ApiKey key) {
 // Returns whether throttle_time_ms is the first field in the response of a forwarded API.
 bool StartsWithThrottleTime(ApiKey key) {
   using enum ApiKey;
-  constexpr std::array kOthers = {kCreateAcls,
-                                  kDeleteAcls,
-                                  kAlterClientQuotas,
-                                  kElectLeaders,
-                                  kUpdateFeatures,
-                                  kAlterUserScramCredentials,
-                                  kUnregisterBroker,
-                                  kAddRaftVoter,
-                                  kAlterPartitionReassignments,
-                                  kRemoveRaftVoter,
-                                  kListPartitionReassignments};
+  constexpr std::array kOthers = {kCreateAcls,        kDeleteAcls,
+                                  kAlterClientQuotas, kElectLeaders,
+                                  kUpdateFeatures,    kAlterUserScramCredentials,
+                                  kUnregisterBroker,  kUnregisterController,
+                                  kAddRaftVoter,      kAlterPartitionReassignments,
+                                  kRemoveRaftVoter,   kListPartitionReassignments};
   return IsMutation(key) || std::ranges::find(kOthers, key) != kOthers.end();
 }
 

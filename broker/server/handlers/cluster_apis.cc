@@ -69,15 +69,18 @@ void AddFeatures(const RequestContext& context, const BrokerConfig& config,
   if (image->features.kraft_version > 0) finalize(metadata::kKraftVersion, image->features.kraft_version);
 }
 
+// A SASL listener serves ApiVersions before the login.
+bool AwaitsLogin(const RequestContext& context) {
+  return kafka::UsesSasl(context.connection.security_protocol) &&
+         context.connection.principal == kafka::Principal();
+}
+
 // Returns whether the sender of a ping could also send the heartbeats of a broker. Any other client could get a
 // broker fenced by pinging in its name and then falling silent.
 bool MaySendPings(RequestContext& context) {
   const ServedApi* heartbeat =
       context.dispatcher->Find(static_cast<int16_t>(kafka::ApiKey::kBrokerHeartbeat));
-  // A SASL listener serves ApiVersions before the login.
-  const bool awaits_login = kafka::UsesSasl(context.connection.security_protocol) &&
-                            context.connection.principal == kafka::Principal();
-  return heartbeat != nullptr && !awaits_login &&
+  return heartbeat != nullptr && !AwaitsLogin(context) &&
          (!heartbeat->may_act_as_node || heartbeat->may_act_as_node(context));
 }
 
@@ -109,8 +112,15 @@ env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const 
   if (context.api_version >= kFirstVersionWithSoftwareName) {
     const std::string_view name = request.client_software_name.view();
     const std::string_view version = request.client_software_version.view();
-    if (!IsSoftwareName(name) || !IsSoftwareName(version)) {
+    if (!IsSoftwareName(name) || !IsSoftwareName(version) ||
+        request.cluster_id.has_value() != (request.node_id != kNoNode.value())) {
       response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
+      co_return response;
+    }
+    // The client's metadata is outdated, because this address now belongs to another broker (KIP-1242).
+    if (request.cluster_id && context.dispatcher->role() == ListenerRole::kBroker && !AwaitsLogin(context) &&
+        (request.cluster_id->view() != cluster_id || NodeId(request.node_id) != config.node_id)) {
+      response.error_code = Code(kafka::ErrorCode::kRebootstrapRequired);
       co_return response;
     }
     context.connection.client_software_name = name.substr(0, kMaxSoftwareNameBytes);
@@ -319,7 +329,7 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
 
 void AddClusterApis(ApiTable& table, const BrokerConfig& config, const std::string& cluster_id,
                     const metadata::MetadataLog& metadata_log, PingMonitor& pings) {
-  table.Add(Route::kLocal, {0, 4}, Anyone(), &HandleApiVersions, metadata_log.cache(), config, cluster_id,
+  table.Add(Route::kLocal, {0, 5}, Anyone(), &HandleApiVersions, metadata_log.cache(), config, cluster_id,
             pings);
   table.Add(Route::kLocal, {0, 2}, &CheckDescribeCluster, &HandleDescribeCluster, config, cluster_id,
             metadata_log);

@@ -31,6 +31,8 @@
 #include "lib/kafka/messages/envelope_response.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
 #include "lib/kafka/messages/unregister_broker_response.h"
+#include "lib/kafka/messages/unregister_controller_request.h"
+#include "lib/kafka/messages/unregister_controller_response.h"
 #include "lib/kafka/messages/update_features_request.h"
 #include "lib/kafka/messages/update_features_response.h"
 
@@ -307,6 +309,8 @@ void AddControllerApis(ApiTable& table, controller::Controller& controller, Fail
   table.Add(Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList}, &HandleListReassignments,
             controller, services);
   AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterBroker,
+                    controller);
+  AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterController,
                     controller);
   AddControllerCall(table, Route::kActiveController, {0, 2}, alter, &Controller::UpdateFeatures, controller);
 }

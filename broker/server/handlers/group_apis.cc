@@ -316,7 +316,7 @@ void AddGroupApis(ApiTable& table, coordinator::GroupCoordinator& groups, const 
   table.Add(Route::kLocal, {0, 0}, OnGroup(AclOperation::kDelete), &HandleOffsetDelete, groups);
   table.Add(Route::kLocal, {0, 6}, CheckedByHandler(), &HandleDescribeGroups, groups);
   table.Add(Route::kLocal, {0, 5}, CheckedByHandler(), &HandleListGroups, groups, config, metadata);
-  table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteGroups, groups);
+  table.Add(Route::kLocal, {0, 3}, CheckedByHandler(), &HandleDeleteGroups, groups);
   // As in Apache Kafka, the next two handlers check that the protocol is enabled before any permission.
   table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleConsumerGroupHeartbeat, groups, config,
             metadata);

@@ -91,6 +91,7 @@ TxnOffsetCommitResponse RefuseTxnOffsetCommit(RequestContext&, const TxnOffsetCo
   for (const auto& topic : request.topics) {
     auto& refused = response.topics.emplace_back();
     refused.name = topic.name;
+    refused.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions)
       refused.partitions.push_back({partition.partition_index, Code(refusal)});
   }
@@ -141,7 +142,7 @@ env::Task<TxnOffsetCommitResponse> HandleTxnOffsetCommit(RequestContext& context
 void AddParticipantApis(ApiTable& table, const MarkerWriter& markers, TransactionVerifier& verifier,
                         coordinator::GroupCoordinator& groups, LocalPartitions partitions) {
   table.Add(Route::kLocal, {1, 2}, {&CheckMarkerWriter, &RefuseMarkers}, &HandleWriteTxnMarkers, markers);
-  table.Add(Route::kLocal, {0, 5}, {&CheckTxnOffsetCommitter, &RefuseTxnOffsetCommit}, &HandleTxnOffsetCommit,
+  table.Add(Route::kLocal, {0, 6}, {&CheckTxnOffsetCommitter, &RefuseTxnOffsetCommit}, &HandleTxnOffsetCommit,
             verifier, groups, partitions);
 }
 

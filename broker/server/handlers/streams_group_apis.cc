@@ -16,6 +16,8 @@
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/streams_group_describe_request.h"
 #include "lib/kafka/messages/streams_group_describe_response.h"
+#include "lib/kafka/messages/streams_group_topology_description_update_request.h"
+#include "lib/kafka/messages/streams_group_topology_description_update_response.h"
 
 namespace dohle::server {
 namespace {
@@ -26,6 +28,8 @@ using kafka::StreamsGroupHeartbeatResponse;
 
 // A list of topics in a message ends after this length, because a string must be shorter than 32 KiB.
 constexpr size_t kMaxTopicListBytes = 8 * 1024;
+// Apache Kafka stores the descriptions of topologies only with a Java plugin (KIP-1331), and Dohle never does.
+constexpr int8_t kDescriptionNotStored = 1;
 
 void AppendToTopicList(std::string_view topic, std::string_view separator, std::string& list) {
   if (list.size() < kMaxTopicListBytes)
@@ -191,6 +195,7 @@ env::Task<kafka::StreamsGroupDescribeResponse> HandleStreamsGroupDescribe(
   for (DescribedGroup& group : response.groups) {
     if (slice.IsOver()) co_await slice.Pause();
     if (group.error_code != 0) continue;
+    if (request.include_topology_description) group.topology_description_status = kDescriptionNotStored;
     if (request.include_authorized_operations)
       group.authorized_operations = AuthorizedOperations(context, AclResource::Group(group.group_id));
     if (context.authorizer == nullptr) continue;
@@ -205,12 +210,29 @@ env::Task<kafka::StreamsGroupDescribeResponse> HandleStreamsGroupDescribe(
   co_return response;
 }
 
+// Serves StreamsGroupTopologyDescriptionUpdate (key 93). No heartbeat asks a member for this request.
+env::Task<kafka::StreamsGroupTopologyDescriptionUpdateResponse> HandleTopologyDescriptionUpdate(
+    RequestContext& context, const kafka::StreamsGroupTopologyDescriptionUpdateRequest& request,
+    StreamsGroupComponents components) {
+  kafka::StreamsGroupTopologyDescriptionUpdateResponse response;
+  response.error_code = Code(ErrorCode::kUnsupportedVersion);
+  if (!IsStreamsProtocolEnabled(components)) co_return response;
+  const ErrorCode refusal = Authorize(context, AclOperation::kRead, AclResource::Group(request.group_id));
+  if (refusal != ErrorCode::kNone) {
+    response.error_code = Code(refusal);
+  } else {
+    response.error_message = "The broker has no streams group topology description plugin configured.";
+  }
+  co_return response;
+}
+
 }  // namespace
 
 void AddStreamsGroupApis(ApiTable& table, StreamsGroupComponents components) {
   // As in Apache Kafka, the handlers check that the protocol is enabled before any permission.
-  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleStreamsGroupHeartbeat, components);
-  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleStreamsGroupDescribe, components);
+  table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleStreamsGroupHeartbeat, components);
+  table.Add(Route::kLocal, {0, 1}, CheckedByHandler(), &HandleStreamsGroupDescribe, components);
+  table.Add(Route::kLocal, {0, 0}, CheckedByHandler(), &HandleTopologyDescriptionUpdate, components);
 }
 
 }  // namespace dohle::server

@@ -28,6 +28,7 @@ constexpr DefaultLevel kDefaultLevels[] = {
     {"eligible.leader.replicas.version", 1, 26},  // KIP-966, from 4.1-IV0 on.
     {"share.version", 1, 28},                     // KIP-932, from 4.2-IV0 on.
     {"streams.version", 1, 29},                   // KIP-1071, from 4.2-IV1 on.
+    {"share.version", 2, 31},                     // KIP-1191, from 4.4-IV0 on.
 };
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {

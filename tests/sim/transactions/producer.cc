@@ -288,7 +288,7 @@ env::Task<bool> TransactionalProducer::SendOffset(std::string member_id, GroupPo
   }
   auto request = RequestOfProducer<kafka::TxnOffsetCommitRequest>(id, producer_id_, epoch_);
   request.group_id = kafka::Text::Copy(position.group);
-  request.generation_id = position.generation;
+  request.generation_id_or_member_epoch = position.generation;
   request.member_id = kafka::Text::Copy(member_id);
   auto& topic = request.topics.emplace_back();
   topic.name = kafka::Text::Copy(position.partition.topic);
