@@ -162,8 +162,8 @@ Effects GroupShard::StreamsHeartbeat(const Call& call, const ParsedStreamsHeartb
   const EpochKind::MetadataPin pin(streams_);
   MissingStreamsTopics topics = streams_heartbeats_.Heartbeat(call, heartbeat);
   if (missing != nullptr) *missing = std::move(topics);
-  return core_.appended_bytes() == 0 ? core_.TakeEffects()
-                                     : SettleAndTakeEffects(heartbeat.request->group_id);
+  const bool changed = core_.appended_bytes() > 0 || heartbeat.offsets || heartbeat.end_offsets;
+  return changed ? SettleAndTakeEffects(heartbeat.request->group_id) : core_.TakeEffects();
 }
 
 Effects GroupShard::ShareHeartbeat(const Call& call, const kafka::ShareGroupHeartbeatRequest& request,

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/coordinator/consumer/consumer_records.h"
-#include "broker/coordinator/state/shrink_table.h"
 
 namespace dohle::coordinator {
 
@@ -37,17 +36,6 @@ Record ConsumerGroup::EncodeTarget(const ConsumerMember& member) const {
 
 Record ConsumerGroup::EncodeCurrent(const ConsumerMember& member) const {
   return CurrentAssignmentRecord(id(), member);
-}
-
-bool ConsumerGroup::ClaimsHeldIdentity(std::string_view member_id,
-                                       const ConsumerMemberMetadata& metadata) const {
-  const ConsumerMember* holder = metadata.instance_id ? FindStaticMember(*metadata.instance_id) : nullptr;
-  return holder != nullptr && holder->id != member_id;
-}
-
-const ConsumerMember* ConsumerGroup::FindStaticMember(std::string_view instance_id) const {
-  const auto found = static_members_.find(instance_id);
-  return found == static_members_.end() ? nullptr : found->second;
 }
 
 const ResolvedRegex* ConsumerGroup::FindResolvedRegex(std::string_view regex) const {
@@ -103,10 +91,6 @@ void ConsumerGroup::Revert(WritePosition last_kept) {
 
 void ConsumerGroup::IndexMember(const ConsumerMember& member, bool add) {
   const ConsumerMemberMetadata& metadata = member.metadata;
-  if (metadata.instance_id) {
-    AdjustClaim(static_members_, *metadata.instance_id, member, add);
-    ShrinkIfSparse(static_members_);
-  }
   if (!metadata.regex.empty()) AdjustCount(regex_counts_, metadata.regex, add);
   if (metadata.assignor) AdjustCount(assignor_counts_, *metadata.assignor, add);
   if (!metadata.classic) return;

@@ -64,11 +64,8 @@ class ConsumerGroup final : public MemberGroup<ConsumerMember> {
   size_t MemberBytes(std::string_view member_id, const ConsumerMemberMetadata& metadata) const override {
     return ConsumerMemberBytes(id().size(), member_id.size(), metadata);
   }
-  bool ClaimsHeldIdentity(std::string_view member_id, const ConsumerMemberMetadata& metadata) const override;
 
   size_t classic_member_count() const { return classic_member_count_; }
-  // Returns null if there is no such member.
-  const ConsumerMember* FindStaticMember(std::string_view instance_id) const;
 
   // These methods return the number of members for each expression, assignor and classic protocol.
   const Counts& regex_counts() const { return regex_counts_; }
@@ -96,7 +93,6 @@ class ConsumerGroup final : public MemberGroup<ConsumerMember> {
   std::map<std::string, ResolvedRegex, std::less<>> resolved_;
 
   // The setters derive the following members from the metadata of the members.
-  StringMap<const ConsumerMember*> static_members_;
   Counts regex_counts_;
   Counts assignor_counts_;
   Counts classic_protocol_counts_;

@@ -3,30 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/membership/static_members.h"
+
 namespace dohle::coordinator {
 namespace {
-
-// Returns the member that has sent a request other than a join. Otherwise returns null and sets `error`.
-const ConsumerMember* FindSender(const ConsumerGroup& group, const ConsumerHeartbeats::Request& request,
-                                 MemberError* error) {
-  const std::string_view member_id = request.member_id;
-  if (!request.instance_id) {
-    if (const ConsumerMember* member = group.FindMember(member_id)) return member;
-    *error = NoSuchMemberError(group.id(), member_id);
-    return nullptr;
-  }
-  const std::string_view instance_id = *request.instance_id;
-  const ConsumerMember* member = group.FindStaticMember(instance_id);
-  if (member == nullptr) {
-    *error = {ErrorCode::kUnknownMemberId, fmt::format("Instance id {:.256} is unknown.", instance_id)};
-  } else if (member->id != member_id) {
-    *error = {ErrorCode::kFencedInstanceId,
-              fmt::format("Static member {:.256} with instance id {:.256} was fenced by member {:.256}.",
-                          member_id, instance_id, member->id)};
-    return nullptr;
-  }
-  return member;
-}
 
 kafka::ConsumerGroupHeartbeatResponse::Assignment ToResponseAssignment(const OwnedPartitions& assigned) {
   kafka::ConsumerGroupHeartbeatResponse::Assignment assignment;
@@ -99,11 +79,7 @@ const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, co
   // A classic member cannot release its instance ID, so its successor replaces it at once.
   if (replaces &&
       (same_id != nullptr || (holder->current.epoch != kStaticLeaveEpoch && !holder->is_classic()))) {
-    return Refuse(
-        call, {ErrorCode::kUnreleasedInstanceId,
-               fmt::format("Static member {:.256} with instance id {:.256} cannot join the group because the "
-                           "instance id is owned by {:.256} member.",
-                           member_id, request.instance_id->view(), holder->id)});
+    return Refuse(call, UnreleasedInstanceError(member_id, *holder));
   }
   const ConsumerMember* existing = replaces ? holder : same_id;
   ConsumerMemberMetadata metadata = existing != nullptr ? existing->metadata : ConsumerMemberMetadata();
@@ -115,7 +91,7 @@ const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, co
   if (const auto error = membership_.Admit(call, group, existing, member_id, metadata))
     return Refuse(call, *error);
   ConsumerGroupWriter writer(core_, group);
-  if (replaces) membership_.ReplaceStaticMember(writer, *holder, member_id);
+  if (replaces) ReplaceStaticMember(writer, *holder, member_id, core_.now.monotonic);
   return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
 }
 
@@ -174,18 +150,8 @@ void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Consume
     membership_.Remove(group, {&member}, "it has left");
     return core_.RespondWhenCommitted(call.id, std::move(response));
   }
-  // The member keeps its partitions for its successor until its session ends. The successor starts at the epoch 0,
-  // and must be able to commit their offsets.
-  DOHLE_CHECK(request.member_epoch == kStaticLeaveEpoch && member.metadata.instance_id);
-  CurrentAssignment away = member.current;
-  away.epoch = kStaticLeaveEpoch;
-  away.revoking.clear();
-  if (away.state == ReconciliationState::kUnrevokedPartitions) away.state = ReconciliationState::kStable;
-  for (OwnedPartition& owned : away.assigned) owned.epoch = kJoinEpoch;
-  ConsumerGroupWriter writer(core_, group);
-  if (away != member.current) writer.SetCurrent(member, std::move(away));
-  writer.Append();
-  membership_.CancelRebalanceTimer(member);
+  DOHLE_CHECK(request.member_epoch == kStaticLeaveEpoch);
+  SuspendStaticMember(core_, group, member);
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 

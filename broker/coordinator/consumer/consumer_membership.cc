@@ -74,9 +74,10 @@ MemberUpdate ConsumerMembership::UpdateMember(ConsumerGroupWriter& writer, std::
       metadata.regex.empty() || writer.group().FindResolvedRegex(metadata.regex) != nullptr;
   MemberUpdate update;
   update.subscription_changed = topics_changed || regex_changed;
-  update.needs_new_epoch = topics_changed || (regex_changed && regex_is_known) ||
-                           (existing != nullptr && old.assignor != metadata.assignor);
+  const Assignor old_assignor = writer.group().PreferredAssignor(core_.config);
   update.member = &writer.SetMetadata(member_id, std::move(metadata));
+  update.needs_new_epoch = topics_changed || (regex_changed && regex_is_known) ||
+                           old_assignor != writer.group().PreferredAssignor(core_.config);
   RemoveUnusedRegex(writer, old_regex);
   return update;
 }
@@ -86,23 +87,6 @@ void ConsumerMembership::RemoveUnusedRegex(ConsumerGroupWriter& writer, const st
   if (regex.empty() || group.regex_counts().contains(regex)) return;
   group.regex_checks.erase(regex);
   if (group.FindResolvedRegex(regex) != nullptr) SetResolvedRegex(writer, regex, std::nullopt);
-}
-
-const ConsumerMember& ConsumerMembership::ReplaceStaticMember(ConsumerGroupWriter& writer,
-                                                              const ConsumerMember& previous,
-                                                              std::string_view member_id) {
-  DOHLE_CHECK(previous.metadata.instance_id && writer.group().FindMember(member_id) == nullptr);
-  // The removal and the successor are in one write, so no other member can see the partitions without an
-  // owner.
-  ConsumerMember copy = previous;
-  writer.RemoveMember(previous);
-  const ConsumerMember& member = writer.SetMetadata(member_id, std::move(copy.metadata));
-  writer.SetTarget(member, std::move(copy.target));
-  copy.current.epoch = kJoinEpoch;
-  copy.current.previous_epoch = kJoinEpoch;
-  writer.SetCurrent(member, std::move(copy.current));
-  member.session.revoking_since = core_.now.monotonic;
-  return member;
 }
 
 void ConsumerMembership::SetResolvedRegex(ConsumerGroupWriter& writer, std::string_view regex,

@@ -35,10 +35,6 @@ class ConsumerMembership final : public Membership<ConsumerGroup> {
   // Adds the member or changes its metadata. It writes nothing if the metadata is unchanged.
   MemberUpdate UpdateMember(ConsumerGroupWriter& writer, std::string_view member_id,
                             ConsumerMemberMetadata metadata);
-  // Gives the metadata, the target and the partitions of `previous` to a member with `member_id` and the epoch 0.
-  // No other member may have that ID. `previous` is invalid afterwards.
-  const ConsumerMember& ReplaceStaticMember(ConsumerGroupWriter& writer, const ConsumerMember& previous,
-                                            std::string_view member_id);
   // Stores the topics of an expression that a member uses, or removes those of an unused one.
   static void SetResolvedRegex(ConsumerGroupWriter& writer, std::string_view regex,
                                std::optional<ResolvedRegex> resolved);

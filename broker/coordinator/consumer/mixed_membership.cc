@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/classic/classic_join.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
+#include "broker/coordinator/membership/static_members.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -128,7 +129,7 @@ void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& requ
   const bool has_replaced_consumer = existing.member != nullptr && !existing.member->is_classic();
   ConsumerGroupWriter writer(core_, group);
   if (existing.member != nullptr && existing.member->id != member_id)
-    consumers_.ReplaceStaticMember(writer, *existing.member, member_id);
+    ReplaceStaticMember(writer, *existing.member, member_id, core_.now.monotonic);
   const MemberUpdate update = consumers_.UpdateMember(writer, member_id, std::move(metadata));
   consumers_.Advance(writer, update, &subscription->owned, call.client_host);
   writer.Append();

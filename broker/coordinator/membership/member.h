@@ -42,6 +42,17 @@ const OwnedUnit<Unit>* FindOwned(const std::vector<OwnedUnit<Unit>>& owned, cons
   return found != owned.end() && found->id == unit ? &*found : nullptr;
 }
 
+// A member can have a task of a streams group either as the active task or as a standby. That kind overloads these
+// functions, which return the same task in the other role. They return nullopt for any other unit.
+template <typename Unit>
+std::optional<Unit> StandbyOf(const Unit& /*active*/) {
+  return std::nullopt;
+}
+template <typename Unit>
+std::optional<Unit> ActiveOf(const Unit& /*standby*/) {
+  return std::nullopt;
+}
+
 // The numbers are those in the records of consumer groups and share groups.
 enum class ReconciliationState : int8_t {
   kStable = 0,

@@ -56,6 +56,8 @@ class MemberGroup : public EpochGroup {
   size_t unit_count() const { return std::max(target_unit_count_, owned_unit_count_); }
   // Returns null if there is no such member. A member's address is stable until it is removed.
   const Member* FindMember(std::string_view member_id) const;
+  // Returns the member with this instance ID (KIP-345), or null.
+  const Member* FindStaticMember(std::string_view instance_id) const;
   // Returns the member that has the exclusive `unit` assigned or is still revoking it, or null.
   const Member* OwnerOf(const Unit& unit) const;
   // Returns all members in the order of their IDs. It takes O(n log n) time.
@@ -84,10 +86,8 @@ class MemberGroup : public EpochGroup {
     const Member* owner = OwnerOf(unit);
     return owner == &member ? nullptr : owner;
   }
-  // Returns whether `metadata` claims an identity, such as an instance ID, that another member holds.
-  virtual bool ClaimsHeldIdentity(std::string_view /*member_id*/, const Metadata& /*metadata*/) const {
-    return false;
-  }
+  // Returns whether `metadata` claims an instance ID that another member holds.
+  bool ClaimsHeldIdentity(std::string_view member_id, const Metadata& metadata) const;
 
  protected:
   // Returns the estimated memory of the members, the subscriptions, the units and the calls of CountBytes().
@@ -95,6 +95,8 @@ class MemberGroup : public EpochGroup {
   // Adds `member` to the indexes of a derived class if `add` is true, and otherwise removes it. A member is removed
   // before each change of its metadata or its current assignment, and is added again afterwards.
   virtual void IndexMember(const Member& /*member*/, bool /*add*/) {}
+
+ private:
   // Makes `member` the holder of `key`, or ends its claim. The claim of another member is never ended.
   template <typename Index, typename Key>
   static void AdjustClaim(Index& index, const Key& key, const Member& member, bool add) {
@@ -104,15 +106,15 @@ class MemberGroup : public EpochGroup {
       index.erase(found);
     }
   }
-
- private:
   Member& FindOrAddMember(std::string_view member_id);
   void CountMetadata(const Member& member, const Metadata& metadata, bool add);
+  void IndexInstance(const Member& member, const Metadata& metadata, bool add);
   void IndexCurrent(const Member& member, bool add);
 
   StringMap<std::unique_ptr<Member>> members_;
 
   // The setters derive the following members from `members_`.
+  StringMap<const Member*> static_members_;
   absl::flat_hash_map<Unit, const Member*> owners_;
   absl::flat_hash_map<int32_t, size_t> stable_members_by_epoch_;
   size_t unstable_member_count_ = 0;
@@ -174,6 +176,21 @@ const M* MemberGroup<M>::FindMember(std::string_view member_id) const {
 }
 
 template <typename M>
+const M* MemberGroup<M>::FindStaticMember(std::string_view instance_id) const {
+  const auto found = static_members_.find(instance_id);
+  return found == static_members_.end() ? nullptr : found->second;
+}
+
+template <typename M>
+bool MemberGroup<M>::ClaimsHeldIdentity(std::string_view member_id, const Metadata& metadata) const {
+  if constexpr (requires { metadata.instance_id; }) {
+    const Member* holder = metadata.instance_id ? FindStaticMember(*metadata.instance_id) : nullptr;
+    return holder != nullptr && holder->id != member_id;
+  }
+  return false;
+}
+
+template <typename M>
 const M* MemberGroup<M>::OwnerOf(const Unit& unit) const {
   const auto found = owners_.find(unit);
   return found == owners_.end() ? nullptr : found->second;
@@ -213,6 +230,8 @@ const M& MemberGroup<M>::SetMetadata(std::string_view member_id, Metadata metada
   IndexMember(member, false);
   std::swap(member.metadata, metadata);
   IndexMember(member, true);
+  IndexInstance(member, metadata, false);
+  IndexInstance(member, member.metadata, true);
   // The new topics are counted first, so that a topic in both subscriptions never leaves the counts.
   CountMetadata(member, member.metadata, true);
   CountMetadata(member, metadata, false);
@@ -249,6 +268,7 @@ void MemberGroup<M>::RemoveMember(std::string_view member_id) {
   std::unique_ptr<Member> member = std::move(found->second);
   members_.erase(found);
   CountMetadata(*member, member->metadata, false);
+  IndexInstance(*member, member->metadata, false);
   IndexCurrent(*member, false);
   AdjustCounter(target_unit_count_, member->target.size(), false);
   DOHLE_CHECK((!members_.empty() || owners_.empty()) && unstable_member_count_ <= members_.size());
@@ -266,6 +286,15 @@ template <typename M>
 void MemberGroup<M>::CountMetadata(const Member& member, const Metadata& metadata, bool add) {
   CountBytes(MemberBytes(member.id, metadata), add);
   if constexpr (requires { metadata.topics; }) CountTopics(metadata.topics, add);
+}
+
+template <typename M>
+void MemberGroup<M>::IndexInstance(const Member& member, const Metadata& metadata, bool add) {
+  if constexpr (requires { metadata.instance_id; }) {
+    if (!metadata.instance_id) return;
+    AdjustClaim(static_members_, *metadata.instance_id, member, add);
+    ShrinkIfSparse(static_members_);
+  }
 }
 
 template <typename M>

@@ -236,7 +236,10 @@ std::optional<MemberError> Membership<G>::CheckEpoch(const Member& member, int32
   // A request with the previous epoch is valid, because the response with the current epoch may have been lost.
   // This is safe as long as the member claims no unit that it has already released. A delayed request can advance
   // the member although the last response did arrive. The member then uses an epoch between the two that are stored.
-  const auto is_owner = [&current](const auto& unit) { return current.Find(unit) != nullptr; };
+  const auto is_owner = [&current](const auto& unit) {
+    const auto active = ActiveOf(unit);
+    return current.Find(unit) != nullptr || (active && current.Find(*active) != nullptr);
+  };
   if (current.previous_epoch > 0 && epoch >= current.previous_epoch && epoch < current.epoch &&
       (owned == nullptr || std::ranges::all_of(*owned, is_owner)))
     return std::nullopt;
@@ -316,6 +319,10 @@ auto Membership<G>::AssignmentToSend(const Member& member, const Progress& progr
       constexpr auto kId = &OwnedUnit<typename G::Unit>::id;
       OwnedUnits offer;
       std::ranges::merge(current.assigned, current.revoking, std::back_inserter(offer), {}, kId, kId);
+      std::erase_if(offer, [&current](const auto& unit) {
+        const auto active = ActiveOf(unit.id);
+        return active && FindOwned(current.revoking, *active) != nullptr;
+      });
       member.session.offered_again = true;
       return offer;
     }

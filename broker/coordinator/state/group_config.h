@@ -22,6 +22,9 @@ struct GroupSettings {
   std::optional<int32_t> assignment_interval_ms;
   int32_t num_standby_replicas = 0;            // group.streams.num.standby.replicas
   int32_t initial_rebalance_delay_ms = 3'000;  // group.streams.initial.rebalance.delay.ms
+  int32_t task_offset_interval_ms = 60'000;    // group.streams.task.offset.interval.ms
+  int64_t acceptable_recovery_lag = 10'000;    // group.streams.acceptable.recovery.lag
+  std::string rack_aware_tags;  // group.streams.rack.aware.assignment.tags, separated by commas
 };
 
 // Simulations disable these rules of the consumer protocol to show that their checkers detect the consequences.

@@ -23,6 +23,7 @@ enum class StreamsStatusCode : int8_t {
   kMissingInternalTopics = 3,
   kShutdownApplication = 4,
   kAssignmentDelayed = 5,
+  kMissingClientTags = 6,
 };
 
 // The views and pointers refer to `topology`.

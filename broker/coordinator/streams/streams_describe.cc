@@ -52,7 +52,15 @@ StreamsDescription::Topology DescribeTopology(const StreamsGroup& group) {
   return described;
 }
 
-StreamsDescription::Member DescribeStreamsMember(const StreamsMember& member) {
+std::vector<StreamsDescription::TaskOffset> DescribeTaskOffsets(const TaskOffsets& offsets) {
+  std::vector<StreamsDescription::TaskOffset> described;
+  for (const auto& [task, offset] : offsets)
+    described.push_back({Own(task.subtopology), task.partition, offset});
+  return described;
+}
+
+StreamsDescription::Member DescribeStreamsMember(const StreamsMember& member,
+                                                 const ReportedOffsets& offsets) {
   const StreamsMemberMetadata& metadata = member.metadata;
   StreamsDescription::Member described{.member_id = Own(member.id),
                                        .member_epoch = member.current.epoch,
@@ -65,6 +73,8 @@ StreamsDescription::Member DescribeStreamsMember(const StreamsMember& member) {
   if (metadata.endpoint) described.user_endpoint = {Own(metadata.endpoint->host), metadata.endpoint->port};
   for (const auto& [key, value] : metadata.client_tags)
     described.client_tags.push_back({Own(key), Own(value)});
+  described.task_offsets = DescribeTaskOffsets(offsets.current);
+  described.task_end_offsets = DescribeTaskOffsets(offsets.end);
   for (const auto& task : member.current.assigned)
     ListTask(task.id, TasksInRole(described.assignment, task.id.role));
   for (const StreamsTask& task : member.target)
@@ -112,8 +122,9 @@ StreamsDescription::DescribedGroup DescribeStreams(std::string_view group_id, co
   DOHLE_CHECK(any != nullptr && any->type() == StreamsGroup::kType);
   const auto& group = static_cast<const StreamsGroup&>(*any);
   described.topology = DescribeTopology(group);
+  described.assignor_name = "sticky";
   for (const StreamsMember* member : group.SortedMembers())
-    described.members.push_back(DescribeStreamsMember(*member));
+    described.members.push_back(DescribeStreamsMember(*member, group.OffsetsOf(member->id)));
   return described;
 }
 
@@ -139,6 +150,9 @@ size_t StreamsDescriptionBytes(const StreamsDescription::DescribedGroup& group) 
     bytes += sizeof(member) + member.member_id.size() + member.client_id.size() + member.process_id.size() +
              (member.rack_id ? member.rack_id->size() : 0) +
              (member.user_endpoint ? member.user_endpoint->host.size() : 0) + pairs_bytes(member.client_tags);
+    bytes += (member.instance_id ? member.instance_id->size() : 0) +
+             (member.task_offsets.size() + member.task_end_offsets.size()) *
+                 (sizeof(StreamsDescription::TaskOffset) + kMaxSubtopologyIdBytes);
     for (const TaskRole role : kTaskRoles) {
       for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
         for (const auto& ids : TasksInRole(*assignment, role))
@@ -160,7 +174,7 @@ std::vector<kafka::StreamsGroupHeartbeatResponse::EndpointToPartitions> Describe
     auto& entry = endpoints.emplace_back();
     entry.user_endpoint = {Own(endpoint->host), endpoint->port};
     const auto& tasks = member->current.assigned;
-    for (auto first = tasks.begin(); first != tasks.end() && first->id.role != TaskRole::kWarmup;) {
+    for (auto first = tasks.begin(); first != tasks.end();) {
       const auto end = std::find_if(first, tasks.end(), [first](const auto& task) {
         return task.id.role != first->id.role || task.id.subtopology != first->id.subtopology;
       });

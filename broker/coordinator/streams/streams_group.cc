@@ -97,6 +97,38 @@ void StreamsGroup::SetEpochInputs(const StreamsEpochInputs& inputs) {
   Remember([this, old = std::exchange(epoch_inputs_, inputs)] { SetEpochInputs(old); });
 }
 
+const ReportedOffsets& StreamsGroup::OffsetsOf(std::string_view member_id) const {
+  static const ReportedOffsets kNone;
+  const auto found = offsets_.find(member_id);
+  return found == offsets_.end() ? kNone : found->second;
+}
+
+size_t StreamsGroup::OffsetBytes(std::string_view member_id, const ReportedOffsets& offsets) {
+  const size_t count = offsets.current.size() + offsets.end.size();
+  return count == 0 ? 0 : 192 + member_id.size() + count * (sizeof(TaskOffset) + kMaxSubtopologyIdBytes);
+}
+
+void StreamsGroup::SetOffsets(std::string_view member_id, ReportedOffsets offsets) {
+  AdjustCounter(offset_bytes_, OffsetBytes(member_id, OffsetsOf(member_id)), false);
+  const size_t bytes = OffsetBytes(member_id, offsets);
+  AdjustCounter(offset_bytes_, bytes, true);
+  if (bytes > 0) {
+    offsets_.insert_or_assign(std::string(member_id), std::move(offsets));
+  } else {
+    offsets_.erase(std::string(member_id));
+  }
+  DOHLE_CHECK(offsets_.empty() == (offset_bytes_ == 0));
+}
+
+void StreamsGroup::Revert(WritePosition last_kept) {
+  MemberGroup::Revert(last_kept);
+  std::vector<std::string> gone;
+  for (const auto& [member_id, offsets] : offsets_) {
+    if (FindMember(member_id) == nullptr) gone.push_back(member_id);
+  }
+  for (const std::string& member_id : gone) SetOffsets(member_id, {});
+}
+
 void StreamsGroup::IndexMember(const Member& member, bool add) {
   if (member.metadata.endpoint) AdjustCounter(endpoint_count_, 1, add);
   for (const auto* tasks : {&member.current.assigned, &member.current.revoking}) {

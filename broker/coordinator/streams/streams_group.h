@@ -27,7 +27,7 @@ struct UserEndpoint {
 
 // The content of a StreamsGroupMemberMetadataValue (record type 19).
 struct StreamsMemberMetadata {
-  std::optional<std::string> instance_id;  // Only a newer version of Apache Kafka accepts static members.
+  std::optional<std::string> instance_id;
   std::optional<std::string> rack_id;
   std::string client_id;
   std::string client_host;
@@ -50,9 +50,19 @@ struct StreamsMember : BasicMember<StreamsMemberMetadata, StreamsTask> {
 // The fields of a StreamsGroupMetadataValue (record type 17) that other kinds of group lack.
 struct StreamsEpochInputs {
   int32_t validated_topology_epoch = -1;  // It is -1 while a topic is missing or has the wrong size.
-  int32_t standby_replicas = -1;  // It is -1 unless num.standby.replicas is the record's only setting.
+  int32_t standby_replicas = -1;  // It is -1 if the record lacks the setting, or has one that is unknown.
+  std::string rack_aware_tags;    // The names are separated by commas.
+  // These epochs describe the content of Apache Kafka's plugin (KIP-1331). Dohle only preserves them.
+  int32_t stored_description_epoch = -1;
+  int32_t failed_description_epoch = -1;
 
   friend bool operator==(const StreamsEpochInputs&, const StreamsEpochInputs&) = default;
+};
+
+// The progress of the local state that a member has reported last. It is not written to the log.
+struct ReportedOffsets {
+  TaskOffsets current;
+  TaskOffsets end;
 };
 
 // The state of a group that is not written to the log. A failed write does not restore it.
@@ -79,13 +89,14 @@ class StreamsGroup final : public MemberGroup<StreamsMember> {
 
   // Also returns kNotReady.
   GroupState state() const override;
-  size_t member_bytes() const override { return sizeof(*this) + MemoryBytes(kBytesPerUnit); }
+  size_t member_bytes() const override { return sizeof(*this) + MemoryBytes(kBytesPerUnit) + offset_bytes_; }
   // A group with members subscribes to the topics that its subtopologies read. subscribed_topics() differs from
   // that: it also has the changelog topics, and it stays the same when the group becomes empty.
   bool IsSubscribedTo(std::string_view topic) const override;
   std::vector<std::string_view> Subscriptions(const SubscriptionParser::Filter& keep) const override;
   MemberSummary SummarizeMembers(const SubscriptionParser::Filter& keep) const override;
   std::vector<Record> Tombstones() const override;
+  void Revert(WritePosition last_kept) override;
 
   Record EncodeEpoch() const override;
   Record EncodeMetadata(const Member& member) const override;
@@ -111,6 +122,14 @@ class StreamsGroup final : public MemberGroup<StreamsMember> {
   void SetTopology(std::shared_ptr<const Topology> topology);
   void SetEpochInputs(const StreamsEpochInputs& inputs);
 
+  // Returns empty lists if the member has reported nothing to this coordinator.
+  const ReportedOffsets& OffsetsOf(std::string_view member_id) const;
+  // Replaces the member's report. It needs no write. Pass empty lists before the member is removed.
+  void SetOffsets(std::string_view member_id, ReportedOffsets offsets);
+  // These methods return the memory of one report and of all reports.
+  static size_t OffsetBytes(std::string_view member_id, const ReportedOffsets& offsets);
+  size_t offset_bytes() const { return offset_bytes_; }
+
   StreamsRuntime runtime;
 
  private:
@@ -122,6 +141,8 @@ class StreamsGroup final : public MemberGroup<StreamsMember> {
   // The members that have a standby or a warm-up of each active task.
   absl::flat_hash_map<StreamsTask, absl::InlinedVector<const Member*, 2>> copies_;
   size_t endpoint_count_ = 0;
+  std::map<std::string, ReportedOffsets, std::less<>> offsets_;
+  size_t offset_bytes_ = 0;
 };
 
 }  // namespace dohle::coordinator

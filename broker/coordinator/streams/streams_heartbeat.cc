@@ -1,9 +1,13 @@
 #include "broker/coordinator/streams/streams_heartbeat.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_split.h"
+#include "broker/coordinator/membership/static_members.h"
 #include "broker/coordinator/streams/streams_describe.h"
 #include "broker/coordinator/streams/streams_records.h"
+#include "fmt/ranges.h"
 #include "lib/base/check.h"
 
 namespace dohle::coordinator {
@@ -39,6 +43,21 @@ void NoteShutdownRequest(const kafka::StreamsGroupHeartbeatRequest& request, Str
                    group.id(), *group.runtime.shutdown_requester);
 }
 
+// A static member keeps the group's epoch unless the change matters to an assignor.
+bool NeedsNewEpoch(const StreamsMemberMetadata& old, const StreamsMemberMetadata& updated) {
+  return !updated.instance_id || old.topology_epoch != updated.topology_epoch ||
+         old.rack_id != updated.rack_id || old.client_tags != updated.client_tags ||
+         old.process_id != updated.process_id;
+}
+
+// Returns the names in the comma-separated list `required` that are not among the member's tags.
+std::vector<std::string> MissingClientTags(const std::string& required, const StreamsMember& member) {
+  std::vector<std::string> names = absl::StrSplit(required, ',', absl::SkipEmpty());
+  std::erase_if(names,
+                [&member](const std::string& name) { return member.metadata.client_tags.contains(name); });
+  return names;
+}
+
 }  // namespace
 
 MissingStreamsTopics StreamsHeartbeats::Heartbeat(const Call& call, const ParsedStreamsHeartbeat& heartbeat) {
@@ -52,11 +71,11 @@ MissingStreamsTopics StreamsHeartbeats::Heartbeat(const Call& call, const Parsed
     error = NoSuchGroupError(StreamsGroup::kType, request.group_id, core_.FindGroup(request.group_id),
                              request.member_epoch);
   } else {
-    error = request.member_epoch == kLeaveEpoch ? Leave(call, request, *group)
-                                                : ServeMember(call, heartbeat, *group);
+    error = request.member_epoch < kJoinEpoch ? Leave(call, request, *group)
+                                              : ServeMember(call, heartbeat, *group);
   }
   if (error) core_.Respond(call.id, ErrorResponse<StreamsResponse>(*error));
-  if (error || request.member_epoch == kLeaveEpoch ||
+  if (error || request.member_epoch < kJoinEpoch ||
       !group->configured()->Has(StreamsStatusCode::kMissingInternalTopics)) {
     return {};
   }
@@ -65,6 +84,7 @@ MissingStreamsTopics StreamsHeartbeats::Heartbeat(const Call& call, const Parsed
 
 std::optional<MemberError> StreamsHeartbeats::AdmitJoin(const Call& call,
                                                         const ParsedStreamsHeartbeat& heartbeat,
+                                                        const StreamsMember* existing,
                                                         const StreamsMemberMetadata& metadata,
                                                         std::vector<Record>* records) {
   const std::string_view group_id = heartbeat.request->group_id;
@@ -88,7 +108,7 @@ std::optional<MemberError> StreamsHeartbeats::AdmitJoin(const Call& call,
     if (topology.epoch() >= group->topology()->epoch() && topology != *group->topology())
       return MemberError{ErrorCode::kInvalidRequest, "Topology updates are not supported yet."};
   }
-  return membership_.Admit(call, *group, group->FindMember(member_id), member_id, metadata);
+  return membership_.Admit(call, *group, existing, member_id, metadata);
 }
 
 std::optional<MemberError> StreamsHeartbeats::Join(const Call& call,
@@ -96,13 +116,16 @@ std::optional<MemberError> StreamsHeartbeats::Join(const Call& call,
   const kafka::StreamsGroupHeartbeatRequest& request = *heartbeat.request;
   const StreamsGroup* before = core_.Find<StreamsGroup>(request.group_id);
   const StreamsMember* member = before != nullptr ? before->FindMember(request.member_id) : nullptr;
-  // A join sets the topology epoch, so the metadata of a new member always differs from the default.
-  std::optional<StreamsMemberMetadata> metadata =
-      UpdatedMetadata(member != nullptr ? member->metadata : StreamsMemberMetadata(), call, request);
-  DOHLE_CHECK(metadata || member != nullptr);
+  const StreamsMember* holder =
+      before != nullptr && request.instance_id ? before->FindStaticMember(*request.instance_id) : nullptr;
+  const bool replaces = holder != nullptr && holder != member;
+  if (replaces && (member != nullptr || holder->current.epoch != kStaticLeaveEpoch))
+    return UnreleasedInstanceError(request.member_id, *holder);
+  if (replaces) member = holder;
+  const StreamsMemberMetadata old = member != nullptr ? member->metadata : StreamsMemberMetadata();
+  const StreamsMemberMetadata metadata = UpdatedMetadata(old, call, request).value_or(old);
   std::vector<Record> records;
-  if (auto error = AdmitJoin(call, heartbeat, metadata ? *metadata : member->metadata, &records))
-    return error;
+  if (auto error = AdmitJoin(call, heartbeat, member, metadata, &records)) return error;
 
   StreamsGroup& group = *core_.Find<StreamsGroup>(request.group_id);
   if (group.member_count() == 0) {
@@ -110,13 +133,19 @@ std::optional<MemberError> StreamsHeartbeats::Join(const Call& call,
     membership_.StartInitialDelay(group);
   }
   StreamsMembership::Writer writer(core_, group, std::move(records));
-  const bool changed = metadata.has_value();
-  if (changed) member = &writer.SetMetadata(request.member_id, *std::move(metadata));
+  if (replaces) {
+    group.SetOffsets(holder->id, {});
+    member = &ReplaceStaticMember(writer, *holder, request.member_id, core_.now.monotonic);
+  }
+  const bool changed = member == nullptr || (metadata != old && NeedsNewEpoch(old, metadata));
+  if (member == nullptr || metadata != old) member = &writer.SetMetadata(request.member_id, metadata);
   if (group.topology() == nullptr) {
     writer.Change().SetTopology(heartbeat.topology);
     writer.Add(StreamsTopologyRecord(group.id(), *heartbeat.topology));
   }
   DOHLE_CHECK(member != nullptr && group.topology() != nullptr);
+  StoreOffsets(call, heartbeat, group, *member);
+  const StreamsMembership::OwnedUnits old_tasks = member->current.assigned;
   membership_.CompleteJoin(writer,
                            {.member = member, .subscription_changed = changed, .needs_new_epoch = changed},
                            call.client_host);
@@ -125,7 +154,10 @@ std::optional<MemberError> StreamsHeartbeats::Join(const Call& call,
     membership_.RenewSession(group, *member);
     return InvalidTopologyError(group.runtime.configured.status());
   }
-  if (before != nullptr) NoteEndpointChange(group, *member);
+  if (before != nullptr &&
+      (metadata.endpoint != old.endpoint || (metadata.endpoint && member->current.assigned != old_tasks))) {
+    NoteEndpointChange(group);
+  }
   member->knows_endpoints = group.endpoint_count() == 0;
   Accept(call, request, group, *member, &member->current.assigned);
   return std::nullopt;
@@ -135,13 +167,14 @@ std::optional<MemberError> StreamsHeartbeats::ServeMember(const Call& call,
                                                           const ParsedStreamsHeartbeat& heartbeat,
                                                           StreamsGroup& group) {
   const kafka::StreamsGroupHeartbeatRequest& request = *heartbeat.request;
-  const StreamsMember* member = group.FindMember(request.member_id);
-  if (member != nullptr && group.topology() == nullptr) {
+  MemberError unknown;
+  const StreamsMember* member = FindSender(group, request, &unknown);
+  if (member == nullptr) return unknown;
+  if (group.topology() == nullptr) {
     membership_.Remove(group, {member}, "the group's topology is unreadable, and only a join contains it");
-    member = nullptr;
+    return NoSuchMemberError(request.group_id, request.member_id);
   }
-  if (member == nullptr) return NoSuchMemberError(group.id(), request.member_id);
-  DOHLE_CHECK(request.member_epoch != kJoinEpoch && request.member_epoch != kLeaveEpoch);
+  DOHLE_CHECK(request.member_epoch > kJoinEpoch);
   const StreamsTasks* owned = heartbeat.owned ? &*heartbeat.owned : nullptr;
   if (auto error = StreamsMembership::CheckEpoch(*member, request.member_epoch, owned)) return error;
   membership_.Configure(group);
@@ -155,14 +188,17 @@ std::optional<MemberError> StreamsHeartbeats::ServeMember(const Call& call,
   }
   StreamsMembership::Writer writer(core_, group);
   StreamsMembership::Update update{.member = member};
+  bool endpoint_changed = false;
   if (std::optional<StreamsMemberMetadata> metadata = UpdatedMetadata(member->metadata, call, request)) {
     if (auto error = membership_.Admit(call, group, member, member->id, *metadata)) return error;
+    update.needs_new_epoch = NeedsNewEpoch(member->metadata, *metadata);
+    endpoint_changed = metadata->endpoint != member->metadata.endpoint;
     writer.SetMetadata(member->id, *std::move(metadata));
-    update.needs_new_epoch = true;
   }
+  StoreOffsets(call, heartbeat, group, *member);
   const auto progress = membership_.Serve(writer, update, request.member_epoch, owned, call.client_host);
   if (!group.runtime.configured.ok()) return InvalidTopologyError(group.runtime.configured.status());
-  if (progress.changed || update.needs_new_epoch) NoteEndpointChange(group, *member);
+  if (endpoint_changed || (progress.changed && member->metadata.endpoint)) NoteEndpointChange(group);
   const auto tasks = StreamsMembership::AssignmentToSend(*member, progress, owned, !member->knows_tasks);
   Accept(call, request, group, *member, tasks ? &*tasks : nullptr);
   return std::nullopt;
@@ -173,12 +209,32 @@ std::optional<MemberError> StreamsHeartbeats::Leave(const Call& call,
                                                     StreamsGroup& group) {
   // A thread that fails may have lost its membership already, and the others must stop nevertheless.
   NoteShutdownRequest(request, group);
-  const StreamsMember* member = group.FindMember(request.member_id);
-  if (member == nullptr) return NoSuchMemberError(group.id(), request.member_id);
-  membership_.Remove(group, {member}, "it has left");
+  MemberError unknown;
+  const StreamsMember* member = FindSender(group, request, &unknown);
+  if (member == nullptr) return unknown;
+  if (request.member_epoch == kStaticLeaveEpoch) {
+    SuspendStaticMember(core_, group, *member);
+  } else {
+    membership_.Remove(group, {member}, "it has left");
+  }
   core_.RespondWhenCommitted(
-      call.id, StreamsResponse{.member_id = Own(request.member_id), .member_epoch = kLeaveEpoch});
+      call.id, StreamsResponse{.member_id = Own(request.member_id), .member_epoch = request.member_epoch});
   return std::nullopt;
+}
+
+void StreamsHeartbeats::StoreOffsets(const Call& call, const ParsedStreamsHeartbeat& heartbeat,
+                                     StreamsGroup& group, const StreamsMember& member) {
+  if (!heartbeat.offsets && !heartbeat.end_offsets) return;
+  const ReportedOffsets& old = group.OffsetsOf(member.id);
+  ReportedOffsets offsets{heartbeat.offsets.value_or(old.current), heartbeat.end_offsets.value_or(old.end)};
+  const size_t bytes = StreamsGroup::OffsetBytes(member.id, offsets);
+  const size_t added = bytes - std::min(bytes, StreamsGroup::OffsetBytes(member.id, old));
+  // The offsets are only hints, so they must leave room for the members.
+  const bool fits =
+      added == 0 ||
+      (group.offset_bytes() + added <= core_.config.max_member_bytes_per_group / 4 &&
+       core_.Reserve(group, {.address = call.client_host, .member_bytes = added}) == ErrorCode::kNone);
+  group.SetOffsets(member.id, fits ? std::move(offsets) : ReportedOffsets());
 }
 
 void StreamsHeartbeats::Accept(const Call& call, const kafka::StreamsGroupHeartbeatRequest& request,
@@ -192,6 +248,8 @@ void StreamsHeartbeats::Accept(const Call& call, const kafka::StreamsGroupHeartb
   // Kafka Streams waits for missing source topics for twice the interval in this response, and then it stops.
   if (group.configured()->Has(StreamsStatusCode::kMissingSourceTopics))
     response.heartbeat_interval_ms = normal_interval_ms;
+  response.task_offset_interval_ms = membership_.SettingsOf(group).task_offset_interval_ms;
+  response.acceptable_recovery_lag = membership_.SettingsOf(group).acceptable_recovery_lag;
   AddStatuses(group, member, response);
   if (tasks != nullptr) {
     for (const TaskRole role : kTaskRoles) TasksInRole(response, role).emplace();
@@ -229,6 +287,14 @@ void StreamsHeartbeats::AddStatuses(StreamsGroup& group, const StreamsMember& me
             "Streams group member {} encountered a fatal error and requested a shutdown for the entire "
             "application.",
             *requester));
+  }
+  if (const auto missing = MissingClientTags(membership_.SettingsOf(group).rack_aware_tags, member);
+      !missing.empty()) {
+    add(StreamsStatusCode::kMissingClientTags,
+        fmt::format(
+            "Missing required client tags for rack-aware standby assignment: [{:.8192}]. Configure them via "
+            "'client.tag.<tagKey>' in your Streams config.",
+            fmt::to_string(fmt::join(missing, ", "))));
   }
 }
 

@@ -35,10 +35,14 @@ class StreamsHeartbeats {
   std::optional<MemberError> Leave(const Call& call, const kafka::StreamsGroupHeartbeatRequest& request,
                                    StreamsGroup& group);
 
-  // Makes room for a member with `metadata`. Creates the group if it does not exist, and then returns the tombstones
-  // of its predecessor in `records`.
+  // Makes room for a member with `metadata`, which replaces `existing` unless that is null. Creates the group if it
+  // does not exist, and then returns the tombstones of its predecessor in `records`.
   std::optional<MemberError> AdmitJoin(const Call& call, const ParsedStreamsHeartbeat& heartbeat,
-                                       const StreamsMemberMetadata& metadata, std::vector<Record>* records);
+                                       const StreamsMember* existing, const StreamsMemberMetadata& metadata,
+                                       std::vector<Record>* records);
+  // Remembers the task offsets in the request. If the memory limits refuse them, the member has none.
+  void StoreOffsets(const Call& call, const ParsedStreamsHeartbeat& heartbeat, StreamsGroup& group,
+                    const StreamsMember& member);
   // Renews the member's session, and responds once the state that the response reports is committed. The response
   // lists `tasks` unless that is null.
   void Accept(const Call& call, const kafka::StreamsGroupHeartbeatRequest& request, StreamsGroup& group,

@@ -76,13 +76,14 @@ size_t StreamsMembership::TargetSize(StreamsGroup& group) const {
 std::optional<TargetChanges<StreamsMember>> StreamsMembership::ComputeTarget(StreamsGroup& group) const {
   const std::vector<const Member*> members = group.SortedMembers();
   std::vector<TaskMemberSpec> specs;
-  for (const Member* member : members) specs.push_back({member->metadata.process_id, &member->target});
+  for (const Member* member : members)
+    specs.push_back({member->metadata.process_id, &member->target, group.OffsetsOf(member->id).current});
   std::vector<StreamsTasks> targets =
       AssignTasks(AssignableSubtopologies(group), specs, SettingsOf(group).num_standby_replicas);
   DOHLE_CHECK(targets.size() == members.size());
   TargetChanges<Member> result{.work = members.size()};
   for (size_t i = 0; i < members.size(); ++i) {
-    result.work += targets[i].size();
+    result.work += targets[i].size() + specs[i].offsets.size();
     if (targets[i] != members[i]->target) result.changes.push_back({members[i], std::move(targets[i])});
   }
   return result;
@@ -92,15 +93,18 @@ bool StreamsMembership::PrepareEpoch(Writer& writer) {
   StreamsGroup& group = writer.group();
   Configure(group);
   const bool ready = group.configured() != nullptr && !group.configured()->problem;
-  const StreamsEpochInputs inputs{ready ? group.topology()->epoch() : -1,
-                                  SettingsOf(group).num_standby_replicas};
+  StreamsEpochInputs inputs = group.epoch_inputs();
+  inputs.validated_topology_epoch = ready ? group.topology()->epoch() : -1;
+  inputs.standby_replicas = SettingsOf(group).num_standby_replicas;
+  inputs.rack_aware_tags = SettingsOf(group).rack_aware_tags;
   if (inputs == group.epoch_inputs()) return false;
   writer.Change().SetEpochInputs(inputs);
   return true;
 }
 
 void StreamsMembership::RemoveMember(Writer& writer, const Member& member) {
-  NoteEndpointChange(writer.group(), member);
+  if (member.metadata.endpoint) NoteEndpointChange(writer.group());
+  writer.group().SetOffsets(member.id, {});
   writer.RemoveMember(member);
 }
 
@@ -155,9 +159,9 @@ Status StreamsMembership::RestoreRecord(const GroupRecordKey& key, std::string_v
   return OkStatus();
 }
 
-void NoteEndpointChange(StreamsGroup& group, const StreamsMember& member) {
+void NoteEndpointChange(StreamsGroup& group) {
   int32_t& epoch = group.runtime.endpoint_epoch;
-  if (member.metadata.endpoint) epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+  epoch = epoch == INT32_MAX ? 1 : epoch + 1;
 }
 
 }  // namespace dohle::coordinator

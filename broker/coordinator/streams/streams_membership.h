@@ -39,7 +39,7 @@ class StreamsMembership final : public Membership<StreamsGroup> {
                        std::vector<Record>* repairs) const override;
 };
 
-// Makes the members of `group` receive the endpoints again if `member` has one.
-void NoteEndpointChange(StreamsGroup& group, const StreamsMember& member);
+// Makes the members of `group` receive the endpoints again.
+void NoteEndpointChange(StreamsGroup& group);
 
 }  // namespace dohle::coordinator

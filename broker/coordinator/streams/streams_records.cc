@@ -18,6 +18,7 @@ using StreamsCurrentValue = kafka::StreamsGroupCurrentMemberAssignmentValue;
 using OwnedTasks = std::vector<OwnedUnit<StreamsTask>>;
 
 constexpr std::string_view kStandbyReplicasKey = "num.standby.replicas";
+constexpr std::string_view kRackAwareTagsKey = "rack.aware.assignment.tags";
 
 template <typename Value>
 auto& RevokedTasksInRole(Value& value, TaskRole role) {
@@ -60,6 +61,10 @@ Record StreamsEpochRecord(const StreamsGroup& group) {
                                          inputs.validated_topology_epoch};
   if (inputs.standby_replicas >= 0)
     value.last_assignment_configs->push_back({kStandbyReplicasKey, std::to_string(inputs.standby_replicas)});
+  if (!inputs.rack_aware_tags.empty())
+    value.last_assignment_configs->push_back({kRackAwareTagsKey, inputs.rack_aware_tags});
+  value.stored_description_topology_epoch = inputs.stored_description_epoch;
+  value.failed_description_topology_epoch = inputs.failed_description_epoch;
   return KeyedRecord({StreamsGroup::kRecordTypes.epoch, group.id()}, value);
 }
 
@@ -102,13 +107,20 @@ Record StreamsTopologyRecord(std::string_view group_id, const Topology& topology
 Status ApplyStreamsEpochRecord(std::string_view bytes, StreamsGroup& group) {
   kafka::StreamsGroupMetadataValue value;
   DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(bytes, &value));
-  StreamsEpochInputs inputs{.validated_topology_epoch = value.validated_topology_epoch};
-  const auto& configs = value.last_assignment_configs;
-  int32_t replicas = 0;
-  if (configs && configs->size() == 1 && configs->front().key.view() == kStandbyReplicasKey &&
-      absl::SimpleAtoi(std::string(configs->front().value.view()), &replicas) && replicas >= 0) {
-    inputs.standby_replicas = replicas;
+  StreamsEpochInputs inputs{.validated_topology_epoch = value.validated_topology_epoch,
+                            .stored_description_epoch = value.stored_description_topology_epoch,
+                            .failed_description_epoch = value.failed_description_topology_epoch};
+  if (!value.last_assignment_configs) value.last_assignment_configs.emplace();
+  bool is_known = true;
+  for (const auto& config : *value.last_assignment_configs) {
+    if (config.key.view() == kRackAwareTagsKey) {
+      inputs.rack_aware_tags = config.value.view();
+    } else if (config.key.view() != kStandbyReplicasKey ||
+               !absl::SimpleAtoi(std::string(config.value.view()), &inputs.standby_replicas)) {
+      is_known = false;
+    }
   }
+  if (!is_known || inputs.standby_replicas < 0) inputs.standby_replicas = -1;
   group.SetEpoch(value.epoch, value.metadata_hash);
   group.SetEpochInputs(inputs);
   return OkStatus();

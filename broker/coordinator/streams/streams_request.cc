@@ -16,10 +16,6 @@ constexpr size_t kMaxClientTags = 1000;
 
 // These functions return the message for INVALID_REQUEST, or null.
 const char* UnsupportedStreamsFeature(const StreamsRequest& request) {
-  if (request.instance_id) return "Static membership is not yet supported.";
-  if (request.task_offsets) return "TaskOffsets are not supported yet.";
-  if (request.task_end_offsets) return "TaskEndOffsets are not supported yet.";
-  if (request.warmup_tasks && !request.warmup_tasks->empty()) return "WarmupTasks are not supported yet.";
   const auto has_regex = [](const auto& part) { return !part.source_topic_regex.empty(); };
   if (request.topology && std::ranges::any_of(request.topology->subtopologies, has_regex))
     return "Regular expressions for source topics are not supported yet.";
@@ -29,17 +25,19 @@ const char* UnsupportedStreamsFeature(const StreamsRequest& request) {
 const char* InvalidStreamsField(const StreamsRequest& request) {
   if (IsBlankText(request.member_id)) return "MemberId can't be empty.";
   if (IsBlankText(request.group_id)) return "GroupId can't be empty.";
+  if (request.instance_id && IsBlankText(*request.instance_id)) return "InstanceId can't be empty.";
   if (request.rack_id && IsBlankText(*request.rack_id)) return "RackId can't be empty.";
   if (request.client_tags && request.client_tags->size() > kMaxClientTags)
     return "A member can't have more than 1000 client tags.";
-  if (request.member_epoch == kStaticLeaveEpoch) return "InstanceId can't be null.";
+  if (request.member_epoch == kStaticLeaveEpoch && !request.instance_id) return "InstanceId can't be null.";
   if (request.member_epoch == kJoinEpoch) {
     if (request.rebalance_timeout_ms == -1) return "RebalanceTimeoutMs must be provided in first request.";
     if (!request.active_tasks || !request.active_tasks->empty())
       return "ActiveTasks must be empty when (re-)joining.";
     if (!request.standby_tasks || !request.standby_tasks->empty())
       return "StandbyTasks must be empty when (re-)joining.";
-    if (!request.warmup_tasks) return "WarmupTasks must be empty when (re-)joining.";
+    if (!request.warmup_tasks || !request.warmup_tasks->empty())
+      return "WarmupTasks must be empty when (re-)joining.";
     return request.topology ? nullptr : "Topology must be non-null when (re-)joining.";
   }
   if (request.member_epoch < kStaticLeaveEpoch) return nullptr;  // The caller reports the number.
@@ -70,6 +68,31 @@ StatusOr<std::shared_ptr<const Topology>> ParseJoinTopology(const StreamsRequest
   return topology;
 }
 
+MemberError ImpossibleTasksError() {
+  return {ErrorCode::kInvalidRequest, "The request lists tasks that no topology can have."};
+}
+
+std::optional<MemberError> ParseTaskOffsets(
+    const std::optional<std::vector<StreamsRequest::TaskOffset>>& listed,
+    std::optional<TaskOffsets>* parsed) {
+  if (!listed) return std::nullopt;
+  if (listed->size() > kMaxStreamsInputPartitions) return ImpossibleTasksError();
+  TaskOffsets& offsets = parsed->emplace();
+  offsets.reserve(listed->size());
+  for (const auto& entry : *listed) {
+    if (entry.subtopology_id.size() > kMaxSubtopologyIdBytes) return ImpossibleTasksError();
+    offsets.push_back(
+        {{TaskRole::kActive, std::string(entry.subtopology_id.view()), entry.partition}, entry.offset});
+  }
+  std::ranges::sort(offsets, {}, &TaskOffset::task);
+  const auto repeated = std::ranges::adjacent_find(offsets, {}, &TaskOffset::task);
+  if (repeated == offsets.end()) return std::nullopt;
+  return MemberError{
+      ErrorCode::kInvalidRequest,
+      fmt::format("Task offsets contain a duplicate entry for subtopology {} and partition {}.",
+                  repeated->task.subtopology, repeated->task.partition)};
+}
+
 }  // namespace
 
 std::optional<MemberError> ParseStreamsHeartbeat(const StreamsRequest& request, const TopicLookup& topics,
@@ -89,12 +112,15 @@ std::optional<MemberError> ParseStreamsHeartbeat(const StreamsRequest& request, 
     if (!topology.ok()) return InvalidTopologyError(topology.status());
     parsed->topology = *std::move(topology);
   }
+  if (request.member_epoch >= kJoinEpoch) {
+    if (auto error = ParseTaskOffsets(request.task_offsets, &parsed->offsets)) return error;
+    if (auto error = ParseTaskOffsets(request.task_end_offsets, &parsed->end_offsets)) return error;
+  }
   if (!request.active_tasks) return std::nullopt;
   StreamsTasks& owned = parsed->owned.emplace();
   for (const TaskRole role : kTaskRoles) {
     DOHLE_CHECK(TasksInRole(request, role).has_value());
-    if (!AppendTasks(role, *TasksInRole(request, role), owned))
-      return MemberError{ErrorCode::kInvalidRequest, "The request lists tasks that no topology can have."};
+    if (!AppendTasks(role, *TasksInRole(request, role), owned)) return ImpossibleTasksError();
   }
   SortDistinct(owned);
   return std::nullopt;
@@ -115,10 +141,13 @@ std::optional<StreamsMemberMetadata> UpdatedMetadata(const StreamsMemberMetadata
   StreamsMemberMetadata metadata = old;
   metadata.client_id = call.client_id;
   metadata.client_host = call.client_host;
+  if (request.instance_id) metadata.instance_id = request.instance_id->view();
   if (request.rack_id) metadata.rack_id = request.rack_id->view();
   if (request.rebalance_timeout_ms != -1) metadata.rebalance_timeout_ms = request.rebalance_timeout_ms;
   if (request.topology) metadata.topology_epoch = request.topology->epoch;
   if (request.process_id) metadata.process_id = request.process_id->view();
+  // A restarted static member must not inherit the endpoint.
+  if (request.member_epoch == kJoinEpoch) metadata.endpoint.reset();
   if (request.user_endpoint)
     metadata.endpoint = {std::string(request.user_endpoint->host.view()), request.user_endpoint->port};
   if (request.client_tags) {

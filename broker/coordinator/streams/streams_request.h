@@ -16,6 +16,9 @@ struct ParsedStreamsHeartbeat {
   const kafka::StreamsGroupHeartbeatRequest* request = nullptr;
   std::shared_ptr<const Topology> topology;  // It is set only for a join.
   std::optional<StreamsTasks> owned;         // It is nullopt if the request does not list the tasks.
+  // These lists are nullopt if they have not changed since the member's last request.
+  std::optional<TaskOffsets> offsets;
+  std::optional<TaskOffsets> end_offsets;
 };
 
 // Fills in `parsed`, which then refers to `request`. Returns the error for a request that is invalid whatever the

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,7 +22,7 @@ inline constexpr size_t kMaxSubtopologies = 2'000;
 enum class TaskRole : uint8_t {
   kActive,   // The member processes the records.
   kStandby,  // The member keeps a copy of the task's state.
-  kWarmup,   // Like kStandby. Only the records of a newer version of Apache Kafka contain this role.
+  kWarmup,   // Like kStandby. Neither Dohle nor Apache Kafka 4.4 assigns this role.
 };
 
 struct StreamsTask {
@@ -36,6 +37,23 @@ struct StreamsTask {
   }
 };
 using StreamsTasks = std::vector<StreamsTask>;  // Distinct and in ascending order.
+
+// These functions overload those in member.h.
+inline std::optional<StreamsTask> StandbyOf(const StreamsTask& active) {
+  if (active.role != TaskRole::kActive) return std::nullopt;
+  return StreamsTask{TaskRole::kStandby, active.subtopology, active.partition};
+}
+inline std::optional<StreamsTask> ActiveOf(const StreamsTask& standby) {
+  if (standby.role != TaskRole::kStandby) return std::nullopt;
+  return StreamsTask{TaskRole::kActive, standby.subtopology, standby.partition};
+}
+
+// The sum of the offsets in the changelogs of a task. The role of `task` is always kActive.
+struct TaskOffset {
+  StreamsTask task;
+  int64_t offset = 0;
+};
+using TaskOffsets = std::vector<TaskOffset>;  // In ascending order of the tasks, which are distinct.
 
 // Adds `task` to a message's list for its role. The tasks of one subtopology must be added consecutively. The list
 // owns its text.

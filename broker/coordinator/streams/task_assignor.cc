@@ -1,6 +1,7 @@
 #include "broker/coordinator/streams/task_assignor.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <tuple>
@@ -91,7 +92,8 @@ struct TaskPlacement {
   int32_t partition = 0;
   MemberIndexes previous_active;
   MemberIndexes previous_standbys;
-  MemberIndexes holders;  // The first one has the active task.
+  std::vector<std::pair<int64_t, size_t>> states;  // The reported offsets with their members, newest first.
+  MemberIndexes holders;                           // The first one has the active task.
 };
 
 // Returns all tasks in ascending order, with their previous members.
@@ -104,15 +106,23 @@ std::vector<TaskPlacement> ListPlacements(std::span<const SubtopologySpec> subto
     for (int32_t partition = 0; partition < subtopology.task_count; ++partition)
       tasks.push_back({&subtopology, partition});
   }
+  const auto find = [&](const StreamsTask& task) -> TaskPlacement* {
+    const auto range = ranges.find(task.subtopology);
+    if (range == ranges.end() || task.partition < 0 || task.partition >= range->second.second) return nullptr;
+    return &tasks[range->second.first + static_cast<size_t>(task.partition)];
+  };
   for (size_t member = 0; member < members.size(); ++member) {
     for (const StreamsTask& previous : *members[member].previous) {
-      const auto range = ranges.find(previous.subtopology);
-      if (range == ranges.end() || previous.partition < 0 || previous.partition >= range->second.second)
-        continue;
-      TaskPlacement& task = tasks[range->second.first + static_cast<size_t>(previous.partition)];
-      (previous.role == TaskRole::kActive ? task.previous_active : task.previous_standbys).push_back(member);
+      if (TaskPlacement* task = find(previous))
+        (previous.role == TaskRole::kActive ? task->previous_active : task->previous_standbys)
+            .push_back(member);
+    }
+    for (const TaskOffset& state : members[member].offsets) {
+      if (TaskPlacement* task = find(state.task)) task->states.emplace_back(state.offset, member);
     }
   }
+  for (TaskPlacement& task : tasks)
+    std::ranges::stable_sort(task.states, std::greater(), &std::pair<int64_t, size_t>::first);
   return tasks;
 }
 
@@ -139,6 +149,9 @@ void PlaceActiveTasks(std::vector<TaskPlacement>& tasks, const std::vector<TaskP
     for (const MemberIndexes* previous : {&task->previous_active, &task->previous_standbys}) {
       for (const size_t member : *previous) try_place(*task, loads.LightestBeside(member));
     }
+  }
+  for (TaskPlacement* task : by_partition) {
+    for (const auto& [offset, member] : task->states) try_place(*task, loads.LightestBeside(member));
   }
   for (TaskPlacement& task : tasks) {
     try_place(task, loads.Lightest());
@@ -178,6 +191,7 @@ void PlaceStandbyTasks(const std::vector<TaskPlacement*>& tasks, size_t replicas
   for (TaskPlacement* task : tasks) {
     for (const size_t member : task->previous_standbys) try_place(*task, member);
     for (const size_t member : task->previous_active) try_place(*task, member);
+    for (const auto& [offset, member] : task->states) try_place(*task, loads.LightestBeside(member));
   }
   for (TaskPlacement* task : tasks) {
     while (task->holders.size() <= replicas) try_place(*task, loads.Lightest(task->holders));

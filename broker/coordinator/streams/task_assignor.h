@@ -4,7 +4,7 @@
 // - A stateful task has the requested number of standbys, or one on every other process if there are fewer
 //   processes. No process has a task twice, because its members share one state directory.
 // - An active task stays with its member unless the balance requires a move. It then prefers a member that has it
-//   as a standby, and then another member of a process that has its state.
+//   as a standby, and then the member of a process that has its newest state on disk.
 // - A standby moves only to a member that has at least two tasks fewer.
 #pragma once
 
@@ -25,10 +25,11 @@ struct SubtopologySpec {
 struct TaskMemberSpec {
   std::string_view process_id;
   const StreamsTasks* previous = nullptr;  // The previous target. It may contain tasks that do not exist.
+  std::span<const TaskOffset> offsets;     // The tasks whose state the member's process has on disk.
 };
 
 // Returns the target of each member. `subtopologies` must be in ascending order of their IDs. Ties are broken by
-// the order of `members`. The time is O(t log m) for t active and standby tasks and m members.
+// the order of `members`. The time is O(t log m) for m members and t tasks, standbys and offsets.
 std::vector<StreamsTasks> AssignTasks(std::span<const SubtopologySpec> subtopologies,
                                       std::span<const TaskMemberSpec> members, int32_t standby_replicas);
 

@@ -4,9 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "broker/coordinator/assignors/metadata_hash.h"
 #include "broker/coordinator/state/group.h"
 #include "lib/base/check.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/settings/config_def.h"
 
 namespace dohle::server {
 namespace {
@@ -95,6 +98,15 @@ coordinator::GroupSettings ImageConsumerMetadata::SettingsOf(coordinator::GroupT
       ValueOfGroup(config->streams_num_standby_replicas, overrides, "streams.num.standby.replicas");
   settings.initial_rebalance_delay_ms = ValueOfGroup(config->streams_initial_rebalance_delay_ms, overrides,
                                                      "streams.initial.rebalance.delay.ms");
+  settings.task_offset_interval_ms =
+      ValueOfGroup(config->streams_task_offset_interval_ms, overrides, "streams.task.offset.interval.ms");
+  settings.acceptable_recovery_lag = config->streams_acceptable_recovery_lag;
+  if (const auto lag = overrides.find("streams.acceptable.recovery.lag"); lag != overrides.end())
+    settings.acceptable_recovery_lag =
+        ParseJavaLong(JavaTrim(lag->second)).value_or(settings.acceptable_recovery_lag);
+  const auto tags = overrides.find("streams.rack.aware.assignment.tags");
+  settings.rack_aware_tags = absl::StrJoin(
+      tags != overrides.end() ? kafka::SplitList(tags->second) : config->streams_rack_aware_tags, ",");
   return settings;
 }
 

@@ -104,6 +104,11 @@ GroupProtocolsConfig ReadGroupProtocols(const EffectiveValues& values, std::vect
                                          values.Int32("group.streams.max.standby.replicas")};
   config.streams_initial_rebalance_delay_ms = {values.Int32("group.streams.initial.rebalance.delay.ms"), 0,
                                                std::numeric_limits<int32_t>::max()};
+  config.streams_task_offset_interval_ms = {values.Int32("group.streams.task.offset.interval.ms"),
+                                            values.Int32("group.streams.min.task.offset.interval.ms"),
+                                            std::numeric_limits<int32_t>::max()};
+  config.streams_acceptable_recovery_lag = values.Int("group.streams.acceptable.recovery.lag");
+  config.streams_rack_aware_tags = values.List("group.streams.rack.aware.assignment.tags");
   return config;
 }
 

@@ -59,6 +59,9 @@ struct GroupProtocolsConfig {
 
   BoundedSetting streams_num_standby_replicas;
   BoundedSetting streams_initial_rebalance_delay_ms;
+  BoundedSetting streams_task_offset_interval_ms;
+  int64_t streams_acceptable_recovery_lag = 0;
+  std::vector<std::string> streams_rack_aware_tags;
 
   friend bool operator==(const GroupProtocolsConfig&, const GroupProtocolsConfig&) = default;
 };

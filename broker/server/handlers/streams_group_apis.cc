@@ -164,6 +164,12 @@ env::Task<StreamsGroupHeartbeatResponse> HandleStreamsGroupHeartbeat(
   StreamsGroupHeartbeatResponse response =
       co_await components.groups.StreamsGroupHeartbeat(origin, request, &missing);
   RejoinIfGroupWasLost(request.member_epoch, &response.error_code);
+  // A client with version 0 does not know this status.
+  if (context.api_version == 0 && response.status) {
+    std::erase_if(*response.status, [](const auto& status) {
+      return status.status_code == static_cast<int8_t>(coordinator::StreamsStatusCode::kMissingClientTags);
+    });
+  }
   if (response.error_code != 0 || missing.configured == nullptr) co_return response;
   const std::string explanation = co_await CreateStreamsTopics(context, missing, components);
   for (auto& status : *response.status) {

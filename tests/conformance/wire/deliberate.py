@@ -103,6 +103,13 @@ ANSWERS = {
         "",
         "all kinds of group have the same message",
     ),
+    ("streams_groups/task_offsets", "StreamsGroupDescribe 1"): (
+        r'"taskOffsets": \[\]',
+        '"taskOffsets": [{"subtopologyId": "0", "partition": 0, "offset": 10}, '
+        '{"subtopologyId": "0", "partition": 1, "offset": 11}, '
+        '{"subtopologyId": "0", "partition": 7, "offset": 17}]',
+        "the first assignment needs the offsets of the member that has created the group too",
+    ),
     ("share_groups/unknown_partitions", 'ShareFetch 2 {"groupId": "never.joined"'): (
         '"partitionIndex": 0, "errorCode": -1',
         '"partitionIndex": 0, "errorCode": 0',

@@ -399,6 +399,16 @@ def _set_level(t, level, direction):
     )
 
 
+def _without_address_header(record):
+    """Removes the header dohle.address, which Apache Kafka ignores, from an encoded record that has it."""
+    header = b"\2\x1adohle.address\x14/127.0.0.1"
+    if not record.endswith(header):
+        return record
+    length_size = next(i for i, byte in enumerate(record) if byte < 0x80) + 1
+    body = record[length_size : -len(header)] + b"\0"
+    return wire.zigzag(len(body)) + body
+
+
 def _note_state_records(t, producer, offset):
     """Records the bytes that the coordinator has written for a producer since `offset`, without ids and
     times.
@@ -418,7 +428,7 @@ def _note_state_records(t, producer, offset):
     recent_time = "|".join(f"{(int(time.time() * 1000) >> 24) - age:010x}" for age in (0, 1))
     for batch in batches(response["responses"][0]["partitions"][0]["records"]):
         if producer.id.encode() in batch["records"]:
-            text = re.sub(f"({recent_time}).{{6}}", "<time>", batch["records"].hex())
+            text = re.sub(f"({recent_time}).{{6}}", "<time>", _without_address_header(batch["records"]).hex())
             t.note(text.replace(f"{producer.producer_id:016x}", "<producer>"))
 
 
