@@ -9,7 +9,7 @@
 # other. The script fails if the download fails, and a test that needs Apache Kafka must then fail too.
 set -euo pipefail
 
-version=${DOHLE_KAFKA_VERSION:-4.3.1}
+version=${DOHLE_KAFKA_VERSION:-4.4.0}
 cache=${DOHLE_CACHE:-$HOME/.cache/dohle}/kafka-$version
 jars=$cache/jars
 

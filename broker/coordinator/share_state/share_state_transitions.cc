@@ -147,7 +147,7 @@ share::PersisterResult ShareStateError(ErrorCode error) {
     case ErrorCode::kFencedStateEpoch:
       return {
           error,
-          "The share coordinator rejected the request because the share-group state epoch did not match."};
+          "The coordinator rejected the request because the state epoch did not match."};
     case ErrorCode::kUnknownTopicOrPartition:
       return {error, "This server does not host this topic-partition."};
     case ErrorCode::kNotCoordinator:

@@ -159,8 +159,9 @@ def _mirror_maker(trial, old, new):
         settings[f"old.{name}.replication.factor"] = 1
     path = trial.directory / "mirror-maker.properties"
     path.write_text("".join(f"{k}={v}\n" for k, v in (MIRROR_MAKER_SETTINGS | settings).items()))
+    # Maven Central lacks connect-mirror 4.4.0.
     artifacts = [
-        f"org.apache.kafka:connect-{name}:{packages.KAFKA_VERSION}" for name in ("mirror", "runtime")
+        f"org.apache.kafka:connect-{name}:{packages.PREVIOUS_KAFKA_VERSION}" for name in ("mirror", "runtime")
     ]
     jars = packages.maven_jars("connect-mirror", [*artifacts, LOGGER])
     # The last class path replaces that of the broker.

@@ -124,22 +124,6 @@ ANSWERS = {
         "adjacent ranges are joined, which gives the member the same records",
     ),
     **{
-        (
-            "share_groups/unknown_partitions",
-            'ShareFetch 2 {"groupId": "unknown_partitions", "memberId": "<member 1>", '
-            f'"shareSessionEpoch": 0, "topics": [{{"topicId": "{topic_id}"',
-        ): (
-            r'"errorCode": -1, .*',
-            '"errorCode": 0, "errorMessage": null, "acquisitionLockTimeoutMs": 30000, "responses": '
-            f'[{{"topicId": "{topic_id}", "partitions": [{{"partitionIndex": 0, "errorCode": 100, '
-            '"errorMessage": null, "acknowledgeErrorCode": 0, "acknowledgeErrorMessage": null, '
-            '"currentLeader": {"leaderId": 0, "leaderEpoch": 0}, "records": "<hidden>", '
-            '"acquiredRecords": []}]}], "nodeEndpoints": []}',
-            "a deleted topic must not fail the fetches of the other topics with UNKNOWN_SERVER_ERROR",
-        )
-        for topic_id in ("<topic id 2>", "0" * 32)
-    },
-    **{
         (f"transactions/{name}", request): (
             '"errorCode": 48',
             '"errorCode": 90',

@@ -110,7 +110,10 @@ def _transactions(ids):
     """Most requests name an unknown id, which the coordinator rejects after the authorization."""
     producer = {"transactionalId": "acl.missing", "producerId": 1 << 40, "producerEpoch": 0}
     batch = wire.batch([wire.record(0, b"k", b"v")], RECORD_TIME, 0x10, 1 << 40, 0, 0)
-    offsets = [{"name": t, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for t in TOPICS]
+    offsets = [
+        {"name": t, "topicId": ids[t], "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}
+        for t in TOPICS
+    ]
 
     def add_partitions(names):
         topics = [{"name": t, "partitions": [0]} for t in names]
@@ -358,6 +361,11 @@ def _streams_groups():
             for name, names in (("one topic", TOPICS[:1]), ("topics", TOPICS))
         ),
         Case(
+            "StreamsGroupTopologyDescriptionUpdate",
+            "member",
+            {"groupId": "acl.application", "memberId": "member"},
+        ),
+        Case(
             "StreamsGroupDescribe",
             "groups",
             {"groupIds": [*STREAMS_GROUPS, *GROUPS], "includeAuthorizedOperations": True},
@@ -456,6 +464,7 @@ def _administration():
             {"featureUpdates": [{"feature": "unknown", "maxVersionLevel": 1}]},
         ),
         Case("UnregisterBroker", "unknown broker", {"brokerId": 9}),
+        Case("UnregisterController", "unknown controller", {"controllerId": 9}),
         Case("AddRaftVoter", "other cluster", {**voter, "timeoutMs": 1000}),
         Case("RemoveRaftVoter", "other cluster", voter),
         Case("DescribeAcls", "no match", acls.acl_filter(principalFilter="User:nobody")),

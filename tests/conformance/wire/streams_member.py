@@ -24,11 +24,11 @@ class StreamsMember:
         self.t, self.group, self.id, self.topology = t, group, f"member-{name}", own_topology
         self.epoch, self.tasks = 0, dict.fromkeys(_ROLES, ())
 
-    def heartbeat(self, quiet=False, hide=(), **fields):
+    def heartbeat(self, version=1, quiet=False, hide=(), **fields):
         body = {"groupId": self.group, "memberId": self.id, "memberEpoch": self.epoch, **fields}
         hidden = ("heartbeatIntervalMs", *hide)
         response = self.t.ask(
-            "StreamsGroupHeartbeat", 0, quiet=quiet, hide=hidden, hide_request=hide, body=body
+            "StreamsGroupHeartbeat", version, quiet=quiet, hide=hidden, hide_request=hide, body=body
         )
         if response["errorCode"] == 0:
             self.epoch = response["memberEpoch"]

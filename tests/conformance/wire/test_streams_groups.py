@@ -10,6 +10,7 @@ from conformance.wire.group_member import ConsumerMember
 from conformance.wire.streams_member import StreamsMember, subtopology, topology
 from conformance.wire.transcript import Transcript
 from harness.broker import KINDS
+from harness.scenario import eventually
 
 TRANSCRIPTS = "streams_groups"
 CONFIG = {
@@ -48,8 +49,15 @@ def _member(t, group, name="a", epoch=0):
     return StreamsMember(t, group, name, topology(subtopology("0", ["two"]), epoch=epoch))
 
 
-def _describe(t, *groups, hide=()):
-    t.ask("StreamsGroupDescribe", 0, hide=hide, groupIds=list(groups), includeAuthorizedOperations=True)
+def _describe(t, *groups, version=1, hide=(), **fields):
+    t.ask(
+        "StreamsGroupDescribe",
+        version,
+        hide=hide,
+        groupIds=list(groups),
+        includeAuthorizedOperations=True,
+        **fields,
+    )
 
 
 def _commit(t, group, member_id="", epoch=-1, version=9):
@@ -84,6 +92,76 @@ def test_matches_apache_kafka_on_join_move_and_leave(t, verify):
     verify(t.lines)
 
 
+def test_matches_apache_kafka_on_static_members(t, verify):
+    first, second, other = (_member(t, "static", name) for name in "abc")
+    static = {"instanceId": "pod", "hide": _EPOCHS[3:]}
+    first.join(processId="process", userEndpoint={"host": "first", "port": 80}, **static)
+    first.acknowledge(endpointInformationEpoch=-1, **static)
+    second.join(**static)
+    second.heartbeat(memberEpoch=first.epoch, **static)
+    second.heartbeat(memberEpoch=-2, instanceId="unknown")
+    first.heartbeat(memberEpoch=-2, **static)
+    _describe(t, "static")
+    t.note("the successor gets the tasks in the same epoch, and does not inherit the endpoint")
+    second.join(processId="process", endpointInformationEpoch=-1, **static)
+    first.heartbeat(memberEpoch=second.epoch, **static)
+    _describe(t, "static")
+    _commit(t, "static", second.id, second.epoch)
+    t.note("another process raises the epoch")
+    second.heartbeat(memberEpoch=-2, **static)
+    other.join(endpointInformationEpoch=-1, **static)
+    other.leave(**static)
+    _describe(t, "static")
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_task_offsets(t, verify):
+    def offsets(*partitions):
+        return [{"subtopologyId": "0", "partition": p, "offset": 10 + p} for p in partitions]
+
+    member = _member(t, "progress")
+    member.join(taskOffsets=offsets(1, 0, 7), taskEndOffsets=offsets(0))
+    member.acknowledge(version=0, taskEndOffsets=offsets(1))
+    _describe(t, "progress", "unknown", includeTopologyDescription=True)
+    member.heartbeat(taskOffsets=offsets(1, 1))
+    member.heartbeat(taskOffsets=[])
+    _describe(t, "progress", version=0)
+    t.ask("StreamsGroupTopologyDescriptionUpdate", 0, groupId="progress", memberId=member.id)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_group_settings(t, verify):
+    settings = {
+        "streams.task.offset.interval.ms": "20000",
+        "streams.acceptable.recovery.lag": "5000000000",
+        "streams.rack.aware.assignment.tags": "zone, rack,cell",
+    }
+    configs = [{"name": name, "value": value} for name, value in settings.items()]
+    group = {"resourceType": 32, "resourceName": "settings"}
+    t.ask("IncrementalAlterConfigs", 1, resources=[{**group, "configs": configs}])
+    member = _member(t, "settings")
+    eventually(lambda: member.join(quiet=True)["status"], "the coordinator has the group's settings")
+    member.acknowledge(hide=_EPOCHS, clientTags=[{"key": "rack", "value": "1"}])
+    member.acknowledge(version=0, hide=_EPOCHS)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_a_task_that_changes_its_role(t, verify):
+    parts = topology(subtopology("0", ["two"], stateChangelogTopics=[{"name": "roles-log"}]))
+    t.topic("roles-log", 2)
+    first, second = (StreamsMember(t, "roles", name, parts) for name in "ab")
+    # The assignors need not agree on the task that moves.
+    hide = ("partitions",)
+    first.join()
+    first.acknowledge()
+    second.join(hide=hide)
+    for member in (second, first, first, second, second, first):
+        member.acknowledge(hide=hide)
+    second.leave()
+    first.heartbeat(hide=hide)
+    verify(t.lines)
+
+
 def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):
     member = _member(t, "invalid")
     task = [{"subtopologyId": "0", "partitions": [0]}]
@@ -91,15 +169,13 @@ def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):
         {"groupId": ""},
         {"memberId": ""},
         {"rackId": ""},
-        {"instanceId": "static"},
+        {"instanceId": ""},
         {"rebalanceTimeoutMs": -1},
         {"topology": None},
         {"activeTasks": None},
         {"activeTasks": task},
         {"standbyTasks": task},
         {"warmupTasks": task},
-        {"taskOffsets": []},
-        {"taskEndOffsets": []},
         {"memberEpoch": 1},
     ):
         member.join(**fields)
@@ -189,7 +265,7 @@ def test_matches_apache_kafka_on_offsets_and_other_group_types(t, verify):
     _commit(t, "offsets", member.id, member.epoch, version=8)
     t.ask("OffsetFetch", 9, groups=[{"groupId": "offsets", "topics": None}])
     t.ask("OffsetDelete", 0, groupId="offsets", topics=[{"name": "two", "partitions": [{}]}])
-    t.ask("DeleteGroups", 2, groupsNames=["offsets"])
+    t.ask("DeleteGroups", 3, groupsNames=["offsets"])
     t.ask("DescribeGroups", 6, groups=["offsets"])
     ConsumerMember(t, "offsets", "consumer", ["two"]).join()
     ConsumerMember(t, "consumers", "consumer", ["two"]).join(quiet=True)

@@ -12,6 +12,7 @@ import time
 import pytest
 
 from conformance.wire import transaction_table
+from conformance.wire.group_member import ConsumerMember
 from conformance.wire.transactional_producer import (
     MAX_TIMEOUT_MS,
     NEW,
@@ -272,7 +273,8 @@ def test_matches_apache_kafka_on_pending_offsets(t, verify):
 
 def test_matches_apache_kafka_on_offsets_are_fenced_by_the_group(t, verify):
     (producer,) = _producers(t, "members")
-    producer.commit_offset(generationId=1, memberId="stranger")
+    for version in (5, 6):
+        producer.commit_offset(version, generationIdOrMemberEpoch=1, memberId="stranger")
     member = t.ask(
         "JoinGroup",
         5,
@@ -284,9 +286,9 @@ def test_matches_apache_kafka_on_offsets_are_fenced_by_the_group(t, verify):
         protocols=[{"name": "p"}],
     )["memberId"]
     t.note("The group is still waiting for its assignment.")
-    producer.commit_offset(generationId=1, memberId=member)
+    producer.commit_offset(generationIdOrMemberEpoch=1, memberId=member)
     t.ask("SyncGroup", 3, groupId=producer.group, generationId=1, memberId=member, groupInstanceId="static")
-    for version in (3, 4, 5):
+    for version in (3, 4, 5, 6):
         for generation, member_id, instance in (
             (1, member, "static"),
             (1, member, None),
@@ -298,9 +300,21 @@ def test_matches_apache_kafka_on_offsets_are_fenced_by_the_group(t, verify):
             (1, "", None),
         ):
             producer.commit_offset(
-                version, generationId=generation, memberId=member_id, groupInstanceId=instance
+                version, generationIdOrMemberEpoch=generation, memberId=member_id, groupInstanceId=instance
             )
     producer.commit_offset(2)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_offsets_are_fenced_by_a_consumer_group(t, verify):
+    (producer,) = _producers(t, "epochs")
+    member = ConsumerMember(t, producer.group, "a", [producer.topic])
+    member.join(quiet=True)
+    for version in (5, 6):
+        for epoch in (member.epoch, member.epoch - 1, member.epoch + 1):
+            producer.commit_offset(version, generationIdOrMemberEpoch=epoch, memberId=member.id)
+    producer.commit_offset(6, partition=9)
+    producer.commit_offset(6, topics=[{"topicId": "1" * 32, "partitions": [{}]}])
     verify(t.lines)
 
 

@@ -156,7 +156,7 @@ _REQUESTS = [
         range(9, 14),
         lambda p, v: p.produce(v, sequence=1, hide=("baseOffset",)),
     ),
-    ("TxnOffsetCommit", range(6), lambda p, v: p.commit_offset(v)),
+    ("TxnOffsetCommit", range(7), lambda p, v: p.commit_offset(v)),
 ]
 
 

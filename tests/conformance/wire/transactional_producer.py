@@ -82,15 +82,7 @@ class TransactionalProducer:
         The error message is not recorded, because it contains producer ids and offsets.
         """
         version = version or self.versions["Produce"]
-        topic = (
-            {"name": self.topic}
-            if version < 13
-            else {
-                "topicId": self.t.ask("Metadata", 12, quiet=True, topics=[{"name": self.topic}])["topics"][0][
-                    "topicId"
-                ]
-            }
-        )
+        topic = self._topic(by_id=version >= 13)
         data = [
             {**topic, "partitionData": [{"index": partition, "records": self.batch(sequence, attributes)}]}
         ]
@@ -107,13 +99,10 @@ class TransactionalProducer:
 
     def commit_offset(self, version=None, offset=7, partition=0, metadata="", **more):
         offsets = [{"partitionIndex": partition, "committedOffset": offset, "committedMetadata": metadata}]
+        version = self.versions["TxnOffsetCommit"] if version is None else version
+        topics = [{**self._topic(by_id=version >= 6), "partitions": offsets}]
         return self.t.ask(
-            "TxnOffsetCommit",
-            self.versions["TxnOffsetCommit"] if version is None else version,
-            groupId=self.group,
-            topics=[{"name": self.topic, "partitions": offsets}],
-            **self.ids(),
-            **more,
+            "TxnOffsetCommit", version, groupId=self.group, **{"topics": topics, **self.ids(), **more}
         )
 
     def end(self, commit, version=None, **more):
@@ -165,6 +154,12 @@ class TransactionalProducer:
         self._expect_success(self.end(commit, quiet=True))
         self.await_markers()
         return self
+
+    def _topic(self, by_id):
+        if not by_id:
+            return {"name": self.topic}
+        [topic] = self.t.ask("Metadata", 12, quiet=True, topics=[{"name": self.topic}])["topics"]
+        return {"topicId": topic["topicId"]}
 
     def _expect_success(self, response):
         check(

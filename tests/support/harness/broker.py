@@ -233,9 +233,10 @@ class Apache(Broker):
         for key in ("replication.factor", "min.isr", "num.partitions"):
             self.overrides[f"rlmm.config.remote.log.metadata.topic.{key}"] = 1
         jars = packages.maven_jars(
-            "kafka-storage-test", [f"org.apache.kafka:kafka-storage:{packages.KAFKA_VERSION}:test"]
+            "kafka-storage-test-fixtures",
+            [f"org.apache.kafka:kafka-storage:{packages.KAFKA_VERSION}:test-fixtures"],
         )
-        self.class_path = [str(jar) for jar in jars.glob("*-test.jar")]
+        self.class_path = [str(jar) for jar in jars.glob("*-test-fixtures.jar")]
 
     def _java(self):
         java.prepare_archive()

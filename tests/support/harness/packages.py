@@ -19,7 +19,8 @@ from .process import Failure, run
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CACHE = pathlib.Path(os.environ.get("DOHLE_CACHE") or pathlib.Path.home() / ".cache" / "dohle")
 
-KAFKA_VERSION = "4.3.1"
+KAFKA_VERSION = "4.4.0"
+PREVIOUS_KAFKA_VERSION = "4.3.1"  # The tests upgrade clusters of this release too.
 OLD_CLIENTS_VERSION = "3.9.2"
 GO_VERSION = (1, 26)  # The minimum version that the Go clients require.
 

@@ -63,7 +63,7 @@ def describe_dynamic_configs(t):
             "",
             {
                 "log.roll.ms": " 7200000",
-                "log.cleanup.policy": "delete,delete",
+                "log.cleanup.policy": " delete",
                 "log.flush.interval.ms": "+900000",
             },
         ),

@@ -13,7 +13,7 @@ def api_versions(t):
 
 @scenario
 def api_versions_unknown_version(t):
-    for version in (5, 99, 32767):
+    for version in (6, 99, 32767):
         t.raw(
             f"ApiVersions {version}, body of version 3",
             struct.pack(">hhih", 18, version, 7, 1) + b"w" + b"\0" + b"\x05wire\x041.0\0",
@@ -28,6 +28,21 @@ def api_versions_bad_software_name(t):
     t.ask("ApiVersions", 3, clientSoftwareName="", clientSoftwareVersion="1.0")
     t.ask("ApiVersions", 3, clientSoftwareName="a b", clientSoftwareVersion="1.0")
     t.ask("ApiVersions", 4, clientSoftwareName="ok", clientSoftwareVersion="$")
+
+
+@scenario
+def api_versions_for_another_broker(t):
+    cluster = t.ask("Metadata", 12, quiet=True, topics=[])["clusterId"]
+    for cluster_id, node_id in ((cluster, 1), (cluster, 2), ("other", 1), (cluster, -1), (None, 1)):
+        t.ask(
+            "ApiVersions",
+            5,
+            hide=("apiKeys", "supportedFeatures", "finalizedFeatures"),
+            clientSoftwareName="wire",
+            clientSoftwareVersion="1.0",
+            clusterId=cluster_id,
+            nodeId=node_id,
+        )
 
 
 @scenario

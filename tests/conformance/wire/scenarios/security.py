@@ -105,6 +105,7 @@ def alter_client_quotas(t):
     alter({"user": "u"}, "consumer_byte_rate", 1.5)
     alter({"user": "u"}, "consumer_byte_rate", 1e30)
     alter({"user": "u"}, "request_percentage", 0.0)
+    alter({"user": "u"}, "request_percentage", float("inf"))
 
 
 @scenario

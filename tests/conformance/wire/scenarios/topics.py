@@ -188,6 +188,12 @@ def create_partitions(t):
         timeoutMs=10000,
         topics=[{"name": "grown", "count": 3}, {"name": "grown", "count": 4}],
     )
+    t.ask(
+        "CreatePartitions",
+        3,
+        timeoutMs=10000,
+        topics=[{"name": "grown", "count": 20_000}, {"name": "none", "count": 3}],
+    )
     for version in t.versions("CreatePartitions"):
         grow(3 + version, version=version, validate=False)
 
@@ -603,6 +609,8 @@ def features_and_quorum(t):
         featureUpdates=[{"feature": "group.version", "maxVersionLevel": 1, "upgradeType": 1}],
         validateOnly=True,
     )
+    for controller_id in (1, 9):
+        t.ask("UnregisterController", 0, controllerId=controller_id)
     for version in t.versions("DescribeQuorum"):
         t.ask(
             "DescribeQuorum",
