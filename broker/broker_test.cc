@@ -53,7 +53,7 @@ class ServedApisTest : public testing::Test {
     return apis;
   }
 
-  // Checks that each API has exactly the versions that Apache Kafka 4.3.1 reports, and that it is only served
+  // Checks that each API has exactly the versions that Apache Kafka 4.4.0 reports, and that it is only served
   // on listeners on which Apache Kafka serves it.
   static void ExpectServedAsKafkaDoes(const Apis& apis, uint8_t listener) {
     ASSERT_FALSE(apis.empty());

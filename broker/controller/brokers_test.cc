@@ -5,6 +5,7 @@
 #include "broker/controller/placement.h"
 #include "broker/controller/registrations.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
 
 namespace dohle::controller {
@@ -374,6 +375,21 @@ TEST_F(BrokersTest, UnregisterRemovesBroker) {
   decision = UnregisterBroker(cluster.Context(), NodeId(1));
   EXPECT_EQ(decision.response.error_code, kafka::ToCode(ErrorCode::kBrokerIdNotRegistered));
   EXPECT_EQ(decision.response.error_message->view(), "Broker ID 1 is not currently registered");
+}
+
+TEST_F(BrokersTest, UnregisterRemovesControllerFromItsMetadataVersionOn) {
+  cluster.Replay(metadata::ToRecord(metadata::ControllerRegistration{.id = NodeId(101)}));
+  const auto unregister = [this](NodeId id) {
+    const auto decision = UnregisterController(cluster.Context(), id);
+    cluster.Replay(decision.records);
+    return kafka::ErrorFromCode(decision.response.error_code);
+  };
+  cluster.SetFeature(metadata::kMetadataVersion, 32);
+  EXPECT_EQ(unregister(NodeId(101)), ErrorCode::kUnsupportedVersion);
+  cluster.SetFeature(metadata::kMetadataVersion, 33);
+  EXPECT_EQ(unregister(cluster.config.node_id), ErrorCode::kInvalidRequest);
+  EXPECT_EQ(unregister(NodeId(101)), ErrorCode::kNone);
+  EXPECT_EQ(unregister(NodeId(101)), ErrorCode::kControllerIdNotRegistered);
 }
 
 TEST_F(BrokersTest, ReusedBrokerIdIsRemovedFromElr) {

@@ -64,7 +64,7 @@ TEST_F(ControllerTest, ItsRegistrationShowsThatItWaitsForSyncs) {
 
 TEST_F(ControllerTest, NewClusterHasFormattedFeatures) {
   const auto& image = node.image();
-  EXPECT_EQ(image.features.metadata_version(), 30);
+  EXPECT_EQ(image.features.metadata_version(), 33);
   EXPECT_TRUE(image.features.elr_enabled());
   EXPECT_EQ(image.features.kraft_version, 1);
   EXPECT_EQ(image.configs.Find(metadata::ConfigResourceType::kBroker, "").at("min.insync.replicas"), "1");

@@ -21,6 +21,7 @@ class StreamsGroupTest : public testing::Test {
     StreamsTasks tasks;
     // Like Kafka Streams, a thread lists its tasks only if they have changed or if its last request has failed.
     std::optional<StreamsTasks> reported;
+    std::optional<std::string> instance_id;
   };
 
   StreamsGroupTest() {
@@ -66,7 +67,11 @@ class StreamsGroupTest : public testing::Test {
 
   kafka::StreamsGroupHeartbeatResponse Send(const std::string& id, const Thread& thread, bool write_fails) {
     Request request{.group_id = "app", .member_id = Own(id), .member_epoch = thread.epoch};
+    request.instance_id = OwnOptional(thread.instance_id);
     if (thread.reported != thread.tasks) {
+      request.task_offsets.emplace();
+      for (const StreamsTask& task : thread.tasks)
+        request.task_offsets->push_back({Own(task.subtopology), task.partition, 1});
       for (const TaskRole role : kTaskRoles) TasksInRole(request, role).emplace();
       for (const StreamsTask& task : thread.tasks) ListTask(task, *TasksInRole(request, task.role));
     }
@@ -90,7 +95,7 @@ class StreamsGroupTest : public testing::Test {
     const auto error = static_cast<ErrorCode>(response.error_code);
     if (error == ErrorCode::kCoordinatorNotAvailable) return;
     if (error == ErrorCode::kFencedMemberEpoch) {
-      thread = {thread.process};
+      thread = {.process = thread.process, .instance_id = thread.instance_id};
       return;
     }
     ASSERT_EQ(error, ErrorCode::kNone);
@@ -217,7 +222,9 @@ TEST_P(RandomStreamsGroupTest, NoTaskHasTwoOwnersAndTheGroupConvergesAfterFaults
   for (int step = 0; step < 150 && !HasFailure(); ++step) {
     const size_t choice = Below(20);
     if (choice < 3 || threads_.empty()) {
-      threads_["m" + std::to_string(step)].process = std::to_string(Below(3));
+      Thread& added = threads_["m" + std::to_string(step)];
+      added.process = std::to_string(Below(3));
+      if (Below(2) == 0) added.instance_id = "pod" + std::to_string(step);
     } else if (choice < 5) {
       // The thread either leaves or crashes.
       const auto thread = std::next(threads_.begin(), static_cast<int64_t>(Below(threads_.size())));
@@ -227,13 +234,21 @@ TEST_P(RandomStreamsGroupTest, NoTaskHasTwoOwnersAndTheGroupConvergesAfterFaults
       Reload();
     } else if (choice == 6) {
       metadata_.SetTopic("input", ++input_partitions);
+    } else if (const auto first = threads_.begin(); choice == 7 && first->second.instance_id) {
+      // A static thread restarts with a new member ID.
+      Thread next{.process = first->second.process, .instance_id = first->second.instance_id};
+      Send(first->first, {.epoch = kStaticLeaveEpoch, .instance_id = next.instance_id},
+           /*write_fails=*/false);
+      threads_.erase(first);
+      threads_["m" + std::to_string(step)] = std::move(next);
     }
     Round(/*with_faults=*/true);
   }
   threads_["last"].process = "0";
   for (int step = 0; step < 60; ++step) Round(/*with_faults=*/false);
   EXPECT_EQ(CheckOwners(), input_partitions + 4);
-  const auto described = shard_->DescribeStreamsGroup("app");
+  auto described = shard_->DescribeStreamsGroup("app");
+  for (auto& member : described.members) member.task_offsets.clear();  // They are not in the log.
   EXPECT_EQ(described.group_state.view(), "Stable");
   EXPECT_EQ(described.members.size(), threads_.size());
   const size_t records = log_.size();

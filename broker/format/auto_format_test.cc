@@ -139,7 +139,7 @@ TEST_F(FirstFormatTest, AClusterMayBeginAtAnOlderRelease) {
     EXPECT_TRUE(records.ok()) << records.status();
     return *std::move(records);
   };
-  EXPECT_EQ(first_records("/b", ""), first_records("/c", "4.3"));
+  EXPECT_EQ(first_records("/b", ""), first_records("/c", "4.4"));
   EXPECT_NE(first_records("/d", "4.2"), first_records("/e", "4.3"));
 }
 

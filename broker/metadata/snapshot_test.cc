@@ -88,16 +88,16 @@ TEST_F(SnapshotTest, FormatsOnce) {
   EXPECT_EQ(
       lines->at(0),
       "Bootstrap metadata: BootstrapMetadata(records=[ApiMessageAndVersion(FeatureLevelRecord(name="
-      "'metadata.version', featureLevel=30) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name="
+      "'metadata.version', featureLevel=33) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name="
       "'eligible.leader.replicas.version', featureLevel=1) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='group.version', featureLevel=1) at version 0), ApiMessageAndVersion("
-      "FeatureLevelRecord(name='share.version', featureLevel=1) at version 0), ApiMessageAndVersion("
+      "FeatureLevelRecord(name='share.version', featureLevel=2) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='streams.version', featureLevel=1) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='transaction.version', featureLevel=2) at version 0)], "
-      "metadataVersionLevel=30, "
+      "metadataVersionLevel=33, "
       "source=format command)");
   EXPECT_EQ(lines->at(1),
-            "Formatting dynamic metadata voter directory " + dir + " with metadata.version 4.3-IV0.");
+            "Formatting dynamic metadata voter directory " + dir + " with metadata.version 4.4-IV2.");
   const auto meta = storage::ReadMetaProperties(file_system, dir);
   ASSERT_TRUE(meta.ok());
   EXPECT_EQ(meta->node_id, NodeId(1));
@@ -114,10 +114,10 @@ TEST_F(SnapshotTest, FormatsOnce) {
   EXPECT_EQ(*Format(ignoring), std::vector<std::string>{"All of the log directories are already formatted."});
   ignoring.log_dirs = {dir, dir + "/second"};
   EXPECT_EQ(Format(ignoring)->back(),
-            "Formatting data directory " + dir + "/second with metadata.version 4.3-IV0.");
+            "Formatting data directory " + dir + "/second with metadata.version 4.4-IV2.");
 }
 
-// The expected output is that of kafka-storage in Kafka 4.3.1.
+// The expected output is that of kafka-storage in Kafka 4.4.0.
 TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
   FormatOptions options;
   options.cluster_id = "4L6g3nShT-eMCtK--X86sw";
@@ -133,7 +133,7 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
   const auto path_of = [&](int32_t id) { return dir + "/" + std::to_string(id); };
   const std::string checkpoint = "/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
 
-  EXPECT_EQ(format(1), "Formatting metadata directory " + path_of(1) + " with metadata.version 4.3-IV0.");
+  EXPECT_EQ(format(1), "Formatting metadata directory " + path_of(1) + " with metadata.version 4.4-IV2.");
   EXPECT_FALSE(file_system.Exists(path_of(1) + checkpoint)) << "--no-initial-controllers, or static voters";
 
   for (const int32_t id : {4, 3, 2}) {
@@ -141,10 +141,10 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
         {{NodeId(id), DirectoryId(9, static_cast<uint64_t>(id))}, {{"CONTROLLER", "host", 9093}}, 0, 1});
   }
   EXPECT_EQ(format(3),
-            "Formatting dynamic metadata voter directory " + path_of(3) + " with metadata.version 4.3-IV0.");
+            "Formatting dynamic metadata voter directory " + path_of(3) + " with metadata.version 4.4-IV2.");
   EXPECT_EQ(storage::ReadMetaProperties(file_system, path_of(3))->directory_id, DirectoryId(9, 3));
   EXPECT_EQ(format(7),
-            "Formatting dynamic metadata directory " + path_of(7) + " with metadata.version 4.3-IV0.");
+            "Formatting dynamic metadata directory " + path_of(7) + " with metadata.version 4.4-IV2.");
   for (const int32_t id : {3, 7}) {
     LogReplay replay(std::make_shared<const MetadataImage>());
     ASSERT_TRUE(ReadSnapshot(file_system, {{}, path_of(id) + checkpoint}, &replay).ok());
@@ -152,6 +152,21 @@ TEST_F(SnapshotTest, FormatsMembersOfAQuorum) {
     ASSERT_EQ(replay.control().voters.voters.size(), 3u);
     EXPECT_EQ(replay.control().voters.voters[0].key, (raft::ReplicaKey{NodeId(2), DirectoryId(9, 2)}));
   }
+}
+
+// Apache Kafka 4.4 formats the directory of a controller in this way.
+TEST_F(SnapshotTest, RecordsAtOffsetZeroInitializeTheClusterButAreNotCommitted) {
+  const kafka::FeatureLevelRecord level{.name = "metadata.version", .feature_level = 29};
+  const std::vector<std::string> records{kafka::EncodeMetadataRecord(level, 0)};
+  const std::string path = dir + "/__cluster_metadata-0/" + SnapshotFileName({});
+  ASSERT_TRUE(file_system.CreateDirectories(dir + "/__cluster_metadata-0").ok());
+  ASSERT_TRUE(
+      WriteSnapshotFile(file_system, path, *EncodeSnapshot(LeaderEpoch(0), nullptr, 0, records, 0)).ok());
+
+  EXPECT_EQ(ReadBootstrapRecords(file_system, dir).value(), records);
+  LogReplay replay(std::make_shared<const MetadataImage>());
+  ASSERT_TRUE(ReadSnapshot(file_system, {{}, path}, &replay).ok());
+  EXPECT_EQ(replay.image().features.metadata_version(), 0);
 }
 
 TEST_F(SnapshotTest, ALogWithoutVotersIsRefused) {
@@ -170,6 +185,7 @@ TEST_F(SnapshotTest, ALogWithoutVotersIsRefused) {
 TEST(MetadataVersion, NamesAndReleases) {
   EXPECT_EQ(MetadataVersionName(30), "4.3-IV0");
   EXPECT_EQ(MetadataVersionByName("4.3"), 30);
+  EXPECT_EQ(MetadataVersionByName("4.4"), 33);
   EXPECT_EQ(MetadataVersionByName("4.0"), 25);
   EXPECT_EQ(MetadataVersionByName("3.3-IV3"), 7);
   EXPECT_FALSE(MetadataVersionByName("9.9").has_value());

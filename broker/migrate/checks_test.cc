@@ -13,12 +13,12 @@ using ::testing::Not;
 
 class ChecksTest : public ::testing::Test {
  protected:
-  // Describes three nodes of Apache Kafka 4.3.1 with default settings.
+  // Describes three nodes of Apache Kafka 4.4.0 with default settings.
   ChecksTest() {
-    inventory_.features = {{"metadata.version", 30}, {"eligible.leader.replicas.version", 1},
-                           {"group.version", 1},     {"share.version", 1},
+    inventory_.features = {{"metadata.version", 33}, {"eligible.leader.replicas.version", 1},
+                           {"group.version", 1},     {"share.version", 2},
                            {"streams.version", 1},   {"transaction.version", 2}};
-    inventory_.max_metadata_version = 30;
+    inventory_.max_metadata_version = 33;
     inventory_.group_types = {{"old", "classic"}, {"new", "consumer"}, {"jobs", "share"}, {"app", "streams"}};
     inventory_.cluster_defaults = {{"min.insync.replicas", "1"}};
     for (const int32_t id : {1, 2, 3}) {
@@ -62,10 +62,10 @@ TEST_F(ChecksTest, ZooKeeperIsTheOnlyFinding) {
 
 TEST_F(ChecksTest, FeaturesAreMovedIntoTheSupportedRange) {
   inventory_.features["metadata.version"] = 5;
-  inventory_.features["share.version"] = 2;
+  inventory_.features["share.version"] = 3;
   inventory_.features["x.version"] = 1;
   EXPECT_THAT(Remedies(), ElementsAre("dohle cluster set-feature --bootstrap-server a:1 metadata.version=7",
-                                      "dohle cluster set-feature --bootstrap-server a:1 share.version=1",
+                                      "dohle cluster set-feature --bootstrap-server a:1 share.version=2",
                                       "dohle cluster set-feature --bootstrap-server a:1 x.version=0"));
 }
 

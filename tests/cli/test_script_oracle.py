@@ -80,7 +80,7 @@ def test_features(compare, ours):
         compare("kafka-features disable --feature transaction.version")
         compare("kafka-features describe")
     finally:
-        ours("kafka-features upgrade --release-version 4.3")
+        ours("kafka-features upgrade --release-version 4.4")
     compare("kafka-features upgrade --feature transaction.version=2 --feature group.version=1")
 
 

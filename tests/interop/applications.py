@@ -49,6 +49,11 @@ class Instances:
             child.process.terminate()
             child.finish()
 
+    def restart(self, i):
+        self._children[i].process.terminate()
+        self._children[i].finish()
+        self._children[i] = self._start(i)
+
     def kill_and_restart(self, i):
         self._children[i].kill()
         self._children[i] = self._start(i)
@@ -120,7 +125,7 @@ class WordCountAndJoin(Instances):
             main_class,
         ]
 
-    def __init__(self, ground, protocol):
+    def __init__(self, ground, protocol, static=False):
         command = self.command(ground.directory)
         self._ground = ground
         topics = [ground.topic(name, 2) for name in ("left", "right", "counts", "joined")]
@@ -132,7 +137,15 @@ class WordCountAndJoin(Instances):
             )
         bootstrap = ground.cluster.bootstrap
         super().__init__(
-            ground, lambda i: [*command, bootstrap, ground.directory / f"state-{i}", *topics, protocol]
+            ground,
+            lambda i: [
+                *command,
+                bootstrap,
+                ground.directory / f"state-{i}",
+                *topics,
+                protocol,
+                *([f"pod-{i}"] if static else []),
+            ],
         )
         self._stack = contextlib.ExitStack()
         self._load = self._stack.enter_context(

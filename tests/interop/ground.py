@@ -7,10 +7,15 @@ from harness.scenario import check, eventually
 from interop import jvm, tools
 
 RF = 3
+PREVIOUS_APACHE = "previous-apache"  # The kind of a node that runs the previous release of Apache Kafka.
 
 
 class _SmallApache(brokers.Apache):
     heap = "256m"  # A cluster has several of these JVMs.
+
+
+class _SmallPreviousApache(brokers.PreviousApache):
+    heap = _SmallApache.heap
 
 
 def stream_argv(client, properties=None):
@@ -39,7 +44,7 @@ class Ground:
             nodes,
             voters or testbed.voters,
             overrides,
-            {**brokers.KINDS, APACHE: _SmallApache},
+            {**brokers.KINDS, APACHE: _SmallApache, PREVIOUS_APACHE: _SmallPreviousApache},
             network,
         )
         self.state = self.cluster.state

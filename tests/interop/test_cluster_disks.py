@@ -10,7 +10,7 @@ from interop.disk import Disk
 from interop.ground import Ground
 
 PARTITIONS = 6
-NEWEST = 30  # The level of metadata.version 4.3-IV0.
+NEWEST = 33  # The level of metadata.version 4.4-IV2.
 
 
 def _three_nodes(testbed):
@@ -83,7 +83,7 @@ def test_one_fails_after_an_upgrade(testbed):
         equal("3.6-IV2", _metadata_version(ground), "metadata.version")
         ground.tools.ask(tools.FEATURES, "upgrade", "--feature", f"metadata.version={NEWEST}")
         eventually(
-            lambda: _metadata_version(ground) == "4.3-IV0", "metadata.version reaches the newest level"
+            lambda: _metadata_version(ground) == "4.4-IV2", "metadata.version reaches the newest level"
         )
         ground.progress("after the upgrade", 90)
         _lose_one(ground, ground.nodes[3], disk, topic)

@@ -3,7 +3,7 @@
 from harness.cluster import combined
 from harness.scenario import equal, eventually
 from interop import drivers, tools, transactions
-from interop.ground import Ground
+from interop.ground import PREVIOUS_APACHE, Ground
 
 THEIRS = "apache"
 
@@ -89,6 +89,43 @@ def test_one_by_one_and_back(testbed):
 
 def test_one_by_one_and_back_killed(testbed):
     _take_over(testbed, "takeover-killed", True)
+
+
+def test_upgrade_from_the_previous_release(testbed):
+    """Dohle replaces the previous release under load, and then raises the feature levels.
+
+    The current release of Apache Kafka must then replay the metadata records of the new levels.
+    """
+
+    def ask(api, version, **body):
+        return ground.state.ask(ground.nodes[1], api, version, body)
+
+    def levels():
+        response = ask("ApiVersions", 4, clientSoftwareName="test", clientSoftwareVersion="1")
+        found = {feature["name"]: feature["maxVersionLevel"] for feature in response["finalizedFeatures"]}
+        return found["metadata.version"], found["share.version"]
+
+    with Ground(testbed, "takeover-previous", combined(PREVIOUS_APACHE)) as ground:
+        topic = ground.topic("live", 3)
+        ground.load(topic)
+        for node in ground.nodes.values():
+            _replace_node(ground, node, testbed.kind, kill=False)
+            ground.progress(f"with node {node.node_id} replaced", 90)
+        equal((30, 1), levels(), "the levels before the upgrade")
+        ground.tools.ask(tools.FEATURES, "upgrade", "--release-version", "4.4")
+        eventually(lambda: levels() == (33, 2), "the levels have risen")
+        last = ground.nodes[3]
+        last.stop()
+        eventually(
+            lambda: ask("UnregisterController", 0, controllerId=last.node_id)["errorCode"] == 0,
+            "the stopped controller is unregistered",
+        )
+        last.become(THEIRS).start()
+        ground.cluster.await_brokers()
+        ground.cluster.await_whole()
+        ground.progress("after the upgrade", 90)
+        equal([], ground.settle(topic), "the records whose sending failed")
+        ground.check_metadata_logs()
 
 
 def test_transactions_one_by_one_and_back(testbed):

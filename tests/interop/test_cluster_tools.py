@@ -78,7 +78,7 @@ def test_features_can_be_disabled_and_enabled(ground):
 
     before = levels(ground.tools.ask(tools.FEATURES, "describe"))
     equal(
-        ("4.3-IV0", "1", "2"),
+        ("4.4-IV2", "1", "2"),
         (
             before["metadata.version"],
             before.get("group.version", "0"),

@@ -1,7 +1,11 @@
 """Passes a log directory from Apache Kafka to Dohle and back. Each broker must find and extend all data."""
 
+import contextlib
+import re
+
 import pytest
 
+from harness.broker import free_port
 from harness.process import run as run_process
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, tools
@@ -122,6 +126,34 @@ def test_apache_kafka_continues_on_the_files_of_dohle(testbed, ending):
             "with --broker apache, this test is the same as test_dohle_continues_on_the_files_of_apache_kafka"
         )
     _pass_around(testbed, testbed.kind, "apache", ending)
+
+
+def test_dohle_initializes_a_cluster_that_apache_kafka_has_only_formatted(testbed):
+    """The chosen feature levels are only in the metadata log's snapshot at offset 0."""
+    theirs, ours = (
+        testbed.new_broker(f"formatted-{i}", kind=k) for i, k in enumerate(("apache", testbed.kind))
+    )
+    theirs.port, theirs.controller_port = free_port(), free_port()
+    theirs.format(theirs.write_properties(), "--standalone", "--feature", "transaction.version=1")
+    ours.take_over(theirs).start()
+    try:
+        # Apache Kafka ignores the snapshot once the log has records, so it finds the levels only in the log.
+        for broker in (ours, theirs):
+            with contextlib.closing(tools.Tools(broker if broker.alive() else broker.start())) as admin:
+                levels = dict(
+                    re.findall(
+                        r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", admin.ask(tools.FEATURES, "describe")
+                    )
+                )
+            equal(
+                ("4.4-IV2", "1"),
+                (levels["metadata.version"], levels["transaction.version"]),
+                f"the levels of {broker.name}",
+            )
+            broker.stop()
+    finally:
+        for broker in filter(lambda each: each.alive(), (ours, theirs)):
+            broker.kill()
 
 
 def _pass_around(testbed, first, second, ending):

@@ -22,9 +22,13 @@ def _tasks(member, role):
     return {(ids["subtopologyId"], p) for ids in member["assignment"][role] for p in ids["partitions"]}
 
 
-def _check_standbys(ground):
+def _describe(ground):
     node = ground.state.group_coordinator(GROUP)
-    [group] = ground.state.ask(node, "StreamsGroupDescribe", 0, {"groupIds": [GROUP]})["groups"]
+    return ground.state.ask(node, "StreamsGroupDescribe", 1, {"groupIds": [GROUP]})["groups"][0]
+
+
+def _check_standbys(ground):
+    group = _describe(ground)
     equal(("Stable", 2), (group["groupState"], len(group["members"])), "the state and the size of the group")
     stateful = {
         part["subtopologyId"] for part in group["topology"]["subtopologies"] if part["stateChangelogTopics"]
@@ -59,3 +63,34 @@ def test_standbys_internal_topics_and_kafka_streams_groups_sh(testbed):
         contains(streams_groups("--delete", "--delete-all-internal-topics"), "was successful", "the deletion")
         eventually(lambda: not _internal_topics(ground), "the internal topics are deleted")
         check(GROUP not in ground.tools.ask(tools.GROUPS, "--list"), "the deleted group is still listed")
+
+
+def test_a_static_member_restarts_without_a_rebalance(testbed):
+    def tasks(group):
+        return {member["instanceId"]: member["assignment"] for member in group["members"]}
+
+    def member_ids(group):
+        return {member["memberId"] for member in group["members"]}
+
+    with (
+        Ground(testbed, "streams-static", **DEFAULTS) as ground,
+        WordCountAndJoin(ground, "streams", static=True) as app,
+    ):
+        app.await_output("at first")
+        eventually(lambda: _check_standbys(ground), "each stateful task has a standby", 60)
+        before = _describe(ground)
+        app.restart(0)
+        app.wait_until(
+            lambda: member_ids(_describe(ground)) != member_ids(before), "the successor has joined"
+        )
+        app.finish()
+        after = _describe(ground)
+        equal(
+            (before["groupEpoch"], tasks(before)),
+            (after["groupEpoch"], tasks(after)),
+            "the epoch and the tasks",
+        )
+        check(
+            any(member["taskOffsets"] for member in after["members"]),
+            "no member has reported its task offsets",
+        )

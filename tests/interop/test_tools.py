@@ -369,7 +369,7 @@ def test_cluster_tools_describe_the_node(tools):
     check(
         re.search(
             r"metadata.version\s+SupportedMinVersion: 3.3-IV3\s+SupportedMaxVersion: "
-            r"4.3-IV0\s+FinalizedVersionLevel: 4.3-IV0",
+            r"4.4-IV2\s+FinalizedVersionLevel: 4.4-IV2",
             text,
         ),
         text,

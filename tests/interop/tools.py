@@ -10,7 +10,7 @@ from interop import jvm
 
 TOPIC = "org.apache.kafka.tools.TopicCommand"
 GROUP = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
-CONFIG = "kafka.admin.ConfigCommand"
+CONFIG = "org.apache.kafka.tools.ConfigCommand"
 OFFSETS = "org.apache.kafka.tools.GetOffsetShell"
 LOG_DIRS = "org.apache.kafka.tools.LogDirsCommand"
 PRODUCER_PERFORMANCE = "org.apache.kafka.tools.ProducerPerformance"

@@ -267,7 +267,7 @@ class TestFeatureUpgrade:
             )
             self._write_cluster(world, 1)
             eventually(
-                lambda: transact(producer) or self._levels(world) == ["30", "1", "2"],
+                lambda: transact(producer) or self._levels(world) == ["33", "1", "2"],
                 "the levels are raised",
                 LONG,
                 0,
@@ -287,7 +287,7 @@ class TestFeatureUpgrade:
         modern.await_all_read("late")
         note = world.event("main", "RaiseFeatureLevel")
         contains(note, "group.version from 0 to 1", "the event")
-        contains(note, "share.version from 0 to 1", "the event")
+        contains(note, "share.version from 0 to 2", "the event")
         contains(note, "streams.version from 0 to 1", "the event")
         contains(note, "transaction.version from 0 to 2", "the event")
         world.finish_streams(stream)

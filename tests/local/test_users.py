@@ -36,7 +36,7 @@ class LocalClients(SecuredClients):
     def kafka_configs(self, *words):
         """Runs Apache's kafka-configs as `admin`, with the JAAS line of its Secret."""
         return self.java_tool(
-            "kafka.admin.ConfigCommand",
+            "org.apache.kafka.tools.ConfigCommand",
             "scram",
             *words,
             properties={

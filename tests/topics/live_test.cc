@@ -1,4 +1,4 @@
-// Tests kafka::client::Admin against a running cluster of Apache Kafka 4.3.1 or Dohle. Set
+// Tests kafka::client::Admin against a running cluster of Apache Kafka 4.4.0 or Dohle. Set
 // DOHLE_TEST_BOOTSTRAP=host:port to select the cluster. Without it, the test is skipped.
 #include <fmt/format.h>
 #include <gtest/gtest.h>

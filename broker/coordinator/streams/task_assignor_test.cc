@@ -61,6 +61,15 @@ TEST(TaskAssignorTest, AStandbyTakesOverTheTaskOfAMemberThatHasLeft) {
   EXPECT_TRUE(members[1].tasks == StreamsTasks{first});
 }
 
+TEST(TaskAssignorTest, ATaskReturnsToTheProcessWithItsNewestState) {
+  const StreamsTask first{TaskRole::kActive, "0", 0}, second{TaskRole::kActive, "0", 1};
+  const StreamsTasks none;
+  const TaskOffsets of_p{{first, 5}, {second, 9}}, of_q{{first, 7}};
+  const std::vector<SubtopologySpec> parts{{"0", 2, /*stateful=*/true}};
+  const std::vector<TaskMemberSpec> members{{"p", &none, of_p}, {"q", &none, of_q}};
+  EXPECT_TRUE(AssignTasks(parts, members, 0) == (std::vector<StreamsTasks>{{second}, {first}}));
+}
+
 TEST(TaskAssignorTest, RandomGroupsGetCompleteBalancedAndStableAssignments) {
   for (const uint64_t seed : Seeds(50, 5000)) {
     SCOPED_TRACE("DOHLE_SEED=" + std::to_string(seed));

@@ -356,7 +356,7 @@ public class Vectors {
     boolean appendTime = random.nextInt(4) == 0;
     ByteBuffer buffer = ByteBuffer.allocate(1024);
     long now = 1_700_000_000_000L + random.nextInt();
-    try (MemoryRecordsBuilder builder = new MemoryRecordsBuilder(new org.apache.kafka.common.utils.ByteBufferOutputStream(buffer),
+    try (MemoryRecordsBuilder builder = new MemoryRecordsBuilder(new org.apache.kafka.common.utils.internals.ByteBufferOutputStream(buffer),
             RecordBatch.MAGIC_VALUE_V2, compression(i), appendTime ? TimestampType.LOG_APPEND_TIME : TimestampType.CREATE_TIME,
             random.nextInt(1_000_000), now, idempotent ? random.nextInt(100) : -1, (short) (idempotent ? random.nextInt(100) : -1),
             idempotent ? random.nextInt(Integer.MAX_VALUE) : -1, transactional, false, random.nextInt(50), Integer.MAX_VALUE)) {

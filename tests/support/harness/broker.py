@@ -238,11 +238,13 @@ class Apache(Broker):
         )
         self.class_path = [str(jar) for jar in jars.glob("*-test-fixtures.jar")]
 
+    def _options(self):
+        logging = ("showDateTime=true", "defaultLogLevel=warn", "log.kafka.server=info")
+        return [f"-Xmx{self.heap}", *(f"-Dorg.slf4j.simpleLogger.{setting}" for setting in logging)]
+
     def _java(self):
         java.prepare_archive()
-        logging = ("showDateTime=true", "defaultLogLevel=warn", "log.kafka.server=info")
-        options = [f"-Xmx{self.heap}", *(f"-Dorg.slf4j.simpleLogger.{setting}" for setting in logging)]
-        return java.with_kafka(*self.class_path, options=options)
+        return java.with_kafka(*self.class_path, options=self._options())
 
     def format(self, properties, *words):
         run(
@@ -260,6 +262,13 @@ class Apache(Broker):
 
     def command(self, properties):
         return [*self._java(), "kafka.Kafka", str(properties)]
+
+
+class PreviousApache(Apache):
+    """Runs the previous release of Apache Kafka, from which users migrate too."""
+
+    def _java(self):
+        return java.with_jars(packages.kafka_jars(packages.PREVIOUS_KAFKA_VERSION), options=self._options())
 
 
 def dohle_executable():

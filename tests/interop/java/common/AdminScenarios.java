@@ -396,12 +396,12 @@ final class AdminScenarios {
     for (Map.Entry<String, FinalizedVersionRange> e : features.finalizedFeatures().entrySet()) {
       finalized.put(e.getKey(), e.getValue().minVersionLevel() + "-" + e.getValue().maxVersionLevel());
     }
-    Check.equal("{eligible.leader.replicas.version=1-1, group.version=1-1, kraft.version=1-1, metadata.version=30-30, "
-        + "share.version=1-1, streams.version=1-1, transaction.version=2-2}", finalized.toString(), "finalized features");
+    Check.equal("{eligible.leader.replicas.version=1-1, group.version=1-1, kraft.version=1-1, metadata.version=33-33, "
+        + "share.version=2-2, streams.version=1-1, transaction.version=2-2}", finalized.toString(), "finalized features");
     Check.that(features.finalizedFeaturesEpoch().get() > 0, "epoch");
     SupportedVersionRange range = features.supportedFeatures().get("metadata.version");
-    Check.equal("7-30", range.minVersion() + "-" + range.maxVersion(), "supported metadata.version");
-    var noChange = Map.of("metadata.version", new FeatureUpdate((short) 30, FeatureUpdate.UpgradeType.UPGRADE));
+    Check.equal("7-33", range.minVersion() + "-" + range.maxVersion(), "supported metadata.version");
+    var noChange = Map.of("metadata.version", new FeatureUpdate((short) 33, FeatureUpdate.UpgradeType.UPGRADE));
     context.admin().updateFeatures(noChange, new UpdateFeaturesOptions().validateOnly(true)).all().get();
     var tooHigh = Map.of("metadata.version", new FeatureUpdate((short) 99, FeatureUpdate.UpgradeType.UPGRADE));
     Throwable refused = null;

@@ -1,4 +1,5 @@
 import static org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.LEAVE_GROUP;
+import static org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.REMAIN_IN_GROUP;
 
 import java.time.Duration;
 import java.util.List;
@@ -12,8 +13,8 @@ import org.apache.kafka.streams.kstream.KStream;
 
 /**
  * Runs a word count and a windowed join with exactly-once processing until the process is killed. The arguments are
- * BOOTSTRAP STATE_DIRECTORY LEFT RIGHT COUNTS JOINED PROTOCOL. LEFT to JOINED are topics, and PROTOCOL is the
- * value of group.protocol.
+ * BOOTSTRAP STATE_DIRECTORY LEFT RIGHT COUNTS JOINED PROTOCOL [INSTANCE]. LEFT to JOINED are topics, PROTOCOL is the
+ * value of group.protocol, and INSTANCE is the value of group.instance.id.
  *
  * <p>The words are the parts of the values in LEFT, which are separated by dots. The join pairs the records of LEFT
  * and RIGHT that have equal values.
@@ -30,6 +31,7 @@ public final class WordCountAndJoin {
     // Without a cache, every increment is written, so the test can check the whole sequence of counts.
     properties.put("statestore.cache.max.bytes", 0);
     properties.put("group.protocol", args[6]);
+    if (args.length > 7) properties.put("group.instance.id", args[7]);
     // With the default, the tasks of a killed instance would wait for 45 seconds.
     if (args[6].equals("classic")) properties.put("session.timeout.ms", 10_000);
 
@@ -47,7 +49,8 @@ public final class WordCountAndJoin {
       Runtime.getRuntime().halt(1);
       return null;
     });
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(CloseOptions.groupMembershipOperation(LEAVE_GROUP))));
+    CloseOptions closing = CloseOptions.groupMembershipOperation(args.length > 7 ? REMAIN_IN_GROUP : LEAVE_GROUP);
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(closing)));
     streams.start();
   }
 }
