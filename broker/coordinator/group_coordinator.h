@@ -1,6 +1,6 @@
 // GroupCoordinator serves the consumer groups of a broker. Each partition of __consumer_offsets that the
 // broker leads is a shard (see group_shard.h). The responses match those of GroupCoordinatorService in Apache
-// Kafka 4.3.1 for the classic protocol and the consumer protocol (KIP-848).
+// Kafka 4.4.0 for the classic protocol and the consumer protocol (KIP-848).
 //
 // Each shard has its own lane, so requests for different shards run concurrently. JoinGroup and SyncGroup
 // wait for other members outside the lane. A shard has at most one append in progress, and the records that

@@ -31,10 +31,13 @@ void CheckFeatures(const Inventory& inventory, const Commands& commands, Finding
                      name, level, range.min, range.max),
          {commands.Tool("dohle cluster set-feature", {}, target)}});
   }
-  if (inventory.max_metadata_version != metadata::kLatestMetadataVersion) {
-    findings.push_back({Severity::kNote,
-                        "The brokers do not have the feature levels of Apache Kafka 4.3, which is the only "
-                        "version with which the migration is tested. Rehearse it on a copy of the cluster."});
+  constexpr int16_t kOldestTestedVersion = 30;  // 4.3-IV0
+  if (inventory.max_metadata_version < kOldestTestedVersion ||
+      inventory.max_metadata_version > metadata::kLatestMetadataVersion) {
+    findings.push_back(
+        {Severity::kNote,
+         "The brokers do not have the feature levels of Apache Kafka 4.3 or 4.4, which are the only "
+         "versions with which the migration is tested. Rehearse it on a copy of the cluster."});
   }
 }
 
@@ -151,7 +154,7 @@ std::vector<Finding> CheckInventory(const Inventory& inventory, const Commands& 
   if (!inventory.features.contains(std::string(metadata::kMetadataVersion))) {
     return {{Severity::kProblem,
              "The cluster does not run in KRaft mode, and Dohle does not support ZooKeeper. Migrate the "
-             "cluster to KRaft with Apache Kafka 3.9, and then upgrade it to 4.3."}};
+             "cluster to KRaft with Apache Kafka 3.9, and then upgrade it to 4.4."}};
   }
   Findings findings;
   CheckFeatures(inventory, commands, findings);

@@ -1,4 +1,4 @@
-// Encodes and decodes the record of a classic group in __consumer_offsets. Like Kafka 4.3.1, the encoders
+// Encodes and decodes the record of a classic group in __consumer_offsets. Like Kafka 4.4.0, the encoders
 // write version 3 of GroupMetadataValue. If a field is too long, they set Record::encoding_failed. The
 // functions are pure.
 #pragma once

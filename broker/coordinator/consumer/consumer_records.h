@@ -1,5 +1,5 @@
 // Encodes and decodes the records of consumer groups (KIP-848) in __consumer_offsets, in the format of Apache Kafka
-// 4.3.1. The functions are pure. If a field is too long to be encoded, they set Record::encoding_failed.
+// 4.4.0. The functions are pure. If a field is too long to be encoded, they set Record::encoding_failed.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 // The records of __share_group_state, and their effect on the state of a share partition (KIP-932). Both equal those
-// of Apache Kafka 4.3.1, so a coordinator can move between the two programs. Only ShareState::log_epoch is an
+// of Apache Kafka 4.4.0, so a coordinator can move between the two programs. Only ShareState::log_epoch is an
 // extension, in a tagged field that Apache Kafka skips. The functions are pure.
 //
 // A snapshot holds the whole state, and a tombstone removes it. An update holds only the changed batches. The topic

@@ -1,4 +1,4 @@
-// Encodes and decodes the offsets in __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.3.1.
+// Encodes and decodes the offsets in __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.4.0.
 // They use version 4 of OffsetCommitValue, or version 1 if the commit
 // specified its own retention time. The functions are pure. If a field is too long to be encoded, they set
 // Record::encoding_failed.

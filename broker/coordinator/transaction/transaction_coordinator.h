@@ -1,6 +1,6 @@
 // TransactionCoordinator serves the transactional ids of a broker (KIP-98, KIP-360, KIP-664, KIP-890). Each
 // partition of __transaction_state that the broker leads is a shard (see transaction_shard.h). The responses
-// match those of Apache Kafka 4.3.1, with the exceptions in transaction_transitions.h.
+// match those of Apache Kafka 4.4.0, with the exceptions in transaction_transitions.h.
 //
 // A request that arrives while the markers of the previous transaction are being written waits for them. It
 // gets CONCURRENT_TRANSACTIONS only after add.partitions.to.txn.retry.backoff.max.ms.

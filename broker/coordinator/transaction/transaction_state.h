@@ -1,5 +1,5 @@
 // The state of one transactional id, and its record in __transaction_state. The records have the format of
-// Apache Kafka 4.3.1, so that a coordinator can move between Apache Kafka and Dohle at any time. The functions
+// Apache Kafka 4.4.0, so that a coordinator can move between Apache Kafka and Dohle at any time. The functions
 // are pure.
 #pragma once
 

@@ -1,7 +1,7 @@
 // Pure functions that decide how a request changes the state of one transactional id (KIP-98, KIP-360,
 // KIP-890). They know nothing about writes or waiting, which TransactionShard adds.
 //
-// The decisions are those of Apache Kafka 4.3.1, with these exceptions:
+// The decisions are those of Apache Kafka 4.4.0, with these exceptions:
 // - A commit of a transaction that the coordinator has aborted gets PRODUCER_FENCED instead of
 //   INVALID_TXN_STATE, as in later versions of Apache Kafka (KAFKA-20785).
 // - InitProducerId with an old epoch gets PRODUCER_FENCED at once. Apache Kafka first aborts the open

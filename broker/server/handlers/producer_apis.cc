@@ -34,7 +34,7 @@ kafka::InitProducerIdResponse RefuseProducer(RequestContext&, const kafka::InitP
 }
 
 // Serves InitProducerId (key 22), which assigns an id and an epoch to an idempotent or transactional producer
-// (KIP-98, KIP-360). Version 6 is not served, because it is unstable in Kafka 4.3.
+// (KIP-98, KIP-360). Version 6 is not served, because it is unstable in Kafka 4.4.
 env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(
     RequestContext& context, const kafka::InitProducerIdRequest& request, ProducerIdAllocator& producer_ids,
     coordinator::TransactionCoordinator& transactions) {

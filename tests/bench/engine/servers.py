@@ -228,7 +228,7 @@ def java_of_apache(*arguments):
 
 
 class Apache(Broker):
-    """Runs Apache Kafka 4.3.1 with the JVM options of its own start script."""
+    """Runs Apache Kafka 4.4.0 with the JVM options of its own start script."""
 
     name = "apache"
 
