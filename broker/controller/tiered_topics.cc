@@ -25,7 +25,7 @@ TopicSettings WithTieringValues(TopicSettings settings, ConfigResourceType type,
   for (const std::string_view name :
        {"cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes",
         "remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable",
-        "dohle.remote.log.recall"}) {
+        "remote.copy.lag.ms", "remote.copy.lag.bytes", "dohle.remote.log.recall"}) {
     const kafka::ConfigKey* key = kafka::FindKey(kafka::ConfigResource::kTopic, name);
     if (type == ConfigResourceType::kBroker) {
       if (key->synonyms.empty()) continue;
@@ -58,6 +58,9 @@ TopicSettings TieringOf(const TopicSettings& defaults, const ConfigMap& configs)
   // An inherited local retention never conflicts, because the brokers clamp it to the total retention.
   if (!configs.contains("local.retention.ms")) topic.local_retention_ms = kafka::kSameAsTotalRetention;
   if (!configs.contains("local.retention.bytes")) topic.local_retention_bytes = kafka::kSameAsTotalRetention;
+  // The brokers also clamp an inherited lag to the local retention.
+  if (!configs.contains("remote.copy.lag.ms")) topic.remote_copy_lag_ms = 0;
+  if (!configs.contains("remote.copy.lag.bytes")) topic.remote_copy_lag_bytes = 0;
   return topic;
 }
 
@@ -68,15 +71,25 @@ std::optional<std::string> TieringConflict(const TopicSettings& topic) {
     std::string_view key;
     int64_t local;
     int64_t total;
-  } limits[] = {{"retention.bytes", topic.local_retention_bytes, topic.retention_bytes},
-                {"retention.ms", topic.local_retention_ms, topic.retention_ms}};
-  for (const auto& [key, local, total] : limits) {
+    int64_t lag;
+  } limits[] = {
+      {"retention.bytes", topic.local_retention_bytes, topic.retention_bytes, topic.remote_copy_lag_bytes},
+      {"retention.ms", topic.local_retention_ms, topic.retention_ms, topic.remote_copy_lag_ms}};
+  for (const auto& [key, local, total, lag] : limits) {
     if (kafka::ClampLocalRetention(local, total) == local) continue;
     return fmt::format("Invalid value {} for configuration local.{}: Value must not be {}", local, key,
                        local < 0 ? fmt::format("-1 as {} value is set as {}.", key, total)
                                  : fmt::format("more than {} property value: {}", key, total));
   }
-  for (const auto& [key, local, total] : limits) {
+  for (const auto& [key, local, total, lag] : limits) {
+    const int64_t effective = local == kafka::kSameAsTotalRetention ? total : local;
+    if (effective < 0 || lag <= effective) continue;
+    return fmt::format(
+        "Invalid value {} for configuration remote.copy.lag{}: Value must not exceed local.{} (effective "
+        "value: {})",
+        lag, key.substr(key.find('.')), key, effective);
+  }
+  for (const auto& [key, local, total, lag] : limits) {
     if (!topic.remote_log_copy_disable || local == kafka::kSameAsTotalRetention || local == total) continue;
     return fmt::format(
         "When `remote.log.copy.disable` is set to true, the `local.{0}` and `{0}` must be set to the "

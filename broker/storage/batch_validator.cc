@@ -316,6 +316,7 @@ bool WalkCompressed(const RecordBatchView& batch, RecordChecks& checks, kafka::C
     return false;
   }
   reader->CopyDecompressedBytesTo(copy);
+  reader->LimitRecordSize(checks.config.max_decompressed_message_bytes);
   if (checks.key_scan == nullptr) {
     kafka::RecordOutline record;
     for (int32_t index = 0; reader->Skim(&record); ++index)

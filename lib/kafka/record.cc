@@ -112,6 +112,8 @@ bool RecordReader::BeginRecord(size_t* length) {
   Reader reader(available_);
   const int32_t value = reader.Varint();
   if (!reader.ok() || value < 0) return Fail("length");
+  if (value > max_record_bytes_) [[unlikely]]
+    return Fail("the record exceeds max.decompressed.message.bytes");
   available_.remove_prefix(reader.position());
   *length = static_cast<size_t>(value);
   return true;

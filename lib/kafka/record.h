@@ -80,6 +80,8 @@ class RecordReader {
 
   // Writes all bytes that are decompressed from now on to `compressor`, which must outlive the reader.
   void CopyDecompressedBytesTo(Compressor* compressor) { copy_to_ = compressor; }
+  // Treats a record of more than `bytes` bytes, without its length field, as malformed.
+  void LimitRecordSize(int32_t bytes) { max_record_bytes_ = bytes; }
   // Returns how many bytes have been decompressed so far. The result is 0 for an uncompressed batch.
   size_t decompressed_bytes() const { return decompressed_; }
 
@@ -116,6 +118,7 @@ class RecordReader {
 
   RecordBatchView batch_;
   size_t max_size_;
+  int32_t max_record_bytes_ = INT32_MAX;
   std::unique_ptr<Decompressor> stream_;  // Null if the batch is not compressed.
   // The decompressed bytes are kept here. Unlike a string, realloc neither copies nor clears a large buffer.
   std::unique_ptr<char, FreeBuffer> buffer_;

@@ -275,6 +275,7 @@ Status CheckAudienceAndIssuer(const json_t* claims, const TokenRules& rules) {
   if (!rules.issuer.empty() && issuer != rules.issuer)
     return MakeStatus(StatusCode::kUnauthenticated, "its issuer {} is not the expected one",
                       QuoteClaim(issuer));
+  if (rules.any_audience) return OkStatus();
   const auto audiences = JsonTexts(json_object_get(claims, "aud"));
   if (!audiences || (audiences->empty() && HasJsonField(claims, "aud")))
     return absl::UnauthenticatedError("its audience is malformed");

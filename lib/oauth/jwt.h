@@ -35,7 +35,8 @@ struct TokenRules {
   bool unsigned_tokens = false;
   // A token must name one of these audiences. If the list is empty, it must name none.
   std::vector<std::string> audiences;
-  std::string issuer;  // If it is empty, every issuer is accepted.
+  bool any_audience = false;  // If it is true, the audience is not checked.
+  std::string issuer;         // If it is empty, every issuer is accepted.
   int64_t clock_skew_ms = 30'000;
   std::string subject_claim = "sub";
   std::string scope_claim = "scope";

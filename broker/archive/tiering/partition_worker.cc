@@ -2,6 +2,7 @@
 
 #include "broker/archive/tiering/set_aside_chunks.h"
 #include "broker/archive/tiering/skip_verifier.h"
+#include "broker/storage/local_retention.h"
 #include "lib/base/check.h"
 #include "lib/env/limited_log.h"
 
@@ -249,6 +250,14 @@ env::Task<StatusOr<ObservedLog>> PartitionWorker::Observe() {
     (co_await partition_->WithLog(note_path, /*only_from_leader=*/false)).IgnoreError();
   }
   StatusOr<ObservedLog> log = co_await replica::ObserveLog(*partition_);
+  if (log.ok() && storage::DelaysUploads(*log->config)) {
+    auto find_delayed = [&, now_ms = context_.env.clock.WallTimeMs()](storage::Log& local, Offset) -> Status {
+      DOHLE_ASSIGN_OR_RETURN(log->delayed_from, storage::FirstDelayedOffset(local, now_ms));
+      return OkStatus();
+    };
+    // After a failure nothing is delayed, and the upload reports a damaged segment.
+    (co_await partition_->WithLog(find_delayed, /*only_from_leader=*/false)).IgnoreError();
+  }
   if (log.ok() && log->config->remote_storage_enable && !log->attached) {
     const Status attached =
         co_await replica::AttachRemoteLog(*partition_, context_.reader.Open(id_), signals_);

@@ -140,6 +140,7 @@ TieringStep PlanUpload(const ObservedLog& log, const ArchivedLog& archived, cons
   const Offset from = NextChunkOffset(log, archived);
   for (const ObservedSegment& segment : ClosedSegments(log)) {
     if (segment.end_offset <= from) continue;
+    if (segment.base_offset >= log.delayed_from) break;
     if (rules.upload_only_stable && segment.end_offset > log.last_stable) break;
     return {Action::kUpload, from, segment.end_offset};
   }
@@ -225,7 +226,8 @@ TieredSizes MeasureSizes(const ObservedLog& log, const ArchivedLog& archived) {
   for (const ObservedSegment& segment : ClosedSegments(log)) {
     if (segment.end_offset <= log.agreed_end && !log.config->dohle_remote_log_recall)
       sizes.uploaded_local_bytes += static_cast<int64_t>(segment.bytes);
-    if (segment.end_offset <= next || !log.config->uploads()) continue;
+    if (segment.end_offset <= next || segment.base_offset >= log.delayed_from || !log.config->uploads())
+      continue;
     sizes.backlog_bytes += static_cast<int64_t>(segment.bytes);
     ++sizes.backlog_segments;
   }

@@ -27,7 +27,7 @@ bool AwaitUpload(const ReplicaRole& role, LocalLog& local, Offset start, int64_t
     tail_bytes += log.segments().at(i).size();
   // Below min.insync.replicas, the producers are waiting for this follower, and the tail cannot become
   // stable.
-  if (tail_bytes <= kMaxCopiedTailBytes || !log.config().uploads() ||
+  if (tail_bytes <= kMaxCopiedTailBytes || !log.config().uploads() || storage::DelaysUploads(log.config()) ||
       !role.CheckAppend(/*acks_all=*/true).ok() || tier.listener == nullptr ||
       !tier.listener->FollowerWaits())
     return false;

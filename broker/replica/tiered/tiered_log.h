@@ -48,6 +48,9 @@ struct ObservedLog {
   std::vector<storage::EpochStart> epochs;  // They begin at `log_start`.
   // The last segment is the active one. The first one can begin below `local_start`.
   std::vector<ObservedSegment> segments;
+  // The segments from this offset on need not be uploaded yet. ObserveLog() does not set it, because
+  // storage::FirstDelayedOffset() blocks.
+  Offset delayed_from{INT64_MAX};
 };
 
 // Returns ObservedLog::start_is_certain. Unlike the other functions, it must be called in the lane.

@@ -116,6 +116,17 @@ Status CheckUnsignedListener(const SaslMechanismConfig& config) {
   return OkStatus();
 }
 
+// Returns an error unless the listener may do without the expected "audience" or "issuer" that `claim` names.
+Status CheckUnverifiedClaim(const SaslMechanismConfig& config, std::string_view claim) {
+  const std::string key = fmt::format("sasl.oauthbearer.allow.unverified.{}", claim);
+  const std::string risk =
+      fmt::format("accept tokens of every {0}. Set sasl.oauthbearer.expected.{0}", claim);
+  if (config.oauth.at(key) != "true")
+    return InvalidArgumentError("Listener {} would {}, or set {} to true.", config.listener, risk, key);
+  log::Warning("sasl", "Listener {} will {}.", config.listener, risk);
+  return OkStatus();
+}
+
 }  // namespace
 
 bool IsBuiltInOauthClass(std::string_view name) {
@@ -138,12 +149,9 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeOauthServer(const SaslMecha
         config.listener, kJwksUrlKey, kServerHandlerKey, kOauthPackage, kUnsignedValidator);
   }
   DOHLE_ASSIGN_OR_RETURN(options.keys, ReadOauthSource(config, kJwksUrlKey));
-  if (options.rules.issuer.empty() || options.rules.audiences.empty()) {
-    log::Warning("sasl",
-                 "Listener {} may accept tokens that were issued for other services. Set both "
-                 "sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience.",
-                 config.listener);
-  }
+  if (options.rules.audiences.empty()) DOHLE_RETURN_IF_ERROR(CheckUnverifiedClaim(config, "audience"));
+  if (options.rules.issuer.empty()) DOHLE_RETURN_IF_ERROR(CheckUnverifiedClaim(config, "issuer"));
+  options.rules.any_audience = options.rules.audiences.empty();
   options.refresh_interval =
       std::max(OauthDuration(config, "sasl.oauthbearer.jwks.endpoint.refresh.ms"), absl::Seconds(1));
   options.backoff = {OauthDuration(config, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),

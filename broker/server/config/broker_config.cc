@@ -141,6 +141,7 @@ void CheckTimes(const EffectiveValues& v, ConfigIssues& errors) {
   };
   ordered("replica.fetch.wait.max.ms", "replica.socket.timeout.ms");
   ordered("replica.fetch.wait.max.ms", "replica.lag.time.max.ms");
+  ordered("group.streams.min.task.offset.interval.ms", "group.streams.task.offset.interval.ms");
   for (const std::string_view protocol : {"consumer", "share", "streams"}) {
     for (const std::string_view what :
          {"session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"}) {

@@ -48,30 +48,41 @@ void ApplyOne(const ConfigKey* key, const ConfigChange& change, ConfigMap& overr
   }
 }
 
+// Checks a number in the settings of a group against the broker keys with "min" or "max" in their name. For
+// example, the lower bound of consumer.session.timeout.ms is group.consumer.min.session.timeout.ms.
+ConfigError CheckGroupBounds(std::string_view name, int64_t number, const EffectiveValues& broker) {
+  const size_t dot = name.find('.');
+  std::string_view setting = name.substr(dot + 1);
+  if (setting.starts_with("num.")) setting.remove_prefix(setting.find('.') + 1);
+  const auto bound = [&](std::string_view side) -> std::optional<int64_t> {
+    const std::string key = fmt::format("group.{}.{}.{}", name.substr(0, dot), side, setting);
+    return FindKey(ConfigResource::kBroker, key) == nullptr ? std::nullopt : broker.OptionalInt(key);
+  };
+  const std::optional<int64_t> low = bound("min"), high = bound("max");
+  if (number >= low.value_or(number) && number <= high.value_or(number)) return {};
+  if (!high) return InvalidConfig(fmt::format("{} must be greater than or equal to {}", name, *low));
+  if (!low) return InvalidConfig(fmt::format("{} must be less than or equal to {}", name, *high));
+  return InvalidConfig(fmt::format("{} must be in the range {} to {} inclusive.", name, *low, *high));
+}
+
 ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& broker) {
   for (const auto& [name, value] : overrides) {
     if (FindKey(ConfigResource::kGroup, name) == nullptr) {
       return InvalidConfig(fmt::format("Unknown group config name: {}", name));
     }
+    if (name != "streams.rack.aware.assignment.tags") continue;
+    const std::vector<std::string> tags = SplitList(value);
+    if (std::set(tags.begin(), tags.end()).size() != tags.size())
+      return InvalidConfig(fmt::format("{} must not contain duplicate tag keys.", name));
   }
   for (const auto& [name, value] : overrides) {
     const auto text = ParseConfigValue(*FindKey(ConfigResource::kGroup, name), value);
     if (!text.ok()) return InvalidConfig(std::string(Message(text.status())));
-    // The bounds are broker keys with "min" or "max" in their name. For example, the lower bound of
-    // consumer.session.timeout.ms is group.consumer.min.session.timeout.ms.
-    const size_t dot = name.find('.');
-    const auto bound = [&](std::string_view side) {
-      return fmt::format("group.{}.{}{}", name.substr(0, dot), side, name.substr(dot));
-    };
-    const std::string low = bound("min");
-    const std::string high =
-        name == "streams.num.standby.replicas" ? "group.streams.max.standby.replicas" : bound("max");
-    const int64_t number = std::strtoll(text->c_str(), nullptr, 10);
-    if (FindKey(ConfigResource::kBroker, low) != nullptr && number < broker.Int(low)) {
-      return InvalidConfig(fmt::format("{} must be greater than or equal to {}", name, low));
-    }
-    if (FindKey(ConfigResource::kBroker, high) != nullptr && number > broker.Int(high)) {
-      return InvalidConfig(fmt::format("{} must be less than or equal to {}", name, high));
+    if (ConfigError error = CheckGroupBounds(name, ParseJavaLong(*text).value_or(0), broker); !error.ok())
+      return error;
+    if (name == "streams.assignor.name" && *text != "sticky") {
+      return InvalidConfig(fmt::format(
+          "{} '{}' is not a registered task assignor. Registered assignors are: [sticky].", name, *text));
     }
   }
   const auto effective = [&](const std::string& key) {

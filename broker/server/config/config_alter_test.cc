@@ -1,4 +1,4 @@
-// The expected messages and error codes were recorded from Apache Kafka 4.3.1.
+// The expected messages and error codes were recorded from Apache Kafka 4.4.0.
 #include "broker/server/config/config_alter.h"
 
 #include <fmt/format.h>
@@ -76,16 +76,13 @@ TEST_F(ConfigAlter, GroupMessages) {
   EXPECT_EQ(Group("consumer.session.timeout.ms", "1"),
             "40: consumer.session.timeout.ms must be greater than or equal to "
             "group.consumer.min.session.timeout.ms");
-  EXPECT_EQ(
-      Group("consumer.session.timeout.ms", "70000"),
-      "40: consumer.session.timeout.ms must be less than or equal to group.consumer.max.session.timeout.ms");
+  EXPECT_EQ(Group("consumer.session.timeout.ms", "70000"),
+            "40: consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.");
   EXPECT_EQ(Group("consumer.session.timeout.ms", "50000"), "OK");
-  EXPECT_EQ(
-      Group("share.delivery.count.limit", "50"),
-      "40: share.delivery.count.limit must be less than or equal to group.share.max.delivery.count.limit");
-  EXPECT_EQ(
-      Group("streams.num.standby.replicas", "9"),
-      "40: streams.num.standby.replicas must be less than or equal to group.streams.max.standby.replicas");
+  EXPECT_EQ(Group("share.delivery.count.limit", "50"),
+            "40: share.delivery.count.limit must be in the range 2 to 10 inclusive.");
+  EXPECT_EQ(Group("streams.num.standby.replicas", "9"),
+            "40: streams.num.standby.replicas must be less than or equal to 2");
   EXPECT_EQ(Group("share.record.lock.duration.ms", "1001"),
             "40: share.record.lock.duration.ms must be greater than or equal to "
             "group.share.min.record.lock.duration.ms");

@@ -188,10 +188,14 @@ std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides, s
 std::vector<ConfigEntry> ConfigView::DescribeGroup(const ConfigMap& overrides) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kGroup)) {
-    const std::string broker_key = fmt::format("group.{}", key.name);
+    const bool is_assignor = key.name == "streams.assignor.name";
+    const std::string broker_key =
+        is_assignor ? "group.streams.assignors" : fmt::format("group.{}", key.name);
+    if (key.Has(ConfigKey::kInternal) && !overrides.contains(key.name) && values_.Set(broker_key) == nullptr)
+      continue;
     ConfigEntry entry = Described(&key, key.name);
     if (FindKey(ConfigResource::kBroker, broker_key) != nullptr) {
-      entry.value = values_.String(broker_key);
+      entry.value = is_assignor ? "sticky" : values_.String(broker_key);
       entry.synonyms = Synonyms(broker_key, false);
     } else {
       entry.value = DefaultOf(key);

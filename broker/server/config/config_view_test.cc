@@ -104,7 +104,7 @@ TEST(ConfigView, Topic) {
                                                  {"min.insync.replicas", "5"},
                                                  {"internal.segment.bytes", "1000"}});
   const auto of = [&](std::string_view name) { return Of(entries, name); };
-  EXPECT_EQ(entries.size(), 34u);
+  EXPECT_EQ(entries.size(), 38u);
   EXPECT_EQ(of("cleanup.policy"),
             " 1  LIST cleanup.policy=@1;log.cleanup.policy=compact@2;log.cleanup.policy=delete , compact @4;"
             "log.cleanup.policy=delete@5;");
@@ -126,7 +126,7 @@ TEST(ConfigView, Topic) {
 
 TEST(ConfigView, GroupAndClientMetrics) {
   const auto group = MakeView().DescribeGroup({{"consumer.session.timeout.ms", "50000"}});
-  EXPECT_EQ(group.size(), 17u);
+  EXPECT_EQ(group.size(), 21u);
   EXPECT_EQ(Of(group, "consumer.session.timeout.ms"),
             "50000 8  INT consumer.session.timeout.ms=50000@8;group.consumer.session.timeout.ms=45000@5;");
   EXPECT_EQ(Of(group, "consumer.heartbeat.interval.ms"),

@@ -44,11 +44,12 @@ ConfigIssue UnknownAssignor(const std::string& key, std::string_view entry, std:
                       key, known)};
 }
 
-void CheckShareAssignors(const EffectiveValues& values, std::vector<ConfigIssue>& errors) {
-  const std::string key = "group.share.assignors";
+// Checks that `key` names only the one assignor that a protocol has.
+void CheckOnlyAssignor(const EffectiveValues& values, const std::string& key, std::string_view name,
+                       std::string_view java_class, std::vector<ConfigIssue>& errors) {
   for (const std::string& entry : values.List(key)) {
-    if (entry != "simple" && entry != "org.apache.kafka.coordinator.group.assignor.SimpleAssignor")
-      errors.push_back(UnknownAssignor(key, entry, "simple"));
+    if (entry != name && entry != fmt::format("org.apache.kafka.coordinator.group.{}", java_class))
+      errors.push_back(UnknownAssignor(key, entry, name));
   }
 }
 
@@ -89,7 +90,9 @@ std::optional<std::string_view> ServerAssignorName(std::string_view entry) {
 GroupProtocolsConfig ReadGroupProtocols(const EffectiveValues& values, std::vector<ConfigIssue>& errors) {
   GroupProtocolsConfig config;
   config.assignors = ReadAssignors(values, errors);
-  CheckShareAssignors(values, errors);
+  CheckOnlyAssignor(values, "group.share.assignors", "simple", "assignor.SimpleAssignor", errors);
+  CheckOnlyAssignor(values, "group.streams.assignors", "sticky", "streams.assignor.StickyTaskAssignor",
+                    errors);
   config.consumer = ReadProtocol(values, "consumer", errors);
   config.share = ReadProtocol(values, "share", errors);
   config.streams = ReadProtocol(values, "streams", errors);

@@ -1,4 +1,4 @@
-// Defines every configuration key of Apache Kafka 4.3.1 and of Dohle: its type, default, valid values, update
+// Defines every configuration key of Apache Kafka 4.4.0 and of Dohle: its type, default, valid values, update
 // mode, and whether Dohle implements it. The tables are in keys_*.inc, and tests/conformance/config compares
 // them with Apache Kafka's jars.
 //

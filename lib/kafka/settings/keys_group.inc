@@ -38,6 +38,8 @@ DOHLE_KEY(group_coordinator_rebalance_protocols, kList, "classic,consumer,stream
  "The enabled group protocols. Dohle always serves classic, and serves consumer and streams if they are listed. Share groups depend only on the feature share.version.")
 DOHLE_KEY(group_consumer_assignment_interval_ms, kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two target assignments of a consumer group. Unless it is set, it applies only to a burst of changes.")
+DOHLE_KEY(group_consumer_assignor_offload_enable, kBoolean, "true", kMedium, kClusterWide, Any(), kAccepted, kInternal,
+ "This setting has no effect, because assignments are computed on the event loops.")
 DOHLE_KEY(group_consumer_assignors, kList, "uniform,range", kMedium, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPlain,
  "The assignors that members of consumer groups may choose, which can be uniform and range. The first one is the default.")
 DOHLE_KEY(group_consumer_heartbeat_interval_ms, kInt, "5000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,

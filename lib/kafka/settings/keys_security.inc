@@ -56,6 +56,10 @@ DOHLE_KEY(sasl_mechanism_controller_protocol, kString, "GSSAPI", kHigh, kReadOnl
  "The SASL mechanism for connections to controllers.")
 DOHLE_KEY(sasl_mechanism_inter_broker_protocol, kString, "GSSAPI", kMedium, kPerBroker, Any(), kHonoured, kSaslListener,
  "The SASL mechanism for connections between brokers.")
+DOHLE_KEY(sasl_oauthbearer_allow_unverified_audience, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kOauth,
+ "Whether a listener without an expected audience may start. It then accepts tokens for every audience.")
+DOHLE_KEY(sasl_oauthbearer_allow_unverified_issuer, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kOauth,
+ "Whether a listener without an expected issuer may start. It then accepts tokens of every issuer.")
 DOHLE_KEY(sasl_oauthbearer_assertion_algorithm, kString, "RS256", kMedium, kReadOnly, OneOfAnyCase("ES256,RS256"), kAccepted, kPlain,
  "The signature algorithm of OAuth assertions.")
 DOHLE_KEY(sasl_oauthbearer_assertion_claim_aud, kString, kNull, kMedium, kReadOnly, Any(), kAccepted, kPlain,

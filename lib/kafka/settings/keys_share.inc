@@ -6,6 +6,8 @@ DOHLE_SETTING(errors_deadletterqueue_topic_name_prefix, kString, "dlq.", kMedium
  "The prefix that the name of a dead-letter topic must have. It may be empty.")
 DOHLE_KEY(group_share_assignment_interval_ms, kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two target assignments of a share group. Unless it is set, it applies only to a burst of changes.")
+DOHLE_KEY(group_share_assignor_offload_enable, kBoolean, "true", kMedium, kClusterWide, Any(), kAccepted, kInternal,
+ "This setting has no effect, because assignments are computed on the event loops.")
 DOHLE_KEY(group_share_assignors, kList, "simple", kMedium, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPlain,
  "The assignor of share groups, which must be simple.")
 DOHLE_KEY(group_share_delivery_count_limit, kInt, "5", kMedium, kReadOnly, Between("2", "10"), kHonoured, kPlain,
@@ -78,8 +80,14 @@ DOHLE_KEY(share_coordinator_threads, kInt, "1", kMedium, kReadOnly, AtLeast("1")
  "This setting has no effect, because the share coordinator shares the event loops.")
 DOHLE_SETTING(share_coordinator_write_timeout_ms, kInt, "5000", kHigh, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "How long a write of the share coordinator waits to be replicated.")
+DOHLE_KEY(group_streams_acceptable_recovery_lag, kLong, "10000", kMedium, kReadOnly, AtLeast("0"), kHonoured, kInternal,
+ "The number of records by which a state store may lag and still count as caught up. It is sent to the members.")
 DOHLE_KEY(group_streams_assignment_interval_ms, kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two target assignments of a streams group. Unless it is set, it applies only to a burst of changes.")
+DOHLE_KEY(group_streams_assignor_offload_enable, kBoolean, "true", kMedium, kClusterWide, Any(), kAccepted, kInternal,
+ "This setting has no effect, because assignments are computed on the event loops.")
+DOHLE_KEY(group_streams_assignors, kList, "sticky", kMedium, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPlain,
+ "The assignor of streams groups, which must be sticky.")
 DOHLE_KEY(group_streams_heartbeat_interval_ms, kInt, "5000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The heartbeat interval that is sent to members of streams groups.")
 DOHLE_KEY(group_streams_initial_rebalance_delay_ms, kInt, "3000", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
@@ -94,13 +102,25 @@ DOHLE_SETTING(group_streams_max_size, kInt, "2147483647", kMedium, kReadOnly, At
  "The maximum number of members of a streams group.")
 DOHLE_KEY(group_streams_max_standby_replicas, kInt, "2", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
  "The largest number of standby replicas that a streams group may be given.")
+DOHLE_KEY(group_streams_max_warmup_replicas, kInt, "20", kMedium, kReadOnly, AtLeast("0"), kHonoured, kInternal,
+ "The largest value of streams.num.warmup.replicas that a group may have.")
 DOHLE_KEY(group_streams_min_assignment_interval_ms, kInt, "0", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
  "The smallest assignment interval that a streams group may be given.")
 DOHLE_KEY(group_streams_min_heartbeat_interval_ms, kInt, "5000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The smallest heartbeat interval that a streams group may be given.")
 DOHLE_KEY(group_streams_min_session_timeout_ms, kInt, "45000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The smallest session timeout that a streams group may be given.")
+DOHLE_KEY(group_streams_min_task_offset_interval_ms, kInt, "15000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kInternal,
+ "The smallest value of streams.task.offset.interval.ms that a group may have.")
 DOHLE_KEY(group_streams_num_standby_replicas, kInt, "0", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
  "The number of standby replicas of each task of a streams group.")
+DOHLE_KEY(group_streams_num_warmup_replicas, kInt, "2", kMedium, kReadOnly, AtLeast("0"), kAccepted, kInternal,
+ "This setting has no effect, because the assignor creates no warm-up tasks.")
+DOHLE_KEY(group_streams_rack_aware_assignment_tags, kList, "", kLow, kReadOnly, ListOf("", kMayBeEmpty), kHonoured, kPlain,
+ "The client tags that the members of a streams group should have. A member that lacks one is warned.")
 DOHLE_KEY(group_streams_session_timeout_ms, kInt, "45000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The time without a heartbeat after which a member of a streams group is removed.")
+DOHLE_KEY(group_streams_task_offset_interval_ms, kInt, "60000", kMedium, kReadOnly, AtLeast("1"), kHonoured, kInternal,
+ "How often the members of a streams group report the offsets of their tasks.")
+DOHLE_KEY(group_streams_topology_description_plugin_class, kClass, kNull, kMedium, kReadOnly, Any(), kAccepted, kPlain,
+ "This setting has no effect, because Java classes cannot be loaded. No descriptions of topologies are stored.")

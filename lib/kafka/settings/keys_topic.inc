@@ -71,6 +71,9 @@ DOHLE_SETTING(local_retention_ms, kLong, "-2", kMedium, kDynamic, AtLeast("-2"),
 DOHLE_SETTING(max_compaction_lag_ms, kLong, "9223372036854775807", kMedium, kDynamic, AtLeast("1"), kHonoured, kRetention,
  "The maximum time for which a record stays uncompacted.",
  .synonyms = "log.cleaner.max.compaction.lag.ms")
+DOHLE_SETTING(max_decompressed_message_bytes, kInt, "2147483639", kMedium, kDynamic, Between("1", "2147483639"), kHonoured, kPlain,
+ "The maximum size of one record of a compressed batch that a producer sends, in bytes after decompression.",
+ .synonyms = "max.decompressed.message.bytes")
 DOHLE_SETTING(max_message_bytes, kInt, "1048588", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "The largest record batch that is accepted, after compression, in bytes.",
  .synonyms = "message.max.bytes", .synonym_importance = kHigh)
@@ -96,6 +99,12 @@ DOHLE_SETTING(min_insync_replicas, kInt, "1", kMedium, kDynamic, AtLeast("1"), k
 DOHLE_KEY(preallocate, kBoolean, "false", kMedium, kDynamic, Any(), kAccepted, kPlain,
  "This setting has no effect, because segments grow as they are written.",
  .synonyms = "log.preallocate")
+DOHLE_SETTING(remote_copy_lag_bytes, kLong, "-1", kMedium, kDynamic, AtLeast("-1"), kHonoured, kPlain,
+ "A closed segment is uploaded at the latest when this many bytes follow it. -1 selects the local retention.",
+ .synonyms = "log.remote.copy.lag.bytes")
+DOHLE_SETTING(remote_copy_lag_ms, kLong, "0", kMedium, kDynamic, AtLeast("-1"), kHonoured, kPlain,
+ "A closed segment is uploaded at the latest when its last record has this age. -1 selects the local retention.",
+ .synonyms = "log.remote.copy.lag.ms")
 DOHLE_SETTING(remote_log_copy_disable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
  "Whether a tiered topic stops uploading. Its remote records stay readable.")
 DOHLE_SETTING(remote_log_delete_on_disable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
