@@ -404,7 +404,8 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
   server::AddTopicApis(table, control->controller, live_config, cache);
   server::AddDescribeConfigApis(table, live_config, cache);
-  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls(),
+  server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache,
+                             std::bind_front(&NodeSecurity::CheckChange, &security),
                              [this] { return registration()->ReportCordonedDirectories(); });
   if (client_metrics != nullptr) server::AddClientMetricsApis(table, *client_metrics);
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
@@ -533,7 +534,7 @@ env::Task<Status> Broker::Parts::Start() {
     status = co_await membership->WaitForMetadata();
     if (!status.ok()) co_return status;
     authorization.MarkLoaded();
-    co_await security.tls().ApplyStoredSettings();
+    co_await security.ApplyStoredSettings();
     if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
     if (archive_plane != nullptr) archive_plane->Start();

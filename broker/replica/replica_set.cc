@@ -121,7 +121,7 @@ ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogReg
       env_(env),
       partitions_(partitions),
       log_config_of_(std::move(log_config_of)),
-      directories_(env, logs, partitions, options_.recovery_threads) {}
+      directories_(env, logs, partitions, options_.recovery_threads()) {}
 
 env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const bool first = default_config_ == nullptr;
@@ -129,6 +129,8 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
     default_config_ = log_config_of_(*update.after, "");
   DOHLE_CHECK(default_config_ != nullptr);
   if (first) co_await LoadLogs(update);
+  if (fetchers_ != nullptr && options_.fetchers_per_leader && ChangesTopicDefaults(update, options_.node_id))
+    co_await fetchers_->Resize(options_.fetchers_per_leader());
   mover_.quota().Update(update);
   leader_quota_.Update(update);
   const uint64_t quota_version = follower_quota_.version();
@@ -189,7 +191,7 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   };
   const int64_t now_ms = env_.clock.WallTimeMs();
   storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
-                                                  std::move(belongs), now_ms, options_.recovery_threads);
+                                                  std::move(belongs), now_ms, options_.recovery_threads());
   directories_.PublishOffline();
   for (std::string& path : report.to_be_removed) {
     if (!FollowsCrash(logs) || !storage::KeepIfMarked(env_.file_system, path))

@@ -28,7 +28,10 @@ struct ReplicaSetOptions {
   // The incarnation id with which this process registers. The broker leads no partition until the metadata
   // contains that registration. If the id is zero, it does not wait.
   Uuid incarnation_id;
-  int recovery_threads = 2;  // num.recovery.threads.per.data.dir
+  // Returns num.recovery.threads.per.data.dir. It is called when the logs are loaded, and during construction.
+  std::function<int()> recovery_threads = [] { return 2; };
+  // Returns num.replica.fetchers. If it is null, the number is fixed.
+  std::function<int()> fetchers_per_leader;
   // Returns the memory limit of the cleaner's offset map. It is called at the start of each compaction.
   std::function<uint64_t()> cleaner_memory_bytes = [] { return uint64_t{128} << 20; };
   IoThrottle::Rate cleaner_rate;  // log.cleaner.io.max.bytes.per.second. Null means no limit.

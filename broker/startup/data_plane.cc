@@ -39,8 +39,13 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   replica::ReplicaSetOptions options;
   options.node_id = config_.node_id;
   // Recovery should use every core, even while one of its threads waits for the disk.
-  options.recovery_threads =
-      std::max(config_.num_recovery_threads_per_data_dir, static_cast<int32_t>(env_.executors.size()) + 1);
+  options.recovery_threads = [this] {
+    return std::max(components_.live_config.Current()->config.num_recovery_threads_per_data_dir,
+                    static_cast<int32_t>(env_.executors.size()) + 1);
+  };
+  options.fetchers_per_leader = [this] {
+    return components_.live_config.Current()->config.num_replica_fetchers;
+  };
   options.incarnation_id = incarnation_id;
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};

@@ -4,12 +4,17 @@
 // returns connections that are already encrypted and authenticated, as the listener's protocol demands.
 #pragma once
 
+#include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "broker/server/authentication/node_authentication.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/tls/node_tls.h"
 #include "lib/env/env.h"
+#include "lib/env/running_tasks.h"
+#include "lib/env/stop_signal.h"
 
 namespace dohle {
 
@@ -17,12 +22,19 @@ class NodeSecurity {
  public:
   // The arguments must outlive this object.
   NodeSecurity(env::Env& env, const server::LiveConfig& config)
-      : env_(env), tls_(env, config), authentication_(env, config.startup_config()) {}
+      : env_(env), tls_(env, config), config_(config), authentication_(env, config.startup_config()) {}
 
   // Loads the settings and starts the components. Returns kInvalidArgument if a setting is invalid. Both
   // functions must run on the first executor. Stop() may be called even if Start() has not succeeded.
   env::Task<Status> Start(metrics::Registry& registry);
   env::Task<void> Stop();
+
+  // Applies the dynamic settings to the broker listeners, and follows them from now on. Call it once on the first
+  // executor, when the metadata has been loaded and before these listeners accept connections.
+  env::Task<void> ApplyStoredSettings();
+  // Returns the reason if a listener would reject the configuration `values`, in which the settings `keys` have
+  // changed. It may be awaited on any executor.
+  env::Task<Status> CheckChange(server::EffectiveValues values, std::vector<std::string> keys);
 
   server::NodeTls& tls() { return tls_; }
   server::NodeAuthentication& authentication() { return authentication_; }
@@ -34,11 +46,18 @@ class NodeSecurity {
   env::Env& controller_env() { return *controller_env_; }
 
  private:
+  env::Task<void> ReloadSasl();
+  env::Task<void> WatchSasl(env::RunningTasks::Hold hold);
+
   env::Env& env_;
   server::NodeTls tls_;
+  const server::LiveConfig& config_;
   server::NodeAuthentication authentication_;
   std::optional<env::Env> inter_broker_env_;
   std::optional<env::Env> controller_env_;
+  std::shared_ptr<const server::LoadedConfig> applied_;  // The last configuration that SASL has accepted.
+  env::StopSignal stop_;
+  env::RunningTasks running_;
 };
 
 }  // namespace dohle

@@ -22,6 +22,8 @@ struct JaasEntry {
 
   // Returns the value of an option, or an empty string if it is not set.
   std::string Option(std::string_view key) const;
+
+  friend bool operator==(const JaasEntry&, const JaasEntry&) = default;
 };
 
 // The sections of a JAAS file by their names, such as "KafkaServer".

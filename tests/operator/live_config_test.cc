@@ -24,7 +24,11 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
     // The balancer manages the throttles, and the active controller manages the id of the archive.
     const bool managed = IsThrottle(key.name) || key.name.starts_with("dohle.object.storage.archive.") ||
                          key.name == "dohle.restore.state";
-    EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !managed) << key.name;
+    const bool refused_by_earlier_releases =
+        key.name == "num.replica.fetchers" || key.name == "num.recovery.threads.per.data.dir";
+    EXPECT_EQ(resources::IsDynamicConfigKey(key.name),
+              live && !needs_restart && !managed && !refused_by_earlier_releases)
+        << key.name;
   }
   EXPECT_TRUE(resources::IsDynamicConfigKey("message.max.bytes"));
   EXPECT_FALSE(resources::IsDynamicConfigKey("log.retention.hours"));

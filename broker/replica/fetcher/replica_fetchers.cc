@@ -1,7 +1,12 @@
 #include "broker/replica/fetcher/replica_fetchers.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace dohle::replica {
 namespace {
+
+constexpr int kMaxFetchersPerLeader = 1 << 16;
 
 // Distributes a topic's partitions over the fetchers. Unlike absl::Hash, the result is the same in every run.
 int FetcherIndex(const TopicIdPartition& key, int fetchers) {
@@ -24,11 +29,12 @@ std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
                                                            const TopicIdPartition& key) {
   // A fetcher that is created after Stop() would never be stopped.
   DOHLE_CHECK(!stopped_ && change.leader != kNoNode);
-  const int per_leader = std::max(1, context_.options.num_replica_fetchers);
-  const int index = FetcherIndex(key, per_leader) + (change.copies ? per_leader : 0);
+  const int share = FetcherIndex(key, std::clamp(per_leader_, 1, kMaxFetchersPerLeader));
+  // The fetchers that copy have the odd indexes, so a fetcher keeps its kind when the number changes.
+  const int index = 2 * share + (change.copies ? 1 : 0);
   std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
   if (fetcher == nullptr) {
-    const size_t loop = static_cast<size_t>(change.leader.value() + index) % env_.executors.size();
+    const size_t loop = static_cast<size_t>(change.leader.value() + index - share) % env_.executors.size();
     fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop],
                                                FetcherId(change.leader, index), change.copies);
     fetcher->Start();
@@ -49,10 +55,29 @@ env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
       placement_.erase(found);
     }
     if (to == nullptr) continue;
-    placement_[key] = {to, change.partition.get(), change.leader_epoch};
+    placement_[key] = {to, change.partition, change.leader_epoch};
     by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch});
   }
   for (auto& [id, fetcher_changes] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(fetcher_changes));
+}
+
+env::Task<void> ReplicaFetchers::Resize(int per_leader) {
+  std::vector<Change> changes;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  if (stopped_ || std::exchange(per_leader_, per_leader) == per_leader) co_return;
+  for (const auto& [key, place] : placement_) {
+    const auto [leader, index] = place.fetcher->id();
+    if (auto partition = place.partition.lock())
+      changes.push_back({std::move(partition), leader, index % 2 == 1, place.leader_epoch});
+  }
+  // The order of a hash map would make simulations irreproducible.
+  std::ranges::sort(changes, {}, [](const Change& change) { return change.partition->name(); });
+  std::erase_if(changes, [&](const Change& change) {
+    const TopicIdPartition key = KeyOf(*change.partition);
+    return FetcherOf(change, key) == placement_.at(key).fetcher;
+  });
+  in_lane.Leave();
+  co_await Follow(std::move(changes));
 }
 
 env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partition> partition) {
@@ -63,7 +88,7 @@ env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partiti
   Placement& place = found->second;
   // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
   // name.
-  if (place.fetcher->id() != from || place.partition != partition.get()) co_return;
+  if (place.fetcher->id() != from || place.partition.lock() != partition) co_return;
   place.fetcher->PostChanges({{partition, false}});
   place.fetcher = FetcherOf({partition, from.first, false}, key);
   DOHLE_CHECK(place.fetcher->id() != from);

@@ -5,8 +5,8 @@
 // fetchers until they have caught up. Otherwise, producers with acks=all would have to wait for their large
 // responses.
 //
-// Only the metadata publisher calls Follow(), one call at a time. The other methods may be called from any
-// executor.
+// Only the metadata publisher calls Follow() and Resize(), one call at a time. The other methods may be called
+// from any executor.
 #pragma once
 
 #include <map>
@@ -41,6 +41,8 @@ class ReplicaFetchers {
   // Assigns each partition to a fetcher for its leader, or removes it from its fetcher. The caller must have
   // called Partition::SetLeadership() before. It does not wait for any fetch.
   env::Task<void> Follow(std::vector<Change> changes);
+  // Spreads the partitions of each leader over `per_leader` fetchers, if that is not the current number.
+  env::Task<void> Resize(int per_leader);
   // Wakes all fetchers, because the broker is now registered or the quota has changed.
   env::Task<void> WakeAll();
   // Stops all fetchers, and waits until nothing is being fetched or appended. They cannot be started again.
@@ -61,11 +63,11 @@ class ReplicaFetchers {
   std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;
   struct Placement {
     std::shared_ptr<ReplicaFetcher> fetcher;
-    // It identifies the replica among others with the same name. It may dangle, so it is only compared.
-    const Partition* partition = nullptr;
+    std::weak_ptr<Partition> partition;  // It identifies the replica among others with the same name.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
   };
   absl::flat_hash_map<TopicIdPartition, Placement> placement_;
+  int per_leader_ = context_.options.num_replica_fetchers;
   bool stopped_ = false;
 };
 

@@ -5,9 +5,70 @@
 
 #include "broker/metadata/format.h"
 #include "broker/server/authentication/mechanism_factory.h"
+#include "broker/server/config/config_providers.h"
+#include "lib/base/log.h"
 #include "lib/base/text_list.h"
+#include "lib/sasl/sasl_transport.h"
 
 namespace dohle::server {
+namespace {
+
+env::Task<Status> StartMechanisms(std::vector<sasl::Mechanism*> mechanisms, env::Executor& executor) {
+  for (sasl::Mechanism* mechanism : mechanisms) {
+    DOHLE_CO_RETURN_IF_ERROR(co_await mechanism->Start(executor));
+  }
+  co_return OkStatus();
+}
+
+// A placeholder that is left in a dynamic JAAS entry would become a predictable password.
+Status CheckResolved(const EffectiveValues& values, const EffectiveValues& static_values) {
+  for (const auto& [name, value] : values.set()) {
+    const std::string* fixed = static_values.Set(name);
+    if (IsSaslKey(name) && (fixed == nullptr || *fixed != value) && !FindPlaceholders(value).empty())
+      return InvalidArgumentError("{} has a placeholder that is not resolved. It must be the whole value.",
+                                  name);
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+// Logs in with the mechanism that is current when a connection is opened.
+class NodeAuthentication::LoginTransport final : public env::Transport {
+ public:
+  using Login = Configured<sasl::ClientMechanism> Mechanisms::*;
+
+  LoginTransport(const NodeAuthentication& node, Login login, env::Transport& inner)
+      : node_(node), login_(login), inner_(inner) {}
+
+  StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint& endpoint,
+                                                  std::span<env::Executor* const> executors,
+                                                  env::AcceptHandler handler) override {
+    return inner_.Listen(endpoint, executors, std::move(handler));
+  }
+  env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
+                                                                env::Endpoint endpoint,
+                                                                absl::Duration timeout) override {
+    sasl::SaslTransport transport(inner_, ((*node_.mechanisms_.Current()).*login_).mechanism,
+                                  std::to_string(node_.config_.config.node_id.value()));
+    co_return co_await transport.Connect(executor, std::move(endpoint), timeout);
+  }
+
+ private:
+  const NodeAuthentication& node_;
+  const Login login_;
+  env::Transport& inner_;
+};
+
+std::vector<sasl::Mechanism*> NodeAuthentication::Mechanisms::Without(const Mechanisms& other) const {
+  std::vector<sasl::Mechanism*> own = {broker_login.mechanism.get(), controller_login.mechanism.get()};
+  for (const auto& server : servers) own.push_back(server.mechanism.get());
+  for (const auto& server : other.servers) std::erase(own, server.mechanism.get());
+  std::erase(own, other.broker_login.mechanism.get());
+  std::erase(own, other.controller_login.mechanism.get());
+  std::erase(own, nullptr);
+  return own;
+}
 
 NodeAuthentication::NodeAuthentication(env::Env& env, const LoadedConfig& config)
     : env_(env), config_(config), accounts_(env, config.config.delegation_token_secret_key) {}
@@ -21,8 +82,8 @@ StatusOr<sasl::JaasFile> NodeAuthentication::ReadJaasFile() const {
   return InvalidArgumentError("Failed to read the JAAS file {}: {}.", path, Message(file.status()));
 }
 
-Status NodeAuthentication::AddListener(const std::string& name, const sasl::JaasFile& file) {
-  DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig config, ReadSaslListener(config_.values, file, name));
+Status NodeAuthentication::AddListener(const std::string& name) {
+  DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig config, ReadSaslListener(config_.values, jaas_file_, name));
   SaslListener& listener = listeners_[name];
   if (config.max_receive_bytes > 0)
     listener.max_request_bytes = std::min<size_t>(listener.max_request_bytes, config.max_receive_bytes);
@@ -30,33 +91,72 @@ Status NodeAuthentication::AddListener(const std::string& name, const sasl::Jaas
   const std::string& refused = config_.config.dohle_sasl_refused_users;
   for (const std::string_view user : NonEmptyParts(refused, ';'))
     listener.refused_users.emplace(Trimmed(user));
-  for (const SaslMechanismConfig& mechanism : config.mechanisms) {
-    SaslListener::EnabledMechanism enabled;
-    DOHLE_ASSIGN_OR_RETURN(enabled.server, MakeServerMechanism(mechanism, {env_, config_.values, accounts_,
-                                                                           kerberos_acceptor_}));
-    if (mechanism.max_reauth_ms > 0)
-      enabled.max_session_lifetime = absl::Milliseconds(mechanism.max_reauth_ms);
-    listener.mechanisms.push_back(std::move(enabled));
-  }
   return OkStatus();
 }
 
-StatusOr<env::Transport*> NodeAuthentication::AddLogin(const SaslMechanismConfig& login,
-                                                       std::string_view mechanism_key,
-                                                       env::Transport& inner) {
-  const auto listener = listeners_.find(login.listener);
-  const auto is_chosen = [&](const auto& enabled) { return enabled.server->name() == login.mechanism; };
-  if (listener != listeners_.end() && std::ranges::none_of(listener->second.mechanisms, is_chosen)) {
+Status NodeAuthentication::MakeLogin(const EffectiveValues& values, std::string_view listener,
+                                     std::string_view mechanism_key, const Mechanisms& mechanisms,
+                                     Configured<sasl::ClientMechanism>& login) {
+  DOHLE_ASSIGN_OR_RETURN(const SaslMechanismConfig config,
+                         ReadSaslLogin(values, jaas_file_, listener, mechanism_key));
+  const auto is_chosen = [&](const auto& server) {
+    return server.config.listener == listener && server.config.mechanism == config.mechanism;
+  };
+  if (listeners_.contains(listener) && std::ranges::none_of(mechanisms.servers, is_chosen)) {
     return InvalidArgumentError(
         "{} is {}, so sasl.enabled.mechanisms must include that mechanism for listener {}.", mechanism_key,
-        login.mechanism, login.listener);
+        config.mechanism, listener);
   }
-  NodeLogin added;
-  DOHLE_ASSIGN_OR_RETURN(added.mechanism,
-                         MakeClientMechanism(login, {env_, config_.values, accounts_, kerberos_acceptor_}));
-  added.transport = std::make_unique<sasl::SaslTransport>(inner, *added.mechanism,
-                                                          fmt::format("{}", config_.config.node_id.value()));
-  return logins_.emplace_back(std::move(added)).transport.get();
+  if (login.config == config) return OkStatus();
+  login.config = config;
+  DOHLE_ASSIGN_OR_RETURN(login.mechanism,
+                         MakeClientMechanism(config, {env_, values, accounts_, kerberos_acceptor_}));
+  return OkStatus();
+}
+
+StatusOr<NodeAuthentication::Mechanisms> NodeAuthentication::MakeMechanisms(const EffectiveValues& values) {
+  const ListenersConfig& listeners = config_.config.listeners;
+  const std::shared_ptr<const Mechanisms> current = mechanisms_.Current();
+  Mechanisms next{{}, current->broker_login, current->controller_login};
+  for (const auto& [name, listener] : listeners_) {
+    const bool of_controller = std::ranges::count(listeners.controller_listener_names, name) > 0;
+    DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig settings,
+                           ReadSaslListener(of_controller ? config_.values : values, jaas_file_, name));
+    for (const SaslMechanismConfig& config : settings.mechanisms) {
+      const auto same =
+          std::ranges::find(current->servers, config, &Configured<sasl::ServerMechanism>::config);
+      std::shared_ptr<sasl::ServerMechanism> server =
+          same == current->servers.end() ? nullptr : same->mechanism;
+      if (server == nullptr) {
+        DOHLE_ASSIGN_OR_RETURN(server,
+                               MakeServerMechanism(config, {env_, values, accounts_, kerberos_acceptor_}));
+      }
+      next.servers.push_back({config, std::move(server)});
+    }
+  }
+  if (config_.config.broker_role && listeners_.contains(listeners.inter_broker_listener)) {
+    DOHLE_RETURN_IF_ERROR(MakeLogin(values, listeners.inter_broker_listener,
+                                    "sasl.mechanism.inter.broker.protocol", next, next.broker_login));
+  }
+  if (UsesSasl(listeners.controller_protocol)) {
+    DOHLE_RETURN_IF_ERROR(MakeLogin(config_.values, listeners.controller_listener_names.front(),
+                                    "sasl.mechanism.controller.protocol", next, next.controller_login));
+  }
+  return next;
+}
+
+void NodeAuthentication::Use(Mechanisms mechanisms) {
+  for (auto& [name, listener] : listeners_) {
+    auto enabled = std::make_shared<std::vector<SaslListener::EnabledMechanism>>();
+    for (const auto& [config, server] : mechanisms.servers) {
+      if (config.listener != name) continue;
+      enabled->push_back({server, config.max_reauth_ms > 0 ? absl::Milliseconds(config.max_reauth_ms)
+                                                           : absl::InfiniteDuration()});
+    }
+    DOHLE_CHECK(!enabled->empty());
+    listener.mechanisms.Set(std::move(enabled));
+  }
+  mechanisms_.Set(std::make_shared<const Mechanisms>(std::move(mechanisms)));
 }
 
 Status NodeAuthentication::Load(env::Transport& to_brokers, env::Transport& to_controllers) {
@@ -69,46 +169,46 @@ Status NodeAuthentication::Load(env::Transport& to_brokers, env::Transport& to_c
       if (UsesSasl(listener.protocol)) names.push_back(listener.name);
     }
   }
-  const bool logs_in_to_controllers = UsesSasl(listeners.controller_protocol);
-  if (names.empty() && !logs_in_to_controllers) return OkStatus();
-  DOHLE_ASSIGN_OR_RETURN(const sasl::JaasFile file, ReadJaasFile());
-  for (const std::string& name : names) DOHLE_RETURN_IF_ERROR(AddListener(name, file));
-  if (config_.config.broker_role && listeners_.contains(listeners.inter_broker_listener)) {
-    constexpr std::string_view kKey = "sasl.mechanism.inter.broker.protocol";
-    DOHLE_ASSIGN_OR_RETURN(const SaslMechanismConfig login,
-                           ReadSaslLogin(config_.values, file, listeners.inter_broker_listener, kKey));
-    DOHLE_ASSIGN_OR_RETURN(to_brokers_, AddLogin(login, kKey, to_brokers));
-  }
-  if (logs_in_to_controllers) {
-    constexpr std::string_view kKey = "sasl.mechanism.controller.protocol";
-    DOHLE_ASSIGN_OR_RETURN(
-        const SaslMechanismConfig login,
-        ReadSaslLogin(config_.values, file, listeners.controller_listener_names.front(), kKey));
-    DOHLE_ASSIGN_OR_RETURN(to_controllers_, AddLogin(login, kKey, to_controllers));
-    controller_scram_login_ = ScramLoginOf(login);
-  }
+  if (names.empty() && !UsesSasl(listeners.controller_protocol)) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(jaas_file_, ReadJaasFile());
+  for (const std::string& name : names) DOHLE_RETURN_IF_ERROR(AddListener(name));
+  DOHLE_ASSIGN_OR_RETURN(Mechanisms mechanisms, MakeMechanisms(config_.values));
+  const auto with_login = [&](LoginTransport::Login login, env::Transport& inner) -> env::Transport* {
+    if ((mechanisms.*login).mechanism == nullptr) return &inner;
+    return transports_.emplace_back(std::make_unique<LoginTransport>(*this, login, inner)).get();
+  };
+  to_brokers_ = with_login(&Mechanisms::broker_login, to_brokers);
+  to_controllers_ = with_login(&Mechanisms::controller_login, to_controllers);
+  controller_scram_login_ = ScramLoginOf(mechanisms.controller_login.config);
+  Use(std::move(mechanisms));
   return OkStatus();
 }
 
-std::vector<sasl::Mechanism*> NodeAuthentication::AllMechanisms() const {
-  std::vector<sasl::Mechanism*> mechanisms;
-  for (const auto& [name, listener] : listeners_) {
-    for (const auto& enabled : listener.mechanisms) mechanisms.push_back(enabled.server.get());
-  }
-  for (const NodeLogin& login : logins_) mechanisms.push_back(login.mechanism.get());
-  return mechanisms;
+env::Task<Status> NodeAuthentication::Start() {
+  return StartMechanisms(mechanisms_.Current()->Without({}), *env_.executors.front());
 }
 
-env::Task<Status> NodeAuthentication::Start() {
-  const std::vector<sasl::Mechanism*> mechanisms = AllMechanisms();
-  for (sasl::Mechanism* mechanism : mechanisms) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await mechanism->Start(*env_.executors.front()));
-  }
-  co_return OkStatus();
+env::Task<Status> NodeAuthentication::Reload(EffectiveValues values, bool validate_only) {
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  if (stopped_ || listeners_.empty()) co_return OkStatus();
+  DOHLE_CO_RETURN_IF_ERROR(CheckResolved(values, config_.values));
+  DOHLE_CO_ASSIGN_OR_RETURN(const Mechanisms next, MakeMechanisms(values));
+  const std::shared_ptr<const Mechanisms> previous = mechanisms_.Current();
+  const std::vector<sasl::Mechanism*> added = next.Without(*previous), removed = previous->Without(next);
+  const Status started = co_await StartMechanisms(added, *env_.executors.front());
+  const bool replaces = started.ok() && !validate_only;
+  if (replaces) Use(next);
+  if (replaces && !(added.empty() && removed.empty()))
+    log::Info("sasl", "Later logins use the changed SASL settings.");
+  const std::vector<sasl::Mechanism*>& unused = replaces ? removed : added;
+  for (sasl::Mechanism* mechanism : unused) co_await mechanism->Stop();
+  co_return started;
 }
 
 env::Task<void> NodeAuthentication::Stop() {
-  const std::vector<sasl::Mechanism*> mechanisms = AllMechanisms();
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  stopped_ = true;
+  const std::vector<sasl::Mechanism*> mechanisms = mechanisms_.Current()->Without({});
   for (sasl::Mechanism* mechanism : mechanisms) co_await mechanism->Stop();
 }
 

@@ -2,7 +2,8 @@
 // it connects to other brokers and to the controllers. A node without SASL has none of these.
 //
 // The node calls Load(), Start(), RememberUsersOnDisk(), AttachMetadata(), FollowMetadata() and Stop() in this
-// order, one at a time. The listeners and the transports may be used on any thread.
+// order, one at a time. It may call Reload() once Start() has succeeded. The listeners and the transports may be
+// used on any thread.
 #pragma once
 
 #include <map>
@@ -18,8 +19,8 @@
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/sasl_config.h"
 #include "lib/env/env.h"
+#include "lib/env/lane.h"
 #include "lib/kerberos/gssapi_server.h"
-#include "lib/sasl/sasl_transport.h"
 
 namespace dohle::server {
 
@@ -36,6 +37,10 @@ class NodeAuthentication {
   // also be called if an earlier step has failed or has not been reached.
   env::Task<Status> Start();
   env::Task<void> Stop();
+  // Makes later logins to and from the broker listeners use the settings `values`. Mechanisms whose settings are
+  // unchanged keep running. The controller listeners keep the static settings, so that a mistake can be repaired.
+  // Changes nothing if it returns an error, or if `validate_only` is set. Must run on the first executor.
+  env::Task<Status> Reload(EffectiveValues values, bool validate_only);
 
   // Lets a controller accept the SCRAM users in `image` until a quorum has formed. `image` is the metadata on
   // this node's disk.
@@ -46,6 +51,7 @@ class NodeAuthentication {
   // Waits until `log`, which has been started, has caught up. From then on, only the metadata counts.
   env::Task<void> FollowMetadata(metadata::MetadataLog& log);
 
+  bool has_listeners() const { return !listeners_.empty(); }
   // Returns the authentication of a listener, or null if it does not use SASL.
   ListenerAuthentication* FindListener(std::string_view name);
   // Return the transports that were passed to Load(), wrapped in a login if their listener uses SASL.
@@ -53,24 +59,40 @@ class NodeAuthentication {
   env::Transport& to_controllers() { return *to_controllers_; }
 
  private:
-  struct NodeLogin {
-    std::unique_ptr<sasl::ClientMechanism> mechanism;
-    std::unique_ptr<sasl::SaslTransport> transport;
+  template <typename Mechanism>
+  struct Configured {
+    SaslMechanismConfig config;
+    std::shared_ptr<Mechanism> mechanism;  // It is null for a login that the node does not need.
   };
+  // The mechanisms for one state of the settings. Successive states share those that have not changed.
+  struct Mechanisms {
+    std::vector<Configured<sasl::ServerMechanism>> servers;
+    Configured<sasl::ClientMechanism> broker_login, controller_login;
+
+    // Returns the mechanisms that `other` does not share.
+    std::vector<sasl::Mechanism*> Without(const Mechanisms& other) const;
+  };
+  class LoginTransport;
 
   StatusOr<sasl::JaasFile> ReadJaasFile() const;
-  Status AddListener(const std::string& name, const sasl::JaasFile& file);
-  // Returns a transport that logs in over `inner`. `mechanism_key` is the key that has chosen the mechanism.
-  StatusOr<env::Transport*> AddLogin(const SaslMechanismConfig& login, std::string_view mechanism_key,
-                                     env::Transport& inner);
-  std::vector<sasl::Mechanism*> AllMechanisms() const;
+  Status AddListener(const std::string& name);
+  // Creates the mechanisms for `values` that the current ones lack, but does not start them.
+  StatusOr<Mechanisms> MakeMechanisms(const EffectiveValues& values);
+  // `mechanism_key` is the key that chooses the mechanism. `login` is kept if its settings are unchanged.
+  Status MakeLogin(const EffectiveValues& values, std::string_view listener, std::string_view mechanism_key,
+                   const Mechanisms& mechanisms, Configured<sasl::ClientMechanism>& login);
+  void Use(Mechanisms mechanisms);
 
   env::Env& env_;
   const LoadedConfig& config_;
   StoredAccounts accounts_;
   kerberos::Acceptor kerberos_acceptor_{env_.blocking_pool, env_.clock};
   std::map<std::string, SaslListener, std::less<>> listeners_;
-  std::vector<NodeLogin> logins_;
+  sasl::JaasFile jaas_file_;
+  metadata::Published<Mechanisms> mechanisms_;
+  std::vector<std::unique_ptr<env::Transport>> transports_;
+  env::Lane lane_;  // It orders Reload() and Stop().
+  bool stopped_ = false;
   std::optional<sasl::ScramLogin> controller_scram_login_;
   env::Transport* to_brokers_ = nullptr;
   env::Transport* to_controllers_ = nullptr;

@@ -207,8 +207,9 @@ SaslSession::Reply SaslSession::ServeHandshake(RequestContext& context, std::str
   if (!request) return Fail(context, "The SaslHandshake request is malformed.");
   kafka::SaslHandshakeResponse response;
   const SaslListener::EnabledMechanism* chosen = nullptr;
-  for (const SaslListener::EnabledMechanism& enabled : listener_.mechanisms) {
-    response.mechanisms.emplace_back(enabled.server->name());
+  const auto mechanisms = listener_.mechanisms.Current();
+  for (const SaslListener::EnabledMechanism& enabled : *mechanisms) {
+    response.mechanisms.emplace_back(std::string(enabled.server->name()));
     if (enabled.server->name() == request->mechanism.view()) chosen = &enabled;
   }
   if (chosen == nullptr) {
@@ -216,11 +217,11 @@ SaslSession::Reply SaslSession::ServeHandshake(RequestContext& context, std::str
     // RFC 4422 limits the name of a mechanism to 20 characters.
     Fail(context, fmt::format("The mechanism \"{}\" is not in sasl.enabled.mechanisms.",
                               absl::CHexEscape(std::string(request->mechanism.view().substr(0, 20)))));
-  } else if (has_authenticated_ && chosen != mechanism_) {
+  } else if (has_authenticated_ && chosen->server->name() != mechanism_->server->name()) {
     state_ = State::kChangedMechanism;
   } else {
-    mechanism_ = chosen;
     exchange_ = chosen->server->NewExchange();
+    mechanism_ = {mechanisms, chosen};
     state_ = context.api_version == 0 ? State::kBareToken : State::kAuthenticateRequest;
   }
   return EncodeResponse(context, ApiKey::kSaslHandshake, context.api_version, response);

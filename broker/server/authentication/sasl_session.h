@@ -65,7 +65,7 @@ class SaslSession final : public Authenticator {
   const env::MonotonicTime began_at_;  // The time at which the connection was admitted.
   env::MonotonicTime earliest_reauthentication_;
   env::MonotonicTime expires_at_ = env::MonotonicTime::Max();
-  const SaslListener::EnabledMechanism* mechanism_ = nullptr;
+  std::shared_ptr<const SaslListener::EnabledMechanism> mechanism_;  // It must outlive `exchange_`.
   std::unique_ptr<sasl::ServerExchange> exchange_;
   std::unique_ptr<const sasl::SessionCredential> credential_;
 };

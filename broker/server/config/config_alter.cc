@@ -282,7 +282,7 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::optional<EffectiveValues>* result) {
   // Stored settings that the node ignores must not influence the result.
   std::erase_if(current, [&](const auto& entry) {
-    return DynamicSettingRefusal(view.static_values(), entry.first).has_value();
+    return DynamicValueRefusal(view.static_values(), entry.first, entry.second).has_value();
   });
   for (const ConfigChange& change : changes) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
@@ -309,10 +309,13 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
 }
 
 std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
-                                                  std::span<const ConfigChange> changes) {
+                                                  std::span<const ConfigChange> changes,
+                                                  const EffectiveValues& result) {
   for (const ConfigChange& change : changes) {
     if (change.op == AlterOp::kDelete) continue;
-    if (auto refusal = DynamicSettingRefusal(startup.static_values, change.name))
+    const std::string* value = result.Set(change.name);
+    if (auto refusal =
+            DynamicValueRefusal(startup.static_values, change.name, value == nullptr ? "" : *value))
       return InvalidRequest(*std::move(refusal));
     if (!cluster_default && NamesUnknownListener(startup.config.listeners, change.name)) {
       return InvalidRequest(

@@ -62,9 +62,11 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current,
                               std::optional<EffectiveValues>* result = nullptr);
 
-// Returns an error if `changes` sets a broker key that DynamicSettingRefusal() refuses, or a key of a listener
-// that the node does not have. `startup` is the node's static configuration. Deletions are always allowed.
+// Returns an error if `changes` sets a value that DynamicValueRefusal() refuses, or a key of a listener that the
+// node does not have. `startup` is the node's static configuration, and `result` comes from CheckBrokerChange().
+// Deletions are always allowed.
 std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
-                                                  std::span<const ConfigChange> changes);
+                                                  std::span<const ConfigChange> changes,
+                                                  const EffectiveValues& result);
 
 }  // namespace dohle::server

@@ -48,6 +48,10 @@ StatusOr<std::string> ReadProperty(std::string_view text, const Placeholder& pla
   return found->second;
 }
 
+const ConfigKey* FindPrefixedKey(std::string_view name) {
+  return IsSaslKey(name) ? FindSaslKey(name) : FindBrokerKey(name);
+}
+
 Status Unresolved(const Placeholder& placeholder, const Status& reason) {
   return InvalidArgumentError("{} cannot be resolved: {}.", placeholder.text, Message(reason));
 }
@@ -186,9 +190,9 @@ StatusOr<std::string> ConfigProviders::ResolveStatic(env::FileSystem& file_syste
 }
 
 bool ConfigProviders::NeedsResolution(std::string_view name, std::string_view value) const {
-  // Unknown keys and SASL keys have no effect when they are dynamic, so nothing is read for them.
-  const ConfigKey* key = FindBrokerKey(name);
-  if (key == nullptr || IsSaslKey(name)) return false;
+  // Unknown keys have no effect, so nothing is read for them.
+  const ConfigKey* key = FindPrefixedKey(name);
+  if (key == nullptr) return false;
   return std::ranges::any_of(FindPlaceholders(value), [&](const Placeholder& placeholder) {
     return Has(placeholder.provider) || (key->sensitive() && placeholder.text == value);
   });
@@ -197,7 +201,7 @@ bool ConfigProviders::NeedsResolution(std::string_view name, std::string_view va
 StatusOr<std::string> ConfigProviders::ResolveDynamic(env::FileSystem& file_system, std::string_view name,
                                                       std::string_view value) const {
   // The broker describes, logs or acts on every other type of value.
-  const ConfigKey* key = FindBrokerKey(name);
+  const ConfigKey* key = FindPrefixedKey(name);
   if (key == nullptr || !key->sensitive())
     return InvalidArgumentError(
         "A dynamic setting can have a placeholder only if it is a password, a key or a certificate.");

@@ -55,7 +55,7 @@ ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
     if (!kafka::IsRestoreRecord(name) && !StoredSettingError(ConfigResource::kBroker, name, value) &&
-        !DynamicSettingRefusal(static_values, name))
+        !DynamicValueRefusal(static_values, name, value))
       allowed.emplace(name, value);
   }
   return allowed;

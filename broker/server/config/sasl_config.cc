@@ -159,10 +159,11 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
                          SaslNumber(values, "connections.max.reauth.ms", listener, mechanism));
   for (const ConfigKey& key : KeysOf(ConfigResource::kBroker)) {
     const bool oauth = key.Has(ConfigKey::kOauth) && mechanism == "OAUTHBEARER";
-    if (!oauth && !key.Has(ConfigKey::kKerberos) && !key.Has(ConfigKey::kSaslClass)) continue;
+    const bool kerberos = key.Has(ConfigKey::kKerberos) && mechanism == "GSSAPI";
+    if (!oauth && !kerberos && !key.Has(ConfigKey::kSaslClass)) continue;
     DOHLE_ASSIGN_OR_RETURN(const std::string value, SaslValue(values, key.name, listener, mechanism));
     if (oauth) config.oauth.emplace(key.name, value);
-    if (key.Has(ConfigKey::kKerberos)) config.kerberos.emplace(key.name, value);
+    if (kerberos) config.kerberos.emplace(key.name, value);
     if (key.Has(ConfigKey::kSaslClass) && !value.empty()) config.classes.emplace(key.name, value);
   }
   return config;
@@ -170,21 +171,20 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
 
 }  // namespace
 
-bool IsSaslKey(std::string_view name) {
+const ConfigKey* FindSaslKey(std::string_view name) {
+  using enum ConfigKey::Trait;
   const std::optional<std::string_view> base = ListenerOverrideOf(name);
-  if (HasTrait(ConfigResource::kBroker, base.value_or(name), ConfigKey::kSaslListener)) return true;
-  if (HasTrait(ConfigResource::kBroker, base.value_or(name), ConfigKey::kOauth)) return true;
-  static const auto kerberos_keys = KeysWithTrait(ConfigResource::kBroker, ConfigKey::kKerberos);
-  if (std::ranges::any_of(kerberos_keys, [&](auto key) { return base.value_or(name).ends_with(key); }))
-    return true;
-  if (!base) return false;
-  const std::string_view after_mechanism = base->substr(base->find('.') + 1);
-  if (base->starts_with("oauthbearer.") &&
-      HasTrait(ConfigResource::kBroker, after_mechanism, ConfigKey::kOauth))
-    return true;
-  return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||
-         HasTrait(ConfigResource::kBroker, after_mechanism, ConfigKey::kSaslClass);
+  if (const ConfigKey* key = FindKey(ConfigResource::kBroker, base.value_or(name)))
+    return key->Has(kSaslListener) || key->Has(kOauth) || key->Has(kKerberos) ? key : nullptr;
+  const ConfigKey* key = base ? FindKey(ConfigResource::kBroker, base->substr(base->find('.') + 1)) : nullptr;
+  const bool of_mechanism =
+      key != nullptr && (key->Has(kKerberos) || key->Has(kSaslClass) ||
+                         (key->Has(kOauth) && base->starts_with("oauthbearer.")) ||
+                         key->name == "sasl.jaas.config" || key->name == "connections.max.reauth.ms");
+  return of_mechanism ? key : nullptr;
 }
+
+bool IsSaslKey(std::string_view name) { return FindSaslKey(name) != nullptr; }
 
 StatusOr<SaslListenerConfig> ReadSaslListener(const EffectiveValues& values, const sasl::JaasFile& file,
                                               std::string_view listener) {

@@ -28,12 +28,14 @@ struct SaslMechanismConfig {
   std::string listener;   // The name of the listener, in upper case.
   std::string mechanism;  // For example "SCRAM-SHA-512".
   sasl::JaasEntry jaas;
-  std::string jaas_origin;  // The key or the section from which `jaas` comes, for messages.
-  ConfigMap kerberos;  // The values of the keys "sasl.kerberos.*", by the plain key. Null is an empty string.
+  std::string jaas_origin;    // The key or the section from which `jaas` comes, for messages.
+  ConfigMap kerberos;         // For GSSAPI, the value of each kKerberos key. A null value is empty.
   int64_t max_reauth_ms = 0;  // The value of connections.max.reauth.ms. It limits sessions if it is positive.
   // The Java classes that the keys ending in ".class" name, by the plain key. Keys that are not set are omitted.
   ConfigMap classes;
   ConfigMap oauth;  // For OAUTHBEARER, the value of each kOauth key. A null value is empty.
+
+  friend bool operator==(const SaslMechanismConfig&, const SaslMechanismConfig&) = default;
 };
 
 struct SaslListenerConfig {
@@ -42,9 +44,10 @@ struct SaslListenerConfig {
   int32_t failed_authentication_delay_ms = 0;   // The value of connection.failed.authentication.delay.ms.
 };
 
-// Returns whether `name` is a key that the functions below read, with any prefix that they support. Such keys
-// are read only at the start.
+// Returns whether `name` is a key that the functions below read, with any prefix that they support.
 bool IsSaslKey(std::string_view name);
+// Returns the definition of such a key without its prefix, or null if `name` is no such key.
+const ConfigKey* FindSaslKey(std::string_view name);
 
 // Returns the settings of a listener that uses SASL. `file` holds the content of dohle.sasl.jaas.file. A
 // mechanism without sasl.jaas.config uses its section "<listener>.KafkaServer", or else "KafkaServer".

@@ -64,7 +64,9 @@ TEST(SaslConfig, RefusesWhatItCannotHonour) {
 TEST(SaslConfig, ReportsSettingsWithoutEffect) {
   const std::string key = "listener.name.inner.scram-sha-512.sasl.jaas.config";
   EXPECT_FALSE(IgnoredStaticSettingReason(key));
-  EXPECT_TRUE(IgnoredStoredSettingReason(ConfigResource::kBroker, key));
+  EXPECT_FALSE(IgnoredStoredSettingReason(ConfigResource::kBroker, key));
+  EXPECT_TRUE(
+      IgnoredStoredSettingReason(ConfigResource::kBroker, "listener.name.inner.connections.max.reauth.ms"));
   EXPECT_TRUE(IgnoredStaticSettingReason("sasl.jaas.config"));
   EXPECT_TRUE(IgnoredStaticSettingReason("listener.name.inner.sasl.jaas.config"));
 }

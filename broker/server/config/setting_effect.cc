@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "broker/server/config/authorizer_config.h"
+#include "broker/server/config/broker_config.h"
 #include "broker/server/config/sasl_config.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
@@ -34,25 +36,53 @@ std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string
   return fmt::format("{} is ignored, because this setting has no effect in Dohle.", name);
 }
 
-bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
-  const auto value_of = [&](std::string_view key) {
-    const auto found = static_values.find(key);
-    return found == static_values.end() ? std::string() : std::string(JavaTrim(found->second));
-  };
-  if (!absl::EqualsIgnoreCase(value_of("dohle.listeners.locked"), "true")) return false;
-  if (ListenerOverrideOf(name).value_or(name).starts_with("ssl.")) return true;
-  std::vector<std::string> internal = SplitList(value_of("controller.listener.names"));
-  internal.push_back(value_of("dohle.operator.listener"));
-  return std::ranges::any_of(internal, [&](const std::string& listener) {
+std::string StaticValue(const ConfigMap& static_values, std::string_view key) {
+  const auto found = static_values.find(key);
+  return found == static_values.end() ? std::string() : std::string(JavaTrim(found->second));
+}
+
+// `listeners` is a list of names.
+bool HasPrefixOfAny(std::string_view name, std::string_view listeners) {
+  return std::ranges::any_of(SplitList(listeners), [&](const std::string& listener) {
     return absl::StartsWithIgnoreCase(std::string(name), SslPrefixOf(listener));
   });
 }
 
+// Returns whether a dynamic value of `name` can only repeat the static configuration.
 bool IsStaticOnlyKey(std::string_view name) {
-  // The authorizer defines its own keys, so the tables do not list them.
-  if (IsAuthorizerKey(name)) return true;
-  return IsSaslKey(name) || HasTrait(ConfigResource::kBroker, name, ConfigKey::kStaticOnly) ||
-         name.starts_with("config.providers.") || ListenerOverrideOf(name) == "dohle.ssl.mode";
+  return HasTrait(ConfigResource::kBroker, name, ConfigKey::kStaticOnly) ||
+         name.starts_with("config.providers.");
+}
+
+bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
+  if (!absl::EqualsIgnoreCase(StaticValue(static_values, "dohle.listeners.locked"), "true")) return false;
+  // The numeric keys of SASL only time the renewal of a ticket. The others decide who may log in.
+  const ConfigKey* sasl = FindSaslKey(name);
+  if (sasl != nullptr && sasl->type != ConfigType::kLong && sasl->type != ConfigType::kDouble) return true;
+  return IsStaticOnlyKey(name) || ListenerOverrideOf(name).value_or(name).starts_with("ssl.") ||
+         HasPrefixOfAny(name, StaticValue(static_values, "controller.listener.names")) ||
+         HasPrefixOfAny(name, StaticValue(static_values, "dohle.operator.listener"));
+}
+
+// Covers the keys whose row does not say that they are read-only, or that have no row.
+bool IsReadOnlyAtStart(std::string_view name) {
+  const ConfigKey* sasl = FindSaslKey(name);
+  return IsAuthorizerKey(name) || (sasl != nullptr && sasl->read_only()) ||
+         ListenerOverrideOf(name) == "dohle.ssl.mode";
+}
+
+// Describes the sockets of a node and their protocols. The result is empty if the settings are invalid.
+std::set<std::string> ListenersOf(const ConfigMap& settings) {
+  const StatusOr<EffectiveValues> values = EffectiveValues::Parse(settings);
+  const StatusOr<BrokerConfig> config = values.ok() ? MakeBrokerConfig(*values) : values.status();
+  if (!config.ok()) return {};
+  std::set<std::string> described = {std::string(Name(config->listeners.controller_protocol))};
+  for (const auto* role : {&config->listeners.broker, &config->listeners.controller}) {
+    for (const ListenerConfig& listener : *role)
+      described.insert(
+          fmt::format("{} {} {}", listener.name, ToString(listener.endpoint), Name(listener.protocol)));
+  }
+  return described;
 }
 
 }  // namespace
@@ -65,17 +95,38 @@ std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values,
         name);
   }
   const ConfigKey* key = FindBrokerKey(name);
-  if (IsStaticOnlyKey(name) || (key != nullptr && key->name == name && key->read_only())) {
+  // Nodes log in to the controllers before they can read the metadata.
+  const bool logs_in_to_controller =
+      IsSaslKey(name) && HasPrefixOfAny(name, StaticValue(static_values, "controller.listener.names"));
+  if (logs_in_to_controller || IsReadOnlyAtStart(name) ||
+      (key != nullptr && key->name == name && key->read_only())) {
     return fmt::format(
         "{} cannot be set dynamically, because Dohle reads it only when it starts. Set it in "
         "server.properties and restart the node.",
         name);
   }
-  if (key == nullptr || !IgnoredKeyReason(ConfigResource::kBroker, name)) return std::nullopt;
-  const bool tunes_missing_component = key->treatment == Treatment::kAccepted &&
-                                       !key->name.starts_with("ssl.") && !key->name.starts_with("sasl.");
-  if (tunes_missing_component) return std::nullopt;
+  if (key == nullptr || key->name == name || key->treatment != Treatment::kHonoured ||
+      !IgnoredKeyReason(ConfigResource::kBroker, name))
+    return std::nullopt;
   return fmt::format("{} cannot be set dynamically, because it would have no effect in Dohle.", name);
+}
+
+std::optional<std::string> DynamicValueRefusal(const ConfigMap& static_values, std::string_view name,
+                                               std::string_view value) {
+  if (auto refusal = DynamicSettingRefusal(static_values, name)) return refusal;
+  if (!IsStaticOnlyKey(name) || SplitList(value) == SplitList(StaticValue(static_values, name)))
+    return std::nullopt;
+  const bool of_providers = name.starts_with("config.providers");
+  if (!of_providers) {
+    ConfigMap changed = static_values;
+    changed[std::string(name)] = value;
+    if (ListenersOf(changed) == ListenersOf(static_values)) return std::nullopt;
+  }
+  return fmt::format(
+      "{} cannot have this value dynamically, because {}. Set it in server.properties and restart the node.",
+      name,
+      of_providers ? "a provider gives access to the files and variables of the node"
+                   : "the node opens and advertises its listeners only when it starts");
 }
 
 std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
@@ -92,7 +143,7 @@ std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, s
   if (!sasl && (broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
     return fmt::format("{} is ignored, because it is not a configuration key.", name);
   }
-  if (broker && IsStaticOnlyKey(name)) {
+  if (broker && (IsStaticOnlyKey(name) || IsReadOnlyAtStart(name))) {
     return fmt::format(
         "{} is ignored, because Dohle cannot change it dynamically. Set it in server.properties and restart "
         "the broker.",

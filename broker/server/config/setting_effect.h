@@ -24,9 +24,14 @@ std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, s
 
 // Returns a sentence for the client if the broker key `name` must not have a dynamic value on a node with the
 // validated settings `static_values`. Such a value is refused in requests, and is ignored if it is already
-// stored. That applies to the keys that dohle.listeners.locked protects, and to the keys whose dynamic value
-// would not take effect. Unknown keys and keys that tune a component that Dohle lacks are allowed.
+// stored. That applies to the keys that dohle.listeners.locked protects, and to the keys that have an effect in
+// server.properties but would have none as dynamic values. Unknown keys and keys without any effect are allowed.
 std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values, std::string_view name);
+
+// Like DynamicSettingRefusal(), but also refuses a `value` that would change the node's listeners or its config
+// providers. Only the node to which the value applies can decide that.
+std::optional<std::string> DynamicValueRefusal(const ConfigMap& static_values, std::string_view name,
+                                               std::string_view value);
 
 // Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
 std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,

@@ -40,8 +40,9 @@ TEST(SettingEffect, AWellFormedRetentionThatCannotBeAppliedKeepsTheRecords) {
 
 TEST(SettingEffect, ReportsIgnoredSettings) {
   constexpr auto kBroker = ConfigResource::kBroker;
-  EXPECT_FALSE(IgnoredStaticSettingReason("num.replica.fetchers"));
-  EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "num.replica.fetchers"));
+  EXPECT_FALSE(IgnoredStaticSettingReason("listeners"));
+  EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "listeners"));
+  EXPECT_FALSE(IgnoredStoredSettingReason(kBroker, "num.replica.fetchers"));
   EXPECT_FALSE(IgnoredStoredSettingReason(kBroker, "listener.name.a.max.connections"));
   EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "listener.name.a.max.connections.per.ip"));
   EXPECT_TRUE(IgnoredStoredSettingReason(kBroker, "no.such.key"));

@@ -22,9 +22,8 @@ class LiveConfig : public metadata::MetadataPublisher {
   // `env` must outlive this object. If it is null, placeholders in dynamic settings are not resolved.
   explicit LiveConfig(LoadedConfig startup_config, env::Env* env = nullptr);
 
-  // Returns the current configuration, which is never null. Read-only keys keep their values from startup. A
-  // few keys, such as `listeners`, can be stored but have no effect (see IgnoredStoredSettingReason()). The
-  // result contains their stored values, so use startup_config() for those keys.
+  // Returns the current configuration, which is never null. Read-only keys keep their values from startup,
+  // and so do the keys whose stored value DynamicValueRefusal() refuses.
   //
   // If the dynamic settings conflict, only `config.topic_defaults` is updated, and the rest of the result
   // keeps its previous values.

@@ -15,7 +15,6 @@
 #include "broker/server/dynamic_config/loggers.h"
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/network/dispatcher.h"
-#include "broker/server/tls/node_tls.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/loss.h"
 #include "lib/kafka/messages/alter_configs_request.h"
@@ -50,7 +49,7 @@ struct AlterConfigComponents {
   Forwarder forwarder;
   const LiveConfig& live_config;
   const metadata::MetadataCache& metadata;
-  const NodeTls& tls;
+  SecurityCheck check_security;
   CordonReporter report_cordon;
 };
 
@@ -95,11 +94,12 @@ env::Task<std::optional<ConfigError>> CheckPlaceholders(const LiveConfig& live_c
   co_return error;
 }
 
-// Loads the stores that the listeners would use after `resource`, and returns the error if that fails.
-env::Task<std::optional<ConfigError>> CheckTlsChange(const NodeTls& tls, ResourceChange& resource) {
+// Loads the stores and the mechanisms that the listeners would use after `resource`, and returns any error.
+env::Task<std::optional<ConfigError>> CheckSecurityChange(const SecurityCheck& check,
+                                                          ResourceChange& resource) {
   std::vector<std::string> keys;
   for (const ConfigChange& change : resource.changes) keys.push_back(change.name);
-  const Status status = co_await tls.CheckChange(std::move(*resource.broker_values), std::move(keys));
+  const Status status = co_await check(std::move(*resource.broker_values), std::move(keys));
   std::optional<ConfigError> error;
   if (!status.ok()) error = ConfigError{kafka::ErrorCode::kInvalidRequest, std::string(Message(status))};
   co_return error;
@@ -289,8 +289,9 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
       *cordon = ExpectedCordon{key, change.broker_values->List(kCordonedLogDirsKey)};
     if (change.broker_values && !reply)
       reply = CheckChangeTakesEffect(components.live_config.startup_config(), change.name.empty(),
-                                     change.changes);
-    if (change.broker_values && !reply) reply = co_await CheckTlsChange(components.tls, change);
+                                     change.changes, *change.broker_values);
+    if (change.broker_values && !reply)
+      reply = co_await CheckSecurityChange(components.check_security, change);
     if (reply) {
       settled.emplace(key, MakeAlterResult<Result>(key, Code(reply->code), reply->message));
     } else {
@@ -392,9 +393,9 @@ env::Task<Response> HandleAlterConfigs(RequestContext& context, const Request& r
 
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
                         const LiveConfig& live_config, const metadata::MetadataCache& metadata,
-                        const NodeTls& tls, CordonReporter report_cordon) {
-  const AlterConfigComponents components{controller, forwarder, live_config,
-                                         metadata,   tls,       std::move(report_cordon)};
+                        SecurityCheck check_security, CordonReporter report_cordon) {
+  const AlterConfigComponents components{
+      controller, forwarder, live_config, metadata, std::move(check_security), std::move(report_cordon)};
   table.Add(Route::kLocalOrEnvelope, {0, 2}, CheckedByHandler(),
             &HandleAlterConfigs<AlterConfigsRequest, AlterConfigsResponse>, components);
   table.Add(Route::kLocalOrEnvelope, {0, 1}, CheckedByHandler(),

@@ -7,6 +7,10 @@
 // either.
 #pragma once
 
+#include <functional>
+#include <string>
+#include <vector>
+
 #include "broker/controller/controller.h"
 #include "broker/metadata/publisher.h"
 #include "broker/server/api/api_table.h"
@@ -15,11 +19,13 @@
 
 namespace dohle::server {
 
-class NodeTls;
+// Returns the reason if the listeners would reject the TLS or SASL settings in `values`. `keys` are the names of
+// the changed settings. It is called on any executor.
+using SecurityCheck = std::function<env::Task<Status>(EffectiveValues values, std::vector<std::string> keys)>;
 
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddAlterConfigApis(ApiTable& table, controller::Controller& controller, Forwarder forwarder,
                         const LiveConfig& live_config, const metadata::MetadataCache& metadata,
-                        const NodeTls& tls, CordonReporter report_cordon);
+                        SecurityCheck check_security, CordonReporter report_cordon);
 
 }  // namespace dohle::server

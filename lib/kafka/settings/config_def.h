@@ -106,7 +106,7 @@ struct ConfigKey {
     // Apache Kafka does not have the key. Every row of keys_dohle.inc gets this trait. It hides only unset broker
     // keys from DescribeConfigs, so a topic key also needs kInternal.
     kDohleOnly = 1 << 1,
-    // A change needs a restart in Dohle, although `mode` is dynamic as in Apache Kafka.
+    // `mode` is dynamic as in Apache Kafka, but Dohle refuses a dynamic value that would change the running node.
     kStaticOnly = 1 << 2,
     kStoredOnly = 1 << 3,   // The key is read only from the metadata, and not from server.properties.
     kRetention = 1 << 4,    // The key decides when records are deleted or compacted.

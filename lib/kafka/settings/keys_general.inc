@@ -28,7 +28,7 @@ DOHLE_KEY(num_io_threads, kInt, "8", kHigh, kClusterWide, AtLeast("1"), kAccepte
  "This setting has no effect, because Dohle serves requests on event loops. See dohle.event.loops.")
 DOHLE_KEY(num_network_threads, kInt, "3", kHigh, kClusterWide, AtLeast("1"), kAccepted, kPlain,
  "This setting has no effect, because Dohle serves requests on event loops. See dohle.event.loops.")
-DOHLE_SETTING(num_recovery_threads_per_data_dir, kInt, "2", kHigh, kClusterWide, AtLeast("1"), kHonoured, kStaticOnly,
+DOHLE_SETTING(num_recovery_threads_per_data_dir, kInt, "2", kHigh, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "The number of logs per directory that are recovered in parallel at startup.")
 DOHLE_KEY(queued_max_requests, kInt, "500", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "This setting has no effect, because requests are bounded by memory, not by a queue length.")
@@ -74,7 +74,7 @@ DOHLE_KEY(metrics_sample_window_ms, kLong, "30000", kLow, kReadOnly, AtLeast("1"
 DOHLE_SETTING(telemetry_max_bytes, kInt, "1048576", kLow, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "The maximum size of one push of client metrics, in bytes.")
 DOHLE_KEY(config_providers, kList, "", kLow, kClusterWide, ListOf("", kMayBeEmpty), kHonoured, kStaticOnly,
- "The names of the providers that resolve placeholders. Only the static value has an effect.")
+ "The names of the providers that resolve placeholders. A dynamic value can only repeat the static one.")
 DOHLE_KEY(create_topic_policy_class_name, kClass, kNull, kLow, kReadOnly, Any(), kRefused, kPlain,
  "Java policy classes cannot be loaded.")
 DOHLE_KEY(alter_config_policy_class_name, kClass, kNull, kLow, kReadOnly, Any(), kRefused, kPlain,

@@ -1,6 +1,6 @@
 // Apache Kafka's broker keys for replication.
 // config_def.h explains the rows.
-DOHLE_SETTING(num_replica_fetchers, kInt, "1", kHigh, kClusterWide, AtLeast("1"), kHonoured, kStaticOnly,
+DOHLE_SETTING(num_replica_fetchers, kInt, "1", kHigh, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "The number of fetchers for each source broker.")
 DOHLE_SETTING(replica_fetch_backoff_ms, kInt, "1000", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
  "The backoff after a fetch error.")

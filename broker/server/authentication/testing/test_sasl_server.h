@@ -22,9 +22,10 @@ namespace dohle::server {
 class TestSaslServer final : public sasl::ScramAccounts {
  public:
   TestSaslServer(uint64_t seed, absl::Duration session_lifetime) : world(seed) {
-    listener_.mechanisms.push_back({sasl::MakePlainServer({{"alice", "secret"}}), session_lifetime});
-    listener_.mechanisms.push_back(
-        {sasl::MakeScramServer(kafka::ScramMechanism::kSha256, *this), session_lifetime});
+    auto mechanisms = std::make_shared<std::vector<SaslListener::EnabledMechanism>>();
+    mechanisms->push_back({sasl::MakePlainServer({{"alice", "secret"}}), session_lifetime});
+    mechanisms->push_back({sasl::MakeScramServer(kafka::ScramMechanism::kSha256, *this), session_lifetime});
+    listener_.mechanisms.Set(std::move(mechanisms));
     KafkaServerOptions options;
     options.listeners.push_back({"SASL", {"", endpoint.port}});
     options.listeners.back().authentication = &listener_;
