@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/env/address_bytes.h"
+
 namespace dohle::authorizer {
 namespace {
 
@@ -19,10 +21,18 @@ constexpr Operations SetOf(Listed... operations) {
 // Like Apache Kafka, the rules treat every other permission type in a record as a denial.
 bool Allows(const Acl& acl) { return acl.permission == kafka::AclPermission::kAllow; }
 
+// As in Apache Kafka, a range matches at every metadata version, and a malformed range matches no client.
+bool MatchesHost(std::string_view pattern, std::string_view host) {
+  if (pattern == kafka::kAclWildcard || pattern == host) return true;
+  if (pattern.find('/') == std::string_view::npos) return false;
+  const StatusOr<env::AddressRange> range = env::AddressRange::Parse(pattern);
+  return range.ok() && range->Contains(env::AddressBytes(host));
+}
+
 // Returns the operations of `client` that `acl` allows or denies. The principal and the resource must match.
 Operations CoveredOperations(const Acl& acl, const Identity& client) {
   using enum AclOperation;
-  if (acl.host != kafka::kAclWildcard && acl.host != client.host) return 0;
+  if (!MatchesHost(acl.host, client.host)) return 0;
   if (acl.operation == kAll) return kAllOperations;
   if (acl.operation < kAll || acl.operation > kTwoPhaseCommit) return 0;
   Operations covered = OperationBit(acl.operation);

@@ -34,7 +34,8 @@ void Authorizer::MarkLoaded() {
 ClientAuthorizer::ClientAuthorizer(Authorizer& authorizer, const kafka::Principal& principal,
                                    std::string_view host)
     : authorizer_(authorizer),
-      identity_{principal.ToString(), env::HostOfAddressBytes(env::AddressBytes(host))},
+      identity_{principal.ToString(),
+                env::HostOfAddressBytes(env::WithoutIpv4Mapping(env::AddressBytes(host)))},
       super_user_(authorizer.options().super_users.contains(identity_.principal)) {}
 
 void ClientAuthorizer::ClearCache() {

@@ -218,5 +218,17 @@ TEST_F(AuthorizerTest, NoClientHidesTheDenialsOfTheOthers) {
   pool.Run();
 }
 
+TEST_F(AuthorizerTest, ADenialAlsoAppliesToTheMappedFormOfAnAddress) {
+  Add(TopicAcl(AclPermission::kAllow, AclOperation::kAll, "t"));
+  for (const char* host : {"10.0.0.0/8", "192.0.2.1"})
+    Add(TopicAcl(AclPermission::kDeny, AclOperation::kRead, "t", AclPatternType::kLiteral, "User:alice",
+                 host));
+  for (const char* host : {"10.1.2.3", "::ffff:10.1.2.3", "::ffff:192.0.2.1"}) {
+    ClientAuthorizer client(authorizer_, {"User", "alice"}, host);
+    EXPECT_EQ(Read(client, "t"), Verdict::kDenied) << host;
+  }
+  EXPECT_EQ(Read(alice_, "t"), Verdict::kAllowed);
+}
+
 }  // namespace
 }  // namespace dohle::authorizer

@@ -3,7 +3,9 @@
 #include <set>
 
 #include "broker/controller/request_limits.h"
+#include "broker/metadata/format.h"
 #include "lib/base/java_text.h"
+#include "lib/env/address_bytes.h"
 
 namespace dohle::controller {
 namespace {
@@ -22,7 +24,20 @@ ApiError CheckAclValue(std::string_view field, Enum value) {
   return MakeApiError(ErrorCode::kInvalidRequest, "Invalid {} {}", field, AclName(value));
 }
 
-ApiError CheckNewAcl(const Acl& acl) {
+ApiError CheckAclHost(std::string_view host, int16_t metadata_version) {
+  if (host.empty()) return ApiError(ErrorCode::kInvalidRequest, "Host pattern cannot be null or empty");
+  if (host.find('/') == std::string_view::npos) return ApiError();
+  // A node of an earlier release would ignore a denial for a range.
+  if (metadata_version < metadata::kFirstMetadataVersionWithCidrAcls) {
+    return ApiError(ErrorCode::kUnsupportedVersion,
+                    "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.");
+  }
+  const Status parsed = env::AddressRange::Parse(host).status();
+  if (parsed.ok()) return ApiError();
+  return MakeApiError(ErrorCode::kInvalidRequest, "Invalid CIDR notation '{}': {}", host, Message(parsed));
+}
+
+ApiError CheckNewAcl(const Acl& acl, int16_t metadata_version) {
   if (acl.resource_type == kafka::AclResourceType::kCluster && acl.resource_name != kafka::kAclClusterName) {
     return ApiError(ErrorCode::kInvalidRequest,
                     "The only valid name for the CLUSTER resource is kafka-cluster");
@@ -47,7 +62,7 @@ ApiError CheckNewAcl(const Acl& acl) {
                         "type from the principal name)",
                         acl.principal);
   }
-  return ApiError();
+  return CheckAclHost(acl.host, metadata_version);
 }
 
 ApiError CheckAclFilter(const kafka::AclFilter& filter) {
@@ -76,7 +91,7 @@ Decision<kafka::CreateAclsResponse> CreateAcls(const DecisionContext& context,
   for (const auto& creation : request.creations) {
     auto& result = decision.response.results.emplace_back();
     Acl acl = kafka::ReadAcl(creation, creation.resource_pattern_type);
-    ApiError error = CheckNewAcl(acl);
+    ApiError error = CheckNewAcl(acl, context.metadata_version());
     if (error.ok() && acls.Contains(acl)) continue;
     if (error.ok() && acls.size() >= kMaxAcls) {
       error = MakeApiError(ErrorCode::kPolicyViolation, "A cluster can store {} ACLs. Remove some first.",

@@ -63,7 +63,7 @@ TEST_F(ExportTest, AUserGetsItsAclsAndThoseOfEveryone) {
 TEST_F(ExportTest, NamesWhatItCannotExpress) {
   Grant("User:CN=bob,O=acme", kafka::AclOperation::kRead);
   Grant("User:eve", kafka::AclOperation::kAll);
-  Grant("User:eve", kafka::AclOperation::kRead, /*allow=*/false, "10.0.0.0/8");
+  Grant("User:eve", kafka::AclOperation::kRead, /*allow=*/false, "host.example.com");
   Grant("Group:admins", kafka::AclOperation::kAll);
   contents_.quotas[{{"client-id", std::nullopt}}] = {{"producer_byte_rate", 1}};
   const std::vector<Json> manifests = Export();

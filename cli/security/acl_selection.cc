@@ -107,7 +107,7 @@ StatusOr<std::vector<AclFilter>> SelectedResources(const Invocation& invocation,
 std::vector<Flag> AclFlags(AclPurpose purpose) {
   std::vector<Flag> flags = {
       {"--principal", "PRINCIPAL", "Selects a principal, such as User:alice."},
-      {"--host", "ADDRESS", "Selects the IP address of a client instead of all addresses."},
+      {"--host", "ADDRESS", "Selects an IP address or a range such as 10.0.0.0/8 instead of all addresses."},
       {"--operation", "NAMES", "Selects operations, such as read,describe_configs."},
       {"--producer", "",
        "Selects Write and Describe on the topics and transactional ids, and Create on the topics."},

@@ -4,7 +4,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <vector>
 
+#include "lib/base/check.h"
+#include "lib/base/java_text.h"
 #include "lib/base/parse_number.h"
 
 namespace dohle::env {
@@ -65,6 +68,25 @@ std::optional<std::string> Version6(std::string_view host) {
   return head + std::string(kVersion6Bytes - head.size() - tail.size(), '\0') + tail;
 }
 
+// Checks that `text` has the form "1.2.3.4/5" with small enough numbers.
+Status CheckVersion4Range(std::string_view text) {
+  std::vector<unsigned> numbers;
+  std::string_view rest = text;
+  for (const char separator : {'.', '.', '.', '/', '\0'}) {
+    const size_t digits = separator == '\0' ? rest.size() : rest.find(separator);
+    const auto number =
+        digits <= (separator == '\0' ? 2 : 3) ? Number(rest.substr(0, digits), 10, 999) : std::nullopt;
+    if (!number) return InvalidArgumentError("Could not parse [{}]", text);
+    numbers.push_back(*number);
+    rest.remove_prefix(std::min(rest.size(), digits + 1));
+  }
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    const unsigned max = i < kVersion4Bytes ? 255 : 32;
+    if (numbers[i] > max) return InvalidArgumentError("Value [{}] not in range [0,{}]", numbers[i], max);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 std::string AddressBytes(std::string_view host) {
@@ -95,6 +117,41 @@ std::string HostOfAddressBytes(std::string_view bytes) {
     host += fmt::format("{}{:x}", i == 0 ? "" : ":", at(i) << 8 | at(i + 1));
   }
   return host;
+}
+
+std::string_view WithoutIpv4Mapping(std::string_view bytes) {
+  constexpr std::string_view kPrefix("\0\0\0\0\0\0\0\0\0\0\xff\xff", kVersion6Bytes - kVersion4Bytes);
+  return bytes.size() == kVersion6Bytes && bytes.starts_with(kPrefix) ? bytes.substr(kPrefix.size()) : bytes;
+}
+
+StatusOr<AddressRange> AddressRange::Parse(std::string_view text) {
+  const size_t slash = text.find('/');
+  const std::string_view address = text.substr(0, slash);
+  const std::optional<int32_t> bits =
+      slash == std::string_view::npos ? std::nullopt : ParseJavaInt(text.substr(slash + 1));
+  if (text.find(':') == std::string_view::npos) {
+    DOHLE_RETURN_IF_ERROR(CheckVersion4Range(text));
+    DOHLE_CHECK(bits.has_value());
+    return AddressRange(AddressBytes(address), static_cast<size_t>(*bits));
+  }
+  if (!bits) return InvalidArgumentError("Could not parse [{}] - invalid prefix length", text);
+  if (*bits < 0 || *bits > 128)
+    return InvalidArgumentError("Could not parse [{}] - prefix length must be between 0 and 128", text);
+  const bool in_brackets = address.starts_with('[') && address.ends_with(']');
+  std::optional<std::string> bytes = Version6(in_brackets ? address.substr(1, address.size() - 2) : address);
+  if (!bytes) return InvalidArgumentError("Could not parse [{}]", address);
+  if (WithoutIpv4Mapping(*bytes).size() != kVersion6Bytes)
+    return InvalidArgumentError("Could not parse [{}] - not an IPv6 address", address);
+  return AddressRange(*std::move(bytes), static_cast<size_t>(*bits));
+}
+
+bool AddressRange::Contains(std::string_view bytes) const {
+  bytes = WithoutIpv4Mapping(bytes);
+  const size_t whole_bytes = prefix_bits_ / 8, extra_bits = prefix_bits_ % 8;
+  if (bytes.size() != bytes_.size() || bytes.compare(0, whole_bytes, bytes_, 0, whole_bytes) != 0)
+    return false;
+  return extra_bits == 0 ||
+         static_cast<unsigned char>(bytes[whole_bytes] ^ bytes_[whole_bytes]) >> (8 - extra_bits) == 0;
 }
 
 }  // namespace dohle::env

@@ -24,5 +24,29 @@ TEST(AddressBytesTest, HandlesInvalidAddresses) {
   EXPECT_EQ(HostOfAddressBytes("abc"), "");
 }
 
+TEST(AddressRangeTest, ContainsTheAddressesOfItsFamilyWithItsPrefix) {
+  const struct {
+    const char *range, *inside, *outside;
+  } cases[] = {{"10.0.0.0/8", "10.255.255.255", "11.0.0.0"},
+               {"10.1.200.3/17", "10.1.128.0", "10.1.127.255"},
+               {"010.0.0.1/32", "10.0.0.1", "10.0.0.0"},
+               {"10.0.0.0/8", "::ffff:10.0.0.1", "::10.0.0.1"},
+               {"0.0.0.0/0", "255.255.255.255", "::1"},
+               {"::/0", "::1", "::ffff:10.0.0.1"},
+               {"2001:DB8::/33", "2001:db8:7fff::1%eth0", "2001:db8:8000::"},
+               {"[::1]/+128", "::1", "::"}};
+  for (const auto& [text, inside, outside] : cases) {
+    const StatusOr<AddressRange> range = AddressRange::Parse(text);
+    ASSERT_TRUE(range.ok()) << text;
+    EXPECT_TRUE(range->Contains(AddressBytes(inside))) << text;
+    EXPECT_FALSE(range->Contains(AddressBytes(outside))) << text;
+  }
+  for (const char* wrong :
+       {"", "/", "10.0.0.1", "::1", "10.0.0/8", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/008", "10.0.0.0/+8",
+        "256.0.0.0/8", "10.0.0.0/8/8", "host/8", "::/129", "::/-1", "g::/8", "::ffff:10.0.0.0/104"}) {
+    EXPECT_FALSE(AddressRange::Parse(wrong).ok()) << wrong;
+  }
+}
+
 }  // namespace
 }  // namespace dohle::env

@@ -75,7 +75,7 @@ struct Acl {
   std::string resource_name;
   AclPatternType pattern_type = AclPatternType::kLiteral;
   std::string principal;  // For example "User:alice".
-  std::string host;       // An IP address as Java prints it, or kAclWildcard.
+  std::string host;       // An IP address as Java prints it, an env::AddressRange, or kAclWildcard.
   AclOperation operation = AclOperation::kAll;
   AclPermission permission = AclPermission::kDeny;
 

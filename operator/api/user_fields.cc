@@ -4,6 +4,7 @@
 #include <array>
 
 #include "absl/strings/ascii.h"
+#include "lib/env/address_bytes.h"
 #include "operator/api/fields.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/user.h"
@@ -94,7 +95,7 @@ void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
           acl, DescribeUserAclResource);
   DescribeUserAclOperations(v, acl.operations);
   v.Scalar({.name = "host",
-            .doc = "The client's IP address, or `*` for all addresses.",
+            .doc = "The client's IP address, a range such as `10.0.0.0/8`, or `*` for all addresses.",
             .min_length = 1,
             .max_length = 64},
            acl.host);
@@ -191,13 +192,15 @@ void ValidateUserAcl(const UserAcl& acl, const std::string& path, std::vector<Fi
   };
   if (acl.operations.empty() || !std::ranges::all_of(acl.operations, known))
     AddError(errors, path + ".operations", "must list some of {}", fmt::join(kUserAclOperations, ", "));
-  // A denial for a host name or a range would never match, and would therefore silently protect nothing.
+  // A denial for a host name would never match, and would therefore silently protect nothing.
   const bool is_ipv4 = acl.host.find_first_not_of("0123456789.") == std::string::npos &&
                        std::ranges::count(acl.host, '.') == 3;
   const bool is_ipv6 = acl.host.find_first_not_of("0123456789abcdef:") == std::string::npos &&
                        std::ranges::count(acl.host, ':') == 7 && acl.host.find("::") == std::string::npos;
-  if (acl.host != "*" && !is_ipv4 && !is_ipv6)
-    AddError(errors, path + ".host", "must be * or one IP address, such as 10.0.0.1 or 0:0:0:0:0:0:0:1");
+  if (acl.host != "*" && !is_ipv4 && !is_ipv6 && !env::AddressRange::Parse(acl.host).ok()) {
+    AddError(errors, path + ".host",
+             "must be *, an IP address such as 10.0.0.1 or 0:0:0:0:0:0:0:1, or a range such as 10.0.0.0/8");
+  }
 }
 
 void ValidateUserAuthentication(std::string_view name, const UserAuthentication& a,

@@ -74,8 +74,7 @@ TEST_F(ConfigAlter, TopicMessages) {
 TEST_F(ConfigAlter, GroupMessages) {
   EXPECT_EQ(Group("foo", "1"), "40: Unknown group config name: foo");
   EXPECT_EQ(Group("consumer.session.timeout.ms", "1"),
-            "40: consumer.session.timeout.ms must be greater than or equal to "
-            "group.consumer.min.session.timeout.ms");
+            "40: consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.");
   EXPECT_EQ(Group("consumer.session.timeout.ms", "70000"),
             "40: consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.");
   EXPECT_EQ(Group("consumer.session.timeout.ms", "50000"), "OK");
@@ -84,8 +83,7 @@ TEST_F(ConfigAlter, GroupMessages) {
   EXPECT_EQ(Group("streams.num.standby.replicas", "9"),
             "40: streams.num.standby.replicas must be less than or equal to 2");
   EXPECT_EQ(Group("share.record.lock.duration.ms", "1001"),
-            "40: share.record.lock.duration.ms must be greater than or equal to "
-            "group.share.min.record.lock.duration.ms");
+            "40: share.record.lock.duration.ms must be in the range 15000 to 60000 inclusive.");
   EXPECT_EQ(Group("errors.deadletterqueue.topic.name", "__consumer_offsets"),
             "40: errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'");
   EXPECT_EQ(Group("share.isolation.level", "read_committed"), "OK");

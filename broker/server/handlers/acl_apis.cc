@@ -65,11 +65,14 @@ void WarnOfUnmatchableHosts(const CreateAclsRequest& request, const CreateAclsRe
   for (size_t i = 0; i < request.creations.size(); ++i) {
     const std::string_view host = request.creations[i].host;
     if (response.results[i].error_code != 0 || host == kafka::kAclWildcard) continue;
-    if (env::HostOfAddressBytes(env::AddressBytes(host)) == host) continue;
-    log::LimitedWarning("authorizer",
-                        "A new ACL for {} has the host {}, which matches no client. Use * or one IP address, "
-                        "and write an IPv6 address in the form 0:0:0:0:0:0:0:1.",
-                        Abbreviate(request.creations[i].principal.view()), Abbreviate(host));
+    if (env::AddressRange::Parse(host).ok() ||
+        env::HostOfAddressBytes(env::WithoutIpv4Mapping(env::AddressBytes(host))) == host)
+      continue;
+    log::LimitedWarning(
+        "authorizer",
+        "A new ACL for {} has the host {}, which matches no client. Use *, a range or an IP address, "
+        "and write an IPv6 address in the form 0:0:0:0:0:0:0:1.",
+        Abbreviate(request.creations[i].principal.view()), Abbreviate(host));
     return;
   }
 }
