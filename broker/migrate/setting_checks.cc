@@ -200,6 +200,13 @@ class SettingChecker {
                  {commands_.Tool("dohle cluster config unset", flags, name)});
       return;
     }
+    if (server::IsSaslKey(name) && name.ends_with("sasl.jaas.config")) {
+      findings_.push_back(
+          {Finding::Severity::kNote,
+           fmt::format("Apache Kafka does not reveal {} of {}. Dohle rejects the dynamic SASL settings "
+                       "if it names a custom login module, or has a placeholder within the entry.",
+                       name, place)});
+    }
     if (!server::IgnoredStoredSettingReason(kBroker, name)) return;
     const bool affects_access = server::IsSaslKey(name) || name == "listeners" ||
                                 name == "listener.security.protocol.map" || name == "config.providers";

@@ -47,6 +47,10 @@ def lost(tmp_path_factory):
         old.produce("prices", 100, 3000, keys=50, size=1000)
         old.dohle("user", "set-password", "alice", stdin="wonderland\n")
         old.dohle("acl", "create", "--principal=User:alice", "--consumer", "--topic=orders", "--group=bank")
+        # The denial for a range keeps this topic out of alice's list.
+        describe = ["acl", "create", "--principal=User:alice", "--operation=describe", "--topic=prices"]
+        old.dohle(*describe)
+        old.dohle(*describe, "--permission=deny", "--host=127.0.0.0/8", "--host=::/0")
         old.dohle("quota", "set", "--user=alice", "producer_byte_rate=1048576")
         old.dohle("cluster", "config", "set", "message.max.bytes=2097153", "--yes")
         eventually(lambda: len(lost.store.objects("chunks/")) >= 4, "the segments are uploaded")

@@ -131,6 +131,7 @@ def test_check_warns_of_what_stays_behind(m):
 def test_export_keeps_the_retention_and_the_permissions(m):
     m.old("quota", "set", "--user", "link", "consumer_byte_rate=100000000")
     m.old("quota", "set", "--client-id", "app", "producer_byte_rate=100000000")
+    m.grant("--operation", "read", "--topic", "orders", "--permission", "deny", "--host", "192.0.2.0/24")
     result = m.old.run("export", "--name", "shop", "-o", "json")
     specs = {
         i["spec"].get("topicName", i["metadata"]["name"]): i["spec"] for i in json.loads(result.out)["items"]
@@ -138,7 +139,9 @@ def test_export_keeps_the_retention_and_the_permissions(m):
     equal({"orders", "prices", "clicks", "Private_Topic", "link"}, set(specs), "the resources")
     equal("3600000000", specs["orders"]["config"]["retention.ms"], "the retention")
     equal({"consumerByteRate": "100000000"}, specs["link"]["quotas"], "the quotas")
-    equal(5, len(specs["link"]["authorization"]["acls"]), "the resources with ACLs")
+    rules = specs["link"]["authorization"]["acls"]
+    equal(6, len(rules), "the resources with ACLs")
+    equal([("Deny", "192.0.2.0/24")], [(r["type"], r["host"]) for r in rules if "host" in r], "the ranges")
     contains(result.err, "client-id=app")
     contains(m.old("export"), "kind: Topic")
 

@@ -34,7 +34,7 @@ MODES = {
 }
 ROW = re.compile(
     r'\s*(?P<name>\w+),\s+k(?P<type>\w+),\s+(?P<default>"[^"]*"|\w+),\s+k\w+,\s+k(?P<mode>\w+),'
-    r".*?\sk(?P<treatment>Honoured|Accepted|Refused),\s+(?P<traits>[^,]+),",
+    r".*?\sk(?:Honoured|Accepted|Refused),\s+(?P<traits>[^,]+),",
     re.S,
 )
 
@@ -130,7 +130,6 @@ def parse_settings(tables):
                     row["default"], row["default"].strip('"')
                 ),
                 "mode": MODES[row["mode"]],
-                "honoured": row["treatment"] == "Honoured",
                 "static": "kStaticOnly" in row["traits"],
             }
             keys[f"{RESOURCES.get(table, 'broker')} {row['name'].replace('_', '.')}"] = facts
@@ -148,9 +147,9 @@ def dohle_tables():
 
 
 def refused_changes(theirs, ours, page):
-    """Yields (line, documented) for each broker setting that only Apache Kafka can change at run time.
+    """Yields (line, documented) for each broker setting whose dynamic value Dohle restricts.
 
-    The rules are those of DynamicSettingRefusal() in broker/server/config/setting_effect.cc. `page` is the
+    The rules are those of DynamicValueRefusal() in broker/server/config/setting_effect.cc. `page` is the
     text of RESTART_PAGE.
     """
     for key, facts in theirs.items():
@@ -158,15 +157,8 @@ def refused_changes(theirs, ours, page):
         if resource != "broker" or facts["mode"] == "read-only" or key not in ours:
             continue
         if ours[key]["static"]:
-            mention = f"`{name}`"
-        elif name.startswith("sasl."):
-            mention = "all SASL settings"
-        elif name.startswith("ssl.") and not ours[key]["honoured"]:
-            mention = "a TLS or listener setting that would have no effect"
-        else:
-            continue
-        line = f"{key}: mode is {facts['mode']} in Kafka, but Dohle refuses a change at run time"
-        yield line, mention in " ".join(page.split())
+            line = f"{key}: mode is {facts['mode']} in Kafka, but Dohle refuses a value that changes the node"
+            yield line, f"`{name}`" in page
 
 
 def section_of(message):

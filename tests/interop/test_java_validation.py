@@ -291,6 +291,8 @@ def test_tokens_as_in_java(testbed, tmp_path):
         {
             "listener.name.plaintext.oauthbearer.sasl.jaas.config": oauth.jaas(),
             "sasl.oauthbearer.jwks.endpoint.url": key_set.as_uri(),
+            "sasl.oauthbearer.allow.unverified.audience": "true",
+            "sasl.oauthbearer.allow.unverified.issuer": "true",
         },
     ).start()
 

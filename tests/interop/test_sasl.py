@@ -368,6 +368,63 @@ def test_secrets_stay_hidden(ground):
     )
 
 
+def test_dynamic_settings_take_effect(testbed):
+    with new_ground(testbed) as ground:
+        nodes = ground.cluster.brokers()
+
+        def alter(node, values):
+            configs = [{"name": key, "configOperation": 0, "value": value} for key, value in values.items()]
+            resource = {"resourceType": 4, "resourceName": str(node.node_id), "configs": configs}
+            with contextlib.closing(sasl.Session(ground.protocol, node.port, node.host)) as session:
+                return session.ask("IncrementalAlterConfigs", 1, resources=[resource])["responses"][0][
+                    "errorCode"
+                ]
+
+        def logs_in(node, *login):
+            with contextlib.closing(ground.connect(node)) as session:
+                return session.log_in(*login)
+
+        def fetchers():
+            samples = Admin(nodes[0].program).scrape().samples
+            return sum(name == "kafka_server_fetcherstats_requests_total" for name, _ in samples)
+
+        users_key = "listener.name.client.plain.sasl.jaas.config"
+        for refused in (
+            {users_key: "no entry"},
+            {users_key: sasl.jaas(PLAIN, user_bob="${file:/none:password}")},
+            {"listener.name.client.sasl.enabled.mechanisms": "GSSAPI"},
+            {"sasl.mechanism.inter.broker.protocol": "OAUTHBEARER"},
+            {"listener.name.controller.sasl.enabled.mechanisms": PLAIN},
+        ):
+            equal(42, alter(nodes[0], refused), f"the error for {refused}")
+        topic, earlier = ground.topic("spread", 12), ground.sessions(SCRAM_256, "alice", USERS["alice"])
+        ground.cluster.await_whole(topic)
+        eventually(lambda: fetchers() >= 2, "the first broker follows the others")
+        fetchers_before = fetchers()
+        for node in nodes:
+            changes = {
+                users_key: sasl.jaas(PLAIN, user_alice=USERS["alice"], user_bob="bob-secret"),
+                "listener.name.client.sasl.enabled.mechanisms": f"{PLAIN},{SCRAM_512}",
+                "listener.name.internal.sasl.enabled.mechanisms": SCRAM_512,
+                "sasl.mechanism.inter.broker.protocol": SCRAM_512,
+                "num.replica.fetchers": "2",
+            }
+            equal(0, alter(node, changes), "the error of the change")
+        for session in ground.sessions(PLAIN, "bob", "bob-secret"):
+            session.close()
+        for session in earlier:
+            check(session.is_open(), "the change has closed an authenticated connection")
+            session.close()
+        eventually(lambda: fetchers() > fetchers_before, "the broker has more fetchers")
+        ground.replicate("changed")
+        ground.cluster.restart(nodes[0])
+        for node in nodes:
+            check(not logs_in(node, PLAIN, "node", USERS["node"]), "a removed user can log in")
+            check(not logs_in(node, SCRAM_256, "alice", USERS["alice"]), "a removed mechanism works")
+        ground.replicate("restarted")
+        ground.cluster.await_whole(topic)
+
+
 def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
     """The bootstrap records have the old password, and the controllers need the new one to form a quorum."""
 

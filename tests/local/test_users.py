@@ -109,8 +109,10 @@ def test_user_acls_and_quotas(clients, world):
     """ACLs and quotas follow the spec."""
     rules = [
         acl("priv", "Write", pattern="Prefix"),
-        acl("private-denied", "Write", type="Deny"),
+        acl("private-denied", "Write", type="Deny", host="127.0.0.0/8"),
+        acl("private-denied", "Write", type="Deny", host="::/0"),
         acl("g", "Read", kind="Group", host="192.0.2.1"),
+        acl("private", "Write", type="Deny", host="2001:db8::/32"),
     ]
     quotas = {
         "producerByteRate": "1Mi",

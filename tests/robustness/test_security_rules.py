@@ -78,12 +78,9 @@ def test_changes_without_effect_are_refused(new_node):
     _check_refused_everywhere(
         node,
         {
-            "listeners": node.describe(BROKER, "1")["listeners"],
-            "num.replica.fetchers": "2",
             "super.users": "User:me",
-            "ssl.protocol": "TLSv1.3",
-            "listener.name.plaintext.plain.sasl.jaas.config": "M required;",
-            "sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.plaintext.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": "file:///keys",
+            "listener.name.controller.plain.sasl.jaas.config": "M required;",
             "listener.name.plaintext.dohle.ssl.mode": "require",
             "listener.name.plaintext.max.connections.per.ip": "9",
         },
@@ -93,6 +90,17 @@ def test_changes_without_effect_are_refused(new_node):
         node.alter(BROKER, "1", {"listener.name.PLAINTEXT.max.connections": "9"}),
         "the error for an unknown listener",
     )
+    listeners = node.describe(BROKER, "1")["listeners"]
+    for key, value in {"listeners": f"{listeners},SSL://localhost:0", "config.providers": "file"}.items():
+        equal(INVALID_REQUEST, node.alter(BROKER, "1", {key: value}), f"the error for {key}")
+        # The controller cannot judge the value for another node, so the broker must not show it as effective.
+        stored = {key: value, "max.connections": str(1000 + len(key))}
+        equal(0, node.alter(BROKER, "1", stored, port=node.controller_port), "the error of the controller")
+        eventually(
+            lambda s=stored: node.describe(BROKER, "1")["max.connections"] == s["max.connections"],
+            "it is applied",
+        )
+        check(node.describe(BROKER, "1")[key] != value, f"The broker shows the ignored value of {key}.")
 
 
 @pytest.mark.quick
@@ -119,11 +127,13 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
             "listener.name.apps.ssl.principal.mapping.rules": "DEFAULT",
             "listener.name.controller.max.connections": "0",
             "dohle.listeners.locked": "false",
+            "sasl.enabled.mechanisms": "PLAIN",
+            "sasl.kerberos.principal.to.local.rules": "DEFAULT",
+            "listener.name.apps.plain.sasl.jaas.config": sasl.jaas("PLAIN", user_admin="secret"),
         },
     )
-    equal(
-        0, node.alter(BROKER, "1", {"listener.name.apps.max.connections": "9"}), "the error of another change"
-    )
+    harmless = {"listener.name.apps.max.connections": "9", "sasl.kerberos.min.time.before.relogin": "58000"}
+    equal(0, node.alter(BROKER, "1", harmless), "the error of another change")
     equal(0, node.alter(BROKER, "1", weakening, DELETE), "the error of the deletion")
     equal(0, node.alter(BROKER, "", {"max.connections": "0"}), "the error of the connection limit")
     check(
@@ -331,21 +341,20 @@ def test_migration_check_starts_the_security_components(new_node, tmp_path):
         certificates.Authority(tmp_path / "other"),
     )
     stores = {**authority.issue("node").stores(), "inter.broker.listener.name": "APPS"}
+    tokens = {
+        "sasl.enabled.mechanisms": "OAUTHBEARER",
+        "sasl.oauthbearer.jwks.endpoint.url": "file:///none",
+        "sasl.oauthbearer.expected.audience": "kafka",
+        "listener.name.apps.oauthbearer.sasl.jaas.config": oauth.jaas(),
+    }
     for security, settings, problem in (
         ("SSL", stores, None),
         ("SSL", stores | {"ssl.keystore.location": "/none"}, "/none"),
         ("SSL", authority.issue("old", days=-1).stores(), "has expired"),
         ("SSL", stores | {"ssl.truststore.location": stranger.certificate}, "was rejected"),
         ("SASL_PLAINTEXT", {"listener.name.apps.gssapi.sasl.jaas.config": "a.Ldap required;"}, "a.Ldap"),
-        (
-            "SASL_PLAINTEXT",
-            {
-                "sasl.enabled.mechanisms": "OAUTHBEARER",
-                "sasl.oauthbearer.jwks.endpoint.url": "file:///none",
-                "listener.name.apps.oauthbearer.sasl.jaas.config": oauth.jaas(),
-            },
-            "OAuth",
-        ),
+        ("SASL_PLAINTEXT", tokens, "expected.issuer"),
+        ("SASL_PLAINTEXT", tokens | {"sasl.oauthbearer.allow.unverified.issuer": "true"}, "OAuth"),
     ):
         candidate = new_node({"log.dirs": node.data})
         _add_listener(candidate, security, settings)

@@ -44,8 +44,8 @@ DOHLE_KEY(dohle_ssl_allow_authority_changes, kBoolean, "false", kLow, kReadOnly,
  "Whether a listener between nodes accepts new stores that its current stores would reject. Enable it if an "
  "operator coordinates the replacement of authorities, so that a node can catch up after it has missed a step.")
 DOHLE_SETTING(dohle_listeners_locked, kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPlain,
- "Whether the node refuses and ignores dynamic values of all TLS settings, and of all settings of its controller "
- "listeners and of dohle.operator.listener. Replaced certificate files still take effect.")
+ "Whether the node refuses and ignores dynamic values of TLS and SASL settings, and of all settings of its "
+ "controller listeners and of dohle.operator.listener. Replaced certificate files still take effect.")
 DOHLE_SETTING(dohle_operator_listener, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
  "The only broker listener through which the user registry, restart permits and the operator's settings, such as "
  "min.insync.replicas, can be changed. If it is empty, every listener allows these changes.")

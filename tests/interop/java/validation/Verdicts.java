@@ -54,7 +54,8 @@ public final class Verdicts {
 
   private static void checkToken(String url, String token) {
     System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", url);
-    var settings = new ConfigDef().withClientSaslSupport().parse(Map.of("sasl.oauthbearer.jwks.endpoint.url", url));
+    var settings = new ConfigDef().withClientSaslSupport().parse(Map.of("sasl.oauthbearer.jwks.endpoint.url", url,
+        "sasl.oauthbearer.allow.unverified.audience", true, "sasl.oauthbearer.allow.unverified.issuer", true));
     var entry = new AppConfigurationEntry("M", AppConfigurationEntry.LoginModuleControlFlag.REQUIRED, Map.of());
     BrokerJwtValidator validator = new BrokerJwtValidator();
     validator.configure(settings, "OAUTHBEARER", List.of(entry));
