@@ -26,6 +26,7 @@ ACL_TOOL = "org.apache.kafka.tools.AclCommand"
 ADMIN = "127.0.0.2"
 OPEN_UNTIL_FIRST_ACL = {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true"}
 UNKNOWN_SERVER_ERROR, TOPIC_REFUSED, CLUSTER_REFUSED, SESSION_NOT_FOUND = -1, 29, 31, 70
+UNSUPPORTED_VERSION = 35
 
 
 class Client:
@@ -470,6 +471,33 @@ def test_mixed_cluster_agrees(testbed, controller_kind):
                 topics=[{"name": "mixed.second", "numPartitions": 1, "replicationFactor": 1}],
             )
             equal(error, created["topics"][0]["errorCode"], f"the error of a forwarded request from {source}")
+
+
+def test_address_ranges_need_their_metadata_version(testbed):
+    """Apache Kafka's broker and Dohle's apply the same range, once the cluster has been upgraded."""
+    ground = Ground(testbed, "ranges", {1: (testbed.kind, BOTH), 2: (APACHE, BROKER)}, **OPEN_UNTIL_FIRST_ACL)
+    ground.cluster.format_options += ["--release-version", "4.3"]
+    with ground:
+        _close_the_cluster(ground)
+        _create_topic(ground, "ranged", 2)
+        rules = [
+            acl(TOPIC, "ranged", "DESCRIBE", "127.0.4.0/23"),
+            acl(TOPIC, "ranged", "DESCRIBE", "127.0.5.128/25", acls.DENY),
+        ]
+        refusal = _ask(ground.nodes[2], ADMIN, "CreateAcls", 3, creations=rules)["results"][1]
+        equal(UNSUPPORTED_VERSION, refusal["errorCode"], "the error before the upgrade")
+        upgrade = {"feature": "metadata.version", "maxVersionLevel": 32, "upgradeType": 1}
+        upgraded = _ask(
+            ground.nodes[1], ADMIN, "UpdateFeatures", 2, timeoutMs=30000, featureUpdates=[upgrade]
+        )
+        equal(0, upgraded["errorCode"], "the error of the upgrade")
+        _grant(ground, *rules)
+        for node in ground.nodes.values():
+            errors = [
+                _ask(node, source, "Metadata", 12, topics=[{"name": "ranged"}])["topics"][0]["errorCode"]
+                for source in ("127.0.3.255", "127.0.4.1", "127.0.5.127", "127.0.5.128")
+            ]
+            equal([TOPIC_REFUSED, 0, 0, TOPIC_REFUSED], errors, f"the errors on node {node.node_id}")
 
 
 def test_only_super_users_pass_before_the_acls_are_loaded(testbed):

@@ -258,6 +258,55 @@ def test_acl_apis_match_apache_kafka(session, record):
         _check("permissions_acl_apis", admin.lines, record)
 
 
+def test_address_ranges_match_apache_kafka(session, record):
+    def ranged(host, permission=acls.ALLOW):
+        return acl(TOPIC, "ranged", "CREATE", host, permission, principal="User:ranged")
+
+    allowed = ["10.0.0.0/8", "192.0.2.77/26", "198.051.100.1/32", "2001:DB8::/32", "[fe80::]/+10"]
+    denied = ["10.1.128.0/17", "2001:db8:8000::/33"]
+    invalid = ["", "/", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/008", "10.0.0/8", "10.0.0.256/8", "a/8", "*/0"]
+    invalid += ["::/129", "::/-1", "::/x", "1::2::3/8", "::ffff:10.0.0.0/104"]
+    with session.client() as admin:
+        for host in invalid:
+            admin.ask("CreateAcls", 3, creations=[ranged(host)])
+        session.create([*map(ranged, allowed), *(ranged(host, acls.DENY) for host in denied)])
+        # A filter compares the text of a host, and does not look into a range.
+        for host in ("10.0.0.0/8", "10.0.0.1"):
+            admin.ask("DescribeAcls", 3, **acl_filter(principalFilter="User:ranged", hostFilter=host))
+        lines = admin.lines
+    clients = (
+        "9.255.255.255 10.0.0.0 10.255.255.255 10.1.127.255 10.1.128.0 192.0.2.63 192.0.2.64 192.0.2.127 "
+    )
+    clients += (
+        "198.51.100.1 ::ffff:10.0.0.1 ::ffff:10.1.200.1 ::10.0.0.1 2001:db8::1 2001:db8:8000::1 febf::1 ::1"
+    )
+    for host in clients.split():
+        lines.append(
+            f"{host}: {_create_in_envelope(session, 'ranged', 'ranged', host)['topics'][0]['errorCode']}"
+        )
+    with session.client() as admin:
+        admin.ask("DeleteAcls", 3, filters=[acl_filter(principalFilter="User:ranged")])
+        admin.settle(
+            "DescribeAcls", 3, lambda r: not r["resources"], **acl_filter(principalFilter="User:ranged")
+        )
+    _check("permissions_address_ranges", lines, record)
+
+
+def _create_in_envelope(session, topic, user, host):
+    """Returns the controller's response to a forwarded request that validates the creation of a topic."""
+    request = {
+        "topics": [{"name": topic, "numPartitions": 1, "replicationFactor": 1}],
+        "validateOnly": True,
+        "timeoutMs": 10000,
+    }
+    address = socket.inet_pton(socket.AF_INET6 if ":" in host else socket.AF_INET, host)
+    envelope = permission_cases.envelope(session.protocol, "CreateTopics", 5, request, user, address)
+    with session.client(port=session.broker.controller_port) as node:
+        return session.protocol.response(
+            "CreateTopics", 5, node.ask("Envelope", 0, **envelope)["responseData"]
+        )[1]
+
+
 def test_envelope_carries_the_client(session, record):
     session.create(
         [
@@ -265,29 +314,15 @@ def test_envelope_carries_the_client(session, record):
             for host in ("10.0.0.1", "0:0:0:0:0:0:0:1")
         ]
     )
-    request = {
-        "topics": [{"name": "enveloped", "numPartitions": 1, "replicationFactor": 1}],
-        "validateOnly": True,
-        "timeoutMs": 10000,
-    }
-    lines = []
-    with session.client(port=session.broker.controller_port) as node:
+    lines = [
+        f"{user} from {host}: {json.dumps(_create_in_envelope(session, 'enveloped', user, host))}"
         for user, host in (
             ("alice", "10.0.0.1"),
             ("alice", "::1"),
             ("alice", "10.0.0.2"),
             ("bob", "10.0.0.1"),
-        ):
-            address = socket.inet_pton(socket.AF_INET6 if ":" in host else socket.AF_INET, host)
-            response = node.ask(
-                "Envelope",
-                0,
-                **permission_cases.envelope(session.protocol, "CreateTopics", 5, request, user, address),
-            )
-            lines.append(
-                f"{user} from {host}: "
-                f"{json.dumps(session.protocol.response('CreateTopics', 5, response['responseData'])[1])}"
-            )
+        )
+    ]
     _check("permissions_envelope", lines, record)
 
 

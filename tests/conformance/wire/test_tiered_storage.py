@@ -1,6 +1,7 @@
 """Compares tiered topics with Apache Kafka's LocalTieredStorage (KIP-405, 950, 1005 and 1023)."""
 
 import contextlib
+import time
 
 import pytest
 
@@ -141,8 +142,8 @@ def tiered_topic(t, name):
 
 
 def append(t, name, times):
-    for time in times:
-        produce(t, 9, name, None, wire.batch([wire.record(0, b"k", b"v" * 36)], t.now + time), quiet=True)
+    for delay in times:
+        produce(t, 9, name, None, wire.batch([wire.record(0, b"k", b"v" * 36)], t.now + delay), quiet=True)
 
 
 @pytest.mark.quick
@@ -190,6 +191,42 @@ def test_matches_apache_kafka_on_offsets(t, verify):
     await_offset(t, name, -2, 30)
     record_offsets(t, name, "after disabling")
     record_fetch(t, name, 29)
+    verify(t.lines)
+
+
+def test_matches_apache_kafka_on_delayed_uploads(t, verify):
+    name, lag_ms, lag_bytes = "delayed", "remote.copy.lag.ms", "remote.copy.lag.bytes"
+    t.topic(name, configs=[(ENABLE, "true"), ("internal.segment.bytes", "1100")])
+    for settings in (
+        {lag_ms: 1001, "local.retention.ms": 1000},
+        {lag_ms: 1001, "retention.ms": 1000},
+        {lag_ms: 1000, "local.retention.ms": 1000},
+        {lag_bytes: 1001, "local.retention.bytes": 1000},
+        {lag_bytes: 1001, "local.retention.bytes": -1},
+    ):
+        record_error(t, settings, alter(t, name, settings, validateOnly=True))
+
+    def set_lags(values):
+        alter(t, name, values)
+        resource = {"resourceType": TOPIC, "resourceName": name, "configurationKeys": [lag_ms]}
+        t.settle(
+            "DescribeConfigs",
+            4,
+            lambda r: r["results"][0]["configs"][0]["value"] == str(values[lag_ms]),
+            resources=[resource],
+        )
+
+    set_lags({lag_ms: 3_600_000, lag_bytes: 2000})
+    t.now = int(time.time() * 1000)
+    append(t, name, range(45))
+    await_offset(t, name, -5, 19)
+    # The uploads of another topic show that the broker has had the time to upload more.
+    tiered_topic(t, "prompt")
+    append(t, "prompt", range(45))
+    await_offset(t, "prompt", -5, 39)
+    t.note(f"the size has made the offsets up to {list_offset(t, name, -5)['offset']} due")
+    set_lags({lag_ms: 3000})
+    await_offset(t, name, -5, 39)
     verify(t.lines)
 
 

@@ -1,5 +1,6 @@
 """Tests Produce with valid and invalid batches, and InitProducerId."""
 
+import gzip
 import struct
 
 from conformance.wire.scenarios.asking import UNKNOWN_ID, ZERO, scenario
@@ -28,6 +29,17 @@ def produce_all_versions(t):
     for version in t.versions("Produce"):
         for acks in (1, -1):
             produce(t, version, "produce.all", topic_id, one(t), acks)
+
+
+@scenario
+def produce_decompressed_size(t):
+    topic_id = t.topic("produce.inflated", configs=[("max.decompressed.message.bytes", "50")])
+    for value_bytes in (43, 44):  # The other fields of the record take 7 bytes.
+        records = wire.record(0, b"k", b"v") + wire.record(1, b"k", b"v" * value_bytes)
+        for codec, payload in enumerate((records, gzip.compress(records, mtime=0))):
+            t.note(f"codec {codec}, {value_bytes} bytes")
+            batch = wire.batch(payload, t.now, attributes=codec, count=2)
+            produce(t, 9, "produce.inflated", topic_id, batch, hide_request=("records",))
 
 
 @scenario
