@@ -180,6 +180,8 @@ std::optional<ConfigError> PreprocessLocally(const RequestContext& context,
   // state. A restart permit is a setting of a broker, so it needs the same permission.
   if (type == ConfigResource::kBroker || type == ConfigResource::kBrokerLogger) {
     const kafka::ErrorCode refusal = Authorize(context, AclOperation::kAlterConfigs, AclResource::Cluster());
+    // As in Apache Kafka, this refusal has no message.
+    if (refusal == kafka::ErrorCode::kClusterAuthorizationFailed) return ConfigError{refusal, std::string()};
     if (refusal != kafka::ErrorCode::kNone) return ConfigError{refusal, std::string(RefusalMessage(refusal))};
   }
   if (resource.changes.size() > kMaxChangesPerResource) {
