@@ -16,14 +16,12 @@ LOGGING = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleL
 
 
 class Instances:
-    """Runs two instances of an application, as a context manager. command(i) returns the command of instance
-    i.
-    """
+    """Runs instances of an application, as a context manager. command(i) is the command of instance i."""
 
-    def __init__(self, ground, command):
+    def __init__(self, ground, command, count=2):
         self._directory, self._command = ground.directory, command
         self._counted = {}  # The tests poll counts() for minutes, so it reads each line only once.
-        self._children = [self._start(i) for i in range(2)]
+        self._children = [self._start(i) for i in range(count)]
 
     def __enter__(self):
         return self
@@ -44,7 +42,7 @@ class Instances:
         return [self._counted[child, prefix][1] for child in self._children]
 
     def stop(self):
-        """Ends both instances with SIGTERM."""
+        """Ends all instances with SIGTERM."""
         for child in self._children:
             child.process.terminate()
             child.finish()
@@ -54,8 +52,11 @@ class Instances:
         self._children[i].finish()
         self._children[i] = self._start(i)
 
-    def kill_and_restart(self, i):
+    def kill(self, i):
         self._children[i].kill()
+
+    def kill_and_restart(self, i):
+        self.kill(i)
         self._children[i] = self._start(i)
 
     def wait_until(self, condition, what, interval_s=0.1, timeout_s=_TIMEOUT_S):
@@ -168,13 +169,19 @@ class WordCountAndJoin(Instances):
         check_output(self._ground, self, self._joined, [f"{value} {value}+{value}" for value in values])
 
 
-def connect_command():
-    """Returns the command of a Connect worker with the file connectors, without its properties."""
-    artifacts = [
-        f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")
-    ]
-    jars = packages.maven_jars("connect-file", [*artifacts, LOGGER])
+def worker_command(version=packages.KAFKA_VERSION, plugins=()):
+    """Returns the command of a Connect worker without its properties.
+
+    `plugins` names further artifacts of Apache Kafka.
+    """
+    names = ("connect-runtime", *plugins)
+    jars = packages.maven_jars(names[-1], [*(f"org.apache.kafka:{name}:{version}" for name in names), LOGGER])
     return [*java.with_jars(jars, options=LOGGING), "org.apache.kafka.connect.cli.ConnectDistributed"]
+
+
+def connect_command():
+    """Returns the command of a worker with the file connectors, which need a worker of their own version."""
+    return worker_command(packages.PREVIOUS_KAFKA_VERSION, ["connect-file"])
 
 
 def rest(port, path, body=None):
