@@ -1,1 +1,1 @@
-"""Tests `dohle-operator --local` with real brokers and clients. docs/testing.md describes the scenarios."""
+"""Tests `dohle-operator --local` with real brokers and clients. README.md describes the scenarios."""

@@ -108,7 +108,7 @@ def dependency_groups(scenarios):
     """
     groups = {"test"} if scenarios else set()
     for test_id, markers in scenarios.items():
-        if test_id.startswith("e2e/"):
+        if test_id.startswith(("e2e/", "upgrade/")):
             groups.add("e2e")
         elif not {"quick", "ci"}.intersection(markers):
             groups.add("test-all")

@@ -1,0 +1,1 @@
+"""Tests the upgrade from an earlier version, and the rollback, on a real Kubernetes."""
