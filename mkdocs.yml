@@ -40,6 +40,7 @@ nav:
           - how-to/manage-groups.md
           - how-to/transactions.md
           - how-to/connect-clients.md
+          - how-to/schema-registry-and-connect.md
           - how-to/manage-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md

@@ -93,6 +93,9 @@ class SchemaRegistry:
     def kill(self):
         self._child.kill()
 
+    def output(self):
+        return "\n".join(self._child.lines)
+
     def describe_failure(self):
         return f"{self._child.output_tail()}\n{self._child.log_tail()}"
 
