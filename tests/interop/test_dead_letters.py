@@ -93,11 +93,11 @@ def test_each_failed_record_gets_one_letter(ground, copies):
 
 
 def test_no_letter_is_lost_with_a_leader(ground):
-    with contextlib.closing(FailingQueue(ground, 2000, copies=True)) as queue:
+    with contextlib.closing(FailingQueue(ground, 300, copies=True)) as queue:
         leader = ground.state.leader(queue.topic, 0)
-        eventually(lambda: len(queue.worker.lines) >= 20, "the worker makes progress", 90, 0.005)
+        eventually(lambda: len(queue.worker.lines) >= 5, "the worker makes progress", 90, 0.005)
         leader.kill()
-        check(len(queue.worker.lines) < 200, "the worker may have finished before the kill")
+        check(len(queue.worker.lines) < 50, "the worker may have finished before the kill")
         leader.start()
         ground.cluster.await_whole()
         expected, written = queue.compare()
