@@ -24,8 +24,9 @@ constexpr bool IsLinkRecord(std::string_view name) {
 
 // A mirror follows the source in these settings, which decide which records are accepted and kept. Clients cannot
 // change them until the promotion. Replication, tiering and segments follow the rules of the local cluster.
-inline constexpr std::array<std::string_view, 11> kCopiedSettings = {"cleanup.policy",
+inline constexpr std::array<std::string_view, 12> kCopiedSettings = {"cleanup.policy",
                                                                      "delete.retention.ms",
+                                                                     "errors.deadletterqueue.group.enable",
                                                                      "max.compaction.lag.ms",
                                                                      "max.message.bytes",
                                                                      "message.timestamp.after.max.ms",
