@@ -2,16 +2,19 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <tuple>
 #include <utility>
 
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/catalog/log_change.h"
+#include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
 #include "lib/backup/messages.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle::archive {
@@ -19,6 +22,11 @@ namespace {
 
 constexpr int64_t kMaxPointGapMs = 120'000;
 constexpr int64_t kMaxFallbackMs = 60'000;
+// The limits of the search for a point that can replace a damaged one.
+constexpr int kMaxSearchRounds = 16;
+constexpr size_t kMaxSearchedPacks = 256;
+constexpr uint64_t kMaxSearchedBytes = uint64_t{256} << 20;
+constexpr size_t kParallelSearches = 8;
 
 std::string DescribePoint(const PointSummary& point) {
   return fmt::format("{} at {}", point.sequence, backup::FormatTime(point.time_ms));
@@ -68,6 +76,34 @@ bool NeedsAny(const Catalog& catalog, const std::set<std::string>& keys) {
     const auto log = chunk ? catalog.FindBackup(chunk->partition) : nullptr;
     return log != nullptr && chunk->base_offset < log->chunks_end && RefersTo(catalog, *chunk);
   });
+}
+
+// Returns the last sequence up to `intact` that predates all objects in `keys`.
+int64_t SequenceBefore(const std::set<std::string>& keys, int64_t intact) {
+  for (const std::string& key : keys) {
+    if (const std::optional<PackId> pack = ParsePackKey(key)) intact = std::min(intact, pack->sequence);
+    if (const std::optional<ChunkName> chunk = ParseChunkKey(key)) intact = std::min(intact, chunk->sequence);
+  }
+  return intact;
+}
+
+// Returns the keys of the unusable ones among the newest packs of a point. Damage often hits the objects of one period,
+// and the neighbours of a damaged point need packs of that period which the point itself no longer needs.
+env::Task<std::set<std::string>> FindUnusablePacks(object_store::ObjectStore& store, const Catalog& catalog) {
+  std::vector<StoredObject> packs = NeededObjects(catalog, std::nullopt);
+  std::erase_if(packs, [](const StoredObject& object) { return object.ranges.empty(); });
+  std::ranges::stable_sort(packs, std::greater(),
+                           [](const StoredObject& pack) { return pack.ranges.front().pack.sequence; });
+  size_t count = 0;
+  for (uint64_t bytes = 0; count < std::min(packs.size(), kMaxSearchedPacks) && bytes < kMaxSearchedBytes;)
+    bytes += NeededBytes(packs[count++]);
+  std::set<std::string> unusable;
+  const auto check = [&](size_t i) -> env::Task<void> {
+    const ObjectVerdict verdict = co_await ConfirmObject(store, packs[i]);
+    if (verdict.unusable()) unusable.insert(packs[i].key());
+  };
+  co_await env::ForEachBounded(count, kParallelSearches, check);
+  co_return unusable;
 }
 
 }  // namespace
@@ -260,11 +296,7 @@ env::Task<StatusOr<Catalog>> History::Load(int64_t point) const {
 
 env::Task<Status> History::ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const {
   DOHLE_CHECK(!error.ok());
-  int64_t intact = point - 1;
-  for (const std::string& key : keys) {
-    if (const std::optional<PackId> pack = ParsePackKey(key)) intact = std::min(intact, pack->sequence);
-    if (const std::optional<ChunkName> chunk = ParseChunkKey(key)) intact = std::min(intact, chunk->sequence);
-  }
+  const int64_t intact = SequenceBefore(keys, point - 1);
   return WithUsable(std::move(error), point, intact, std::move(keys));
 }
 
@@ -287,11 +319,9 @@ env::Task<int64_t> History::EndOfNeed(int64_t point, std::set<std::string> keys)
   co_return low == points_.end() ? state_.last.sequence + 1 : low->sequence;
 }
 
-// Each candidate costs a replay, so only three are tried: the last point before the damage, the first one after the
+// Each candidate costs a replay, so there are only three: the last point before the damage, the first one after the
 // next base, and the latest one.
-env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intact,
-                                      std::set<std::string> keys) const {
-  if (!IsUnreadable(error)) co_return error;
+std::vector<PointSummary> History::Candidates(int64_t point, int64_t intact) const {
   int64_t next_base = kEndlessSequence;
   for (const auto& span : state_.window.spans) {
     if (span->base >= point) next_base = std::min(next_base, span->base);
@@ -303,16 +333,60 @@ env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intac
     if (other.sequence > point)
       candidates[other.sequence >= next_base && candidates[1].sequence < 0 ? 1 : 2] = other;
   }
+  std::erase_if(candidates, [](const PointSummary& other) { return other.sequence < 0; });
   std::ranges::sort(candidates, {},
                     [&](const PointSummary& other) { return std::abs(other.sequence - point); });
-  for (const PointSummary& other : candidates) {
-    if (other.sequence < 0) continue;
+  return candidates;
+}
+
+env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intact,
+                                      std::set<std::string> keys) const {
+  if (!IsUnreadable(error)) co_return error;
+  std::set<int64_t> tried;
+  for (int round = 0; round < kMaxSearchRounds; ++round) {
+    std::vector<PointSummary> candidates = Candidates(point, intact);
+    std::erase_if(candidates, [&](const PointSummary& other) { return tried.contains(other.sequence); });
+    if (candidates.empty()) break;
+    const PointSummary& other = candidates.front();
+    tried.insert(other.sequence);
     const StatusOr<LoadedJournal> loaded = co_await LoadJournalAt(*store_, pool_, other.sequence);
     if (!loaded.ok() || !loaded->damage.ok() || NeedsAny(loaded->state.catalog, keys)) continue;
-    co_return MakeStatus(error.code(), "{} The nearest point that is known to be unaffected is {}.",
-                         Message(error), DescribePoint(other));
+    if (loaded->state.catalog.point == nullptr) continue;
+    std::set<std::string> further = co_await FindUnusablePacks(*store_, loaded->state.catalog);
+    if (further.empty()) {
+      co_return MakeStatus(error.code(), "{} The nearest point in which no damage was found is {}.",
+                           Message(error), DescribePoint(other));
+    }
+    intact = SequenceBefore(further, other.sequence <= intact ? other.sequence - 1 : intact);
+    keys.merge(further);
   }
   co_return MakeStatus(error.code(), "{} No complete point is known to be unaffected.", Message(error));
+}
+
+std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<TopicId> topic) {
+  std::vector<StoredObject> objects;
+  std::map<PackId, std::vector<PackRange>> packs;
+  const auto add = [&](const PackRange& range) {
+    if (range.bytes > 0) packs[range.pack].push_back(range);
+  };
+  // History::Load() returns no catalog without a point.
+  DOHLE_CHECK(catalog.point != nullptr);
+  add(catalog.point->metadata);
+  for (const auto& [id, partitions] : catalog.backups) {
+    if (topic && id != *topic) continue;
+    for (const auto& [index, log] : partitions) {
+      for (const Extent& extent : log->extents) add(extent.range);
+      const auto archived = FindOrEmpty(&catalog, {id, index});
+      for (const Chunk& chunk : archived->chunks) {
+        if (NeedsChunk(*log, chunk)) objects.push_back({{id, index}, chunk});
+      }
+    }
+  }
+  for (auto& [pack, ranges] : packs) {
+    std::ranges::sort(ranges, {}, &PackRange::position);
+    objects.push_back({.ranges = std::move(ranges)});
+  }
+  return objects;
 }
 
 env::Task<StatusOr<std::string>> ReadPackRange(object_store::ObjectStore& store, PackRange range) {

@@ -73,7 +73,7 @@ class History {
   // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
   env::Task<StatusOr<Catalog>> Load(int64_t point) const;
   // `error` has occurred while the chunks and packs in `keys` were read for `point`. Returns it with a further
-  // sentence, which names a nearby point that needs none of these objects.
+  // sentence, which names a nearby point that needs none of these objects and whose newest packs pass a full check.
   env::Task<Status> ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const;
   // Returns a sequence from which on no known point needs any of `keys`, all of which `point` needs. It loads a
   // logarithmic number of points.
@@ -90,6 +90,8 @@ class History {
   void ReportDamage(const Status& error, int64_t point) const;
   // Adds the complete point that is nearest to `time_ms`, and that has `topic` unless that is empty.
   Status WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const;
+  // Returns the complete points that may replace `point`, the nearest one first.
+  std::vector<PointSummary> Candidates(int64_t point, int64_t intact) const;
   // Implements ExplainDamage(). The points up to the sequence `intact` predate the damaged objects.
   env::Task<Status> WithUsable(Status error, int64_t point, int64_t intact, std::set<std::string> keys) const;
 
@@ -100,6 +102,9 @@ class History {
   std::vector<PointSummary> points_;
   std::function<void(int64_t)> report_damage_;
 };
+
+// Returns the chunks and packs that the point of `catalog` needs for its metadata and for `topic`, or for all topics.
+std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<TopicId> topic);
 
 // Returns the verified bytes of `range`, or kDataLoss if its pack is missing or damaged.
 env::Task<StatusOr<std::string>> ReadPackRange(object_store::ObjectStore& store, PackRange range);

@@ -259,6 +259,15 @@ TEST_F(HistoryTest, DamageNamesAnUnaffectedPoint) {
   EXPECT_THAT(Verify(last), FailsAndNamesPoint(kDataLoss, intact));
 }
 
+TEST_F(HistoryTest, DamageNamesNoPointWhoseOwnPacksAreDamaged) {
+  options_.delete_delay = absl::Hours(1);
+  FailOver();
+  const int64_t intact = Points(1).sequence;
+  const std::vector<RestorePoint> damaged = {Points(1), Points(1), Points(1)};
+  for (const RestorePoint& point : damaged) objects_.at(PackKey(point.metadata.pack))[5] ^= 1;
+  EXPECT_THAT(Verify(damaged.back().sequence, {.full = true}), FailsAndNamesPoint(kDataLoss, intact));
+}
+
 TEST_F(HistoryTest, ExactlyThePointsThatNeedALostCommitAreNotComplete) {
   const RestorePoint intact = Points(2);
   const RestorePoint lost = Points(1);

@@ -1,10 +1,7 @@
 #include "broker/archive/history/verify.h"
 
-#include <algorithm>
-#include <map>
 #include <utility>
 
-#include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "lib/base/check.h"
@@ -17,32 +14,6 @@ constexpr size_t kParallelQuickChecks = 64;
 constexpr size_t kParallelFullChecks = 8;
 constexpr int kCheckAttempts = 3;
 constexpr size_t kMaxNamedObjects = 3;
-
-std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<TopicId> topic) {
-  std::vector<StoredObject> objects;
-  std::map<PackId, std::vector<PackRange>> packs;
-  const auto add = [&](const PackRange& range) {
-    if (range.bytes > 0) packs[range.pack].push_back(range);
-  };
-  // History::Load() returns no catalog without a point.
-  DOHLE_CHECK(catalog.point != nullptr);
-  add(catalog.point->metadata);
-  for (const auto& [id, partitions] : catalog.backups) {
-    if (topic && id != *topic) continue;
-    for (const auto& [index, log] : partitions) {
-      for (const Extent& extent : log->extents) add(extent.range);
-      const auto archived = FindOrEmpty(&catalog, {id, index});
-      for (const Chunk& chunk : archived->chunks) {
-        if (NeedsChunk(*log, chunk)) objects.push_back({{id, index}, chunk});
-      }
-    }
-  }
-  for (auto& [pack, ranges] : packs) {
-    std::ranges::sort(ranges, {}, &PackRange::position);
-    objects.push_back({.ranges = std::move(ranges)});
-  }
-  return objects;
-}
 
 struct PointCheck {
   env::Task<void> Check(const StoredObject& object) {
