@@ -1,4 +1,4 @@
-"""Tests the dead letters of share groups (KIP-1191) with the Java client on three brokers with default settings.
+"""Tests the dead letters of share groups (KIP-1191) with the Java client on three default brokers.
 
 The expected letters are those of Apache Kafka, as `-- --broker apache` shows.
 """
@@ -65,7 +65,7 @@ class FailingQueue:
         self.admin.disconnect()
 
     def compare(self):
-        """Waits until the queue is finished. Returns the sorted lists of the expected and the written letters."""
+        """Waits until the queue is finished. Returns the expected and the written letters, sorted."""
         eventually(
             lambda: [lag for _, lag in self.admin.offsets().values()] == [0] * _PARTITIONS,
             "the lag is 0",

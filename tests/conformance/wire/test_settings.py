@@ -1,6 +1,6 @@
 """Changes every setting, and compares the outcome with that of Apache Kafka (KIP-226 and KIP-339).
 
-The keys come from the tables in lib/kafka/settings, which tests/conformance/config compares with Apache Kafka's.
+The keys come from lib/kafka/settings, which tests/conformance/config compares with Apache Kafka's.
 """
 
 import contextlib
@@ -78,7 +78,7 @@ def changed_value(key, facts):
 
 
 def describe(t, kind, key, done=lambda _: True):
-    """Returns the description of `key` as soon as `done` accepts it. The description of a hidden key is empty."""
+    """Returns the description of `key` as soon as `done` accepts it. It is empty for a hidden key."""
 
     def entry(response):
         return next(iter(response["results"][0]["configs"]), {})
