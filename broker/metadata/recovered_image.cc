@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "broker/storage/producers/producer_state.h"
+#include "lib/kafka/link_properties.h"
+
 namespace dohle::metadata {
 namespace {
 
@@ -17,8 +20,14 @@ int64_t SkippedGenerations(const recovery::Request& request) {
   return request.generation - recovery::GenerationOf(request.end_offset);
 }
 
+int32_t SkipEpochs(int32_t epoch, int64_t per_generation, const recovery::Request& request) {
+  // Half of the remaining epochs are always left for later elections.
+  const int64_t room = (int64_t{INT32_MAX} - epoch) / 2;
+  return static_cast<int32_t>(epoch + std::min(per_generation * SkippedGenerations(request), room));
+}
+
 PartitionRegistration RecoveredPartition(PartitionRegistration partition, const recovery::Request& request,
-                                         bool elr_enabled) {
+                                         bool elr_enabled, bool mirror) {
   Replicas last_complete;
   for (const NodeId id : partition.replicas) {
     const bool complete = partition.InIsr(id) || absl::c_linear_search(partition.elr, id) ||
@@ -26,7 +35,9 @@ PartitionRegistration RecoveredPartition(PartitionRegistration partition, const 
     if (complete && request.intact.contains(id.value())) last_complete.push_back(id);
   }
   partition.leader = kNoNode;
-  partition.leader_epoch = LeaderEpoch(SkipLostEpochs(partition.leader_epoch.value(), request));
+  // The survivor may have missed a promotion, which raises the leader epochs by the gap.
+  partition.leader_epoch = LeaderEpoch(SkipEpochs(
+      partition.leader_epoch.value(), kSkippedEpochs + (mirror ? storage::kRestoreEpochGap : 0), request));
   partition.partition_epoch = PartitionEpoch(SkipLostEpochs(partition.partition_epoch.value(), request));
   partition.elr.clear();
   partition.isr.clear();
@@ -38,9 +49,7 @@ PartitionRegistration RecoveredPartition(PartitionRegistration partition, const 
 }  // namespace
 
 int32_t SkipLostEpochs(int32_t epoch, const recovery::Request& request) {
-  // Half of the remaining epochs are always left for later elections.
-  const int64_t room = (int64_t{INT32_MAX} - epoch) / 2;
-  return static_cast<int32_t>(epoch + std::min(kSkippedEpochs * SkippedGenerations(request), room));
+  return SkipEpochs(epoch, kSkippedEpochs, request);
 }
 
 MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Request& request) {
@@ -56,9 +65,10 @@ MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Requ
   }
   for (const auto& [id, topic] : survived.topics.by_id) {
     TopicImage& recovered = *image.topics.by_id.FindMutable(id);
+    const bool mirror = survived.configs.Topic(topic.name).contains(kafka::kLinkSourceProperty);
     for (const auto& [index, partition] : topic.partitions)
-      recovered.partitions.Set(index,
-                               RecoveredPartition(partition, request, survived.features.elr_enabled()));
+      recovered.partitions.Set(
+          index, RecoveredPartition(partition, request, survived.features.elr_enabled(), mirror));
   }
   const int64_t skipped = kSkippedProducerIds * SkippedGenerations(request);
   image.next_producer_id =
@@ -69,6 +79,11 @@ MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Requ
 
 bool SpansRecovery(LeaderEpoch earlier, LeaderEpoch later) {
   return earlier != kNoLeaderEpoch && int64_t{later.value()} - earlier.value() >= kSkippedEpochs / 2;
+}
+
+bool FollowsLostPromotion(LeaderEpoch of_batch, LeaderEpoch current) {
+  // The recovery has left a whole gap behind the batches that the link has copied.
+  return SpansRecovery(of_batch, current) && !storage::IsRestoreBoundary(of_batch, current);
 }
 
 bool IsPresumedLost(const BrokerRegistration& broker) {

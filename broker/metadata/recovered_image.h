@@ -21,6 +21,10 @@ MetadataImage RecoveredImage(const MetadataImage& survived, const recovery::Requ
 // Returns whether a recovery has probably happened between two leader epochs of a partition.
 bool SpansRecovery(LeaderEpoch earlier, LeaderEpoch later);
 
+// Returns whether a batch of a mirror was written after a promotion that the last recovery has lost. `current` is the
+// partition's leader epoch.
+bool FollowsLostPromotion(LeaderEpoch of_batch, LeaderEpoch current);
+
 // Returns whether `broker` was absent from a recovery and has not registered since.
 bool IsPresumedLost(const BrokerRegistration& broker);
 

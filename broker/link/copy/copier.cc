@@ -12,6 +12,7 @@
 #include "broker/link/copy/source_fetcher.h"
 #include "broker/link/copy/source_lookup.h"
 #include "broker/metadata/losses.h"
+#include "broker/metadata/recovered_image.h"
 #include "broker/storage/batch_validator.h"
 #include "broker/storage/gap_filling.h"
 #include "broker/storage/tiered/remote_prefix.h"
@@ -117,6 +118,18 @@ env::Task<StatusOr<std::string>> LoadLastHeader(CopyJob& job, const replica::Res
   DOHLE_CO_RETURN_IF_ERROR(fetched.status);
   auto read = [&] { return ReadLastHeader(fetched.records, local.end_offset); };
   co_return co_await replica::OnIoThread(job.partition->local_log().pool(), read);
+}
+
+// A comparison with the source would advise deleting records that exist nowhere else.
+CopyOutcome CheckLostPromotion(const CopyJob& job, std::string_view last_header) {
+  if (last_header.empty() || !metadata::FollowsLostPromotion(
+                                 kafka::RecordBatchView(last_header).partition_leader_epoch(), job.epoch))
+    return std::nullopt;
+  return Problem{
+      Reason::kTopicTruncated, job.name.topic, job.name.partition.value(),
+      fmt::format("The recovery of the metadata quorum has undone the promotion of {0}, which has records "
+                  "that the source lacks. Do not delete it. Run `dohle link failover {0}`.",
+                  job.name.topic)};
 }
 
 }  // namespace
@@ -291,6 +304,7 @@ struct Copier::Driver {
     if (!local.ok()) co_return job.CannotWrite(local.status());
     StatusOr<std::string> last = co_await LoadLastHeader(job, *local);
     if (!last.ok()) co_return job.CannotWrite(last.status());
+    if (CopyOutcome promoted = CheckLostPromotion(job, *last)) co_return promoted;
 
     const std::shared_ptr<SourceLookup> lookup = LookUp(job.name.topic);
     co_await lookup->done.SleepFor(absl::InfiniteDuration());
