@@ -12,6 +12,7 @@
 #include "broker/metadata/object_storage_feature.h"
 #include "lib/base/check.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/kafka/link_properties.h"
 #include "lib/kafka/metadata_frame.h"
 
 namespace dohle::archive {
@@ -138,10 +139,12 @@ std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded, const Me
   const ArchivedMetadata& archived = loaded.metadata;
   int lowered = 0;
   int untiered = 0;
+  int mirrors = 0;
   for (const auto& [name, topic] : archived.topics) {
     const auto* first = restored.topics.Partition(name, PartitionIndex(0));
     if (first != nullptr && std::ssize(first->replicas) < topic.replication_factor) ++lowered;
     if (controller::IsTiered(archived.image, name) && !controller::IsTiered(restored, name)) ++untiered;
+    if (archived.image.configs.Topic(name).contains(kafka::kLinkSourceProperty)) ++mirrors;
   }
   std::vector<std::string> notes;
   if (loaded.older_metadata_ms >= 0) notes.push_back(backup::DescribeOlderMetadata(loaded.older_metadata_ms));
@@ -161,6 +164,13 @@ std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded, const Me
   if (untiered > 0)
     notes.push_back(
         fmt::format("This cluster has no object storage, so {} tiered topic(s) are now local.", untiered));
+  if (mirrors > 0) {
+    notes.push_back(
+        fmt::format("{} mirror(s) are now writable topics. As after a failover, a transaction can be "
+                    "committed in one of their "
+                    "partitions and missing in another.",
+                    mirrors));
+  }
   for (const auto& [name, level] : DifferingFeatures(archived.image, restored))
     notes.push_back(fmt::format("The feature {} has the level {} instead of {}.", name,
                                 restored.features.Level(name), level));

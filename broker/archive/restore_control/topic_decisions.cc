@@ -93,7 +93,7 @@ bool IsDefaultOfAllReplicas(const metadata::TopicImage& topic, const BrokerReten
 
 // The settings are not validated again, because an obsolete one must not prevent a restore.
 metadata::ConfigMap RestoredSettings(const DecisionContext& context, const LoadedPoint& loaded,
-                                     backup::TopicRestore origin) {
+                                     const std::string& target, backup::TopicRestore origin) {
   metadata::ConfigMap settings = loaded.metadata.image.configs.Topic(origin.source_topic);
   // The defaults of this cluster's brokers are unknown here, and could remove the restored records.
   for (const auto& [name, value] : InheritedSettings(loaded.metadata.image, origin.source_topic)) {
@@ -101,7 +101,8 @@ metadata::ConfigMap RestoredSettings(const DecisionContext& context, const Loade
     origin.inherited_settings.push_back(name);
   }
   origin.from_mirror = settings.erase(std::string(kafka::kLinkSourceProperty)) > 0;
-  settings.erase(std::string(kafka::kLinkResultProperty));
+  // The promotion belongs to the name. Without it, a Topic would remove the settings that the link has copied.
+  if (target != origin.source_topic) settings.erase(std::string(kafka::kLinkResultProperty));
   settings.erase(std::string(kafka::kRestorePendingProperty));
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
   if (context.config.dohle_object_storage_url.empty() ||
@@ -301,7 +302,7 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
   }
   origin.first_leader_epoch = epoch.value();
   records->push_back({kafka::TopicRecord{.name = std::string(name), .topic_id = id}, 0});
-  for (const auto& [key, value] : RestoredSettings(context, loaded, origin))
+  for (const auto& [key, value] : RestoredSettings(context, loaded, name, origin))
     records->push_back(ConfigChange({ConfigResourceType::kTopic, name}, key, value));
   const controller::ApiError error = controller::AppendPlacedPartitions(
       context, id, source.partitions, replicas, internal ? LeaderEpoch(0) : epoch, records);
