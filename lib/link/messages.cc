@@ -16,7 +16,8 @@ std::string_view NameIn(std::span<const std::string_view> names, Enum value) {
 }  // namespace
 
 DOHLE_JSON_MEMBERS(Problem, reason, topic, partition, message)
-DOHLE_JSON_MEMBERS(Mirror, cluster_id, topic_id, phase, step, complete_ms, missed_offsets, stopped)
+DOHLE_JSON_MEMBERS(Mirror, cluster_id, topic_id, phase, step, complete_ms, missed_offsets, stopped, grown_ms,
+                   grown_from)
 DOHLE_JSON_MEMBERS(Promotion, cluster_id, topic_id, time_ms, failover, end_offsets, missed_offsets)
 DOHLE_JSON_TUPLE(LedPartition, partition, leader_epoch)
 DOHLE_JSON_TUPLE(Skip, partition, first_offset, end_offset)

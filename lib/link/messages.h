@@ -64,6 +64,9 @@ enum class Phase {
 // Returns a name such as "Copying".
 std::string_view Name(Phase phase);
 
+// A group that consumes a mirror before this time has passed since a growth reads the new partitions from their beginning.
+inline constexpr int64_t kGrowthWindowMs = 300'000;
+
 struct Mirror {
   std::string cluster_id;
   TopicId topic_id;  // The id in the source. It is zero if the source has no topic ids.
@@ -77,6 +80,10 @@ struct Mirror {
   // It is set once the source's topic has turned out to differ from the mirror. Neither records nor offsets are
   // copied from then on.
   std::optional<Problem> stopped;
+  // The link has last added partitions at this time. They begin at the index `grown_from`, which stays the same for
+  // growths within kGrowthWindowMs of each other.
+  int64_t grown_ms = -1;
+  int32_t grown_from = 0;
 
   friend bool operator==(const Mirror&, const Mirror&) = default;
 };

@@ -98,13 +98,19 @@ ApiError CreateMirror(const DecisionContext& context, const SourceView& source, 
 
 ApiError GrowMirror(const DecisionContext& context, const std::string& name, int32_t count,
                     RecordList* records) {
-  if (count <= context.image.topics.Find(name)->partition_count()) return ApiError();
+  const int32_t current = context.image.topics.Find(name)->partition_count();
+  if (count <= current) return ApiError();
   DOHLE_RETURN_IF_API_ERROR(CheckRoomForMirrors(context.image));
   kafka::CreatePartitionsRequest::CreatePartitionsTopic wanted;
   wanted.name = kafka::Text::Copy(name);
   wanted.count = count;
   wanted.assignments.reset();
-  return controller::AppendPreparedPartitions(context, wanted, records);
+  DOHLE_RETURN_IF_API_ERROR(controller::AppendPreparedPartitions(context, wanted, records));
+  Mirror mirror = *MirrorOf(context.image, name);
+  if (mirror.grown_ms < context.wall_ms - kGrowthWindowMs) mirror.grown_from = current;
+  mirror.grown_ms = context.wall_ms;
+  records->push_back(MirrorRecord(name, mirror));
+  return ApiError();
 }
 
 ApiError ConfigureMirror(const DecisionContext& context, const std::string& name,

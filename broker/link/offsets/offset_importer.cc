@@ -46,6 +46,10 @@ env::Task<StatusOr<int64_t>> SumCoordinatorEpochs(kafka::client::ClusterClient& 
   co_return sum;
 }
 
+env::Task<void> StoreStarts(coordinator::GroupCoordinator& groups, const coordinator::MirrorOffsets& starts) {
+  (void)co_await groups.offsets().Import(starts);
+}
+
 }  // namespace
 
 struct OffsetImporter::Group : GroupImport {
@@ -135,11 +139,77 @@ env::Task<void> OffsetImporter::Run(env::RunningTasks::Hold) {
       co_await wake_.WaitFor(absl::InfiniteDuration());
       continue;
     }
+    co_await StartAddedPartitions(image, mirrors);
     report_ = co_await ImportAll(image, std::move(mirrors), promoting);
     // A single failure is usually a coordinator that moves. It blocks a promotion, but is no problem of the link.
     if (!std::exchange(has_failed, !report_.problems.empty())) report_.problems.clear();
     co_await wake_.WaitFor(promoting || has_failed ? kUrgentImportInterval : kImportInterval);
   }
+}
+
+env::Task<void> OffsetImporter::StartAddedPartitions(metadata::ImagePtr image,
+                                                     std::set<std::string> mirrors) {
+  std::map<std::string, Mirror, std::less<>> grown;
+  std::map<TopicId, int32_t> counts;
+  for (const std::string& name : mirrors) {
+    const metadata::TopicImage& topic = *image->topics.Find(name);
+    Mirror mirror = *MirrorOf(*image, name);
+    if (mirror.grown_ms < 0) continue;
+    grown[name] = std::move(mirror);
+    counts[topic.id] = topic.partition_count();
+  }
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  const auto is_new_at = [&grown](std::string_view topic, int64_t time_ms) {
+    const auto found = grown.find(topic);
+    return found != grown.end() && time_ms - kGrowthWindowMs < found->second.grown_ms;
+  };
+  std::vector<coordinator::MirrorOffsets> missing;
+  const coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
+                                                                const coordinator::GroupView& view) {
+    if (!view.group.StoresOffsets()) return;
+    const std::vector<std::string_view> subscribed =
+        view.group.Subscriptions([&](std::string_view topic) { return is_new_at(topic, now_ms); });
+    std::set<std::string_view> consumed(subscribed.begin(), subscribed.end());
+    std::set<std::pair<std::string_view, int32_t>> present;
+    for (const coordinator::GroupView::Offset& offset : view.offsets) {
+      if (!grown.contains(offset.topic)) continue;
+      present.emplace(offset.topic, offset.partition);
+      if (offset.partition < grown.find(offset.topic)->second.grown_from &&
+          is_new_at(offset.topic, offset.committed->commit_timestamp_ms))
+        consumed.insert(offset.topic);
+    }
+    for (const std::string_view name : consumed) {
+      const metadata::TopicImage& topic = *image->topics.Find(name);
+      const int32_t first = grown.find(name)->second.grown_from;
+      coordinator::MirrorOffsets starts{view.group.id(), topic.name, topic.id, {}};
+      bool lacks_any = false;
+      for (int32_t index = 0; index < topic.partition_count(); ++index) {
+        const bool lacks = index >= first && !present.contains({name, index});
+        // An import limits the offset to the end, but never lowers one for that reason. So 0 replaces no concurrent import.
+        starts.partitions.push_back({.offset = lacks ? INT64_MAX : -1, .unknown = !lacks, .end = 0});
+        lacks_any |= lacks;
+      }
+      if (lacks_any) missing.push_back(std::move(starts));
+    }
+  };
+  std::set<PartitionIndex> shards;
+  if (!grown.empty()) co_await parts_.groups.VisitGroups(visit, &shards);
+  // The next round repeats a write that has failed. A limit of the memory must not stop the groups meanwhile.
+  absl::AnyInvocable<env::Task<void>(size_t)> store = [&](size_t i) {
+    return StoreStarts(parts_.groups, missing[i]);
+  };
+  if (!stopped_) co_await env::ForEachBounded(missing.size(), kConcurrentImports, std::move(store));
+  started_shards_ = std::move(shards);
+  started_topics_ = std::move(counts);
+}
+
+bool OffsetImporter::AwaitsStartOffsets(const metadata::MetadataImage& image, const std::string& group,
+                                        const std::string& topic) const {
+  const metadata::TopicImage* local = image.topics.Find(topic);
+  if (local == nullptr || MirrorOf(image, topic).value_or(Mirror()).grown_ms < 0) return false;
+  const auto started = started_topics_.find(local->id);
+  return started == started_topics_.end() || started->second < local->partition_count() ||
+         !started_shards_.contains(parts_.groups.PartitionFor(group));
 }
 
 env::Task<ImportReport> OffsetImporter::ImportAll(metadata::ImagePtr image, std::set<std::string> mirrors,
@@ -513,8 +583,13 @@ env::Task<std::vector<std::string>> OffsetImporter::Hold(std::string id, bool sh
     return !mirror || (!AcceptsOffsets(mirror) && !entry.lacks_offset);
   });
   std::vector<std::string> held;
-  if (awaited.empty() || !Selects(id)) co_return held;
+  const bool awaits_starts =
+      !share && std::ranges::any_of(awaited, [&](const coordinator::AwaitedMirror& entry) {
+        return entry.lacks_offset && AwaitsStartOffsets(*image, id, entry.topic);
+      });
+  if (!awaits_starts && (awaited.empty() || !Selects(id))) co_return held;
   for (const coordinator::AwaitedMirror& entry : awaited) held.push_back(entry.topic);
+  if (awaits_starts) co_return held;
   const bool is_new = !groups_.contains({id, share});
   if (is_new) asked_bytes_ += kBytesPerAskedGroup + id.size();
   if (stopped_ || !selection_.ok() || (is_new && asked_bytes_ > kMaxAskedBytesPerRound)) co_return held;

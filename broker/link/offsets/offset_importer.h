@@ -1,6 +1,7 @@
 // OffsetImporter copies the offsets of the source's groups that this broker coordinates. While mirrors exist, it imports
 // all groups every few seconds. It also imports a single group whenever that group asks for an offset of a mirror and
-// has no own one. import_rules.h has the decisions, and broker/coordinator/state/offset_import.h the part of the shards.
+// has no own one. When a mirror grows, its groups get the offset 0 in the new partitions, because auto.offset.reset=latest
+// would skip everything that the link copies until they notice. import_rules.h has the decisions, and broker/coordinator/state/offset_import.h the part of the shards.
 //
 // The methods must be called on the first executor.
 #pragma once
@@ -58,6 +59,11 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   using SourceOffsets = StatusOr<std::vector<kafka::client::CommittedOffset>>;
 
   env::Task<void> Run(env::RunningTasks::Hold);
+  // Stores the missing start offsets in the partitions that were added to `mirrors`. It needs no source.
+  env::Task<void> StartAddedPartitions(metadata::ImagePtr image, std::set<std::string> mirrors);
+  // Returns whether that has yet to happen for `group` and the last growth of `topic`.
+  bool AwaitsStartOffsets(const metadata::MetadataImage& image, const std::string& group,
+                          const std::string& topic) const;
   env::Task<ImportReport> ImportAll(metadata::ImagePtr image, std::set<std::string> mirrors, bool promoting);
   // Updates `groups_` for the led `shards`, and removes the shards that are not loaded. `source_status` is the result
   // of the last request to the source. Returns an error if some of the source's groups may be missing.
@@ -93,6 +99,9 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   StatusOr<Selection> selection_ = Selection();
   std::map<std::pair<std::string, bool>, std::shared_ptr<Group>> groups_;  // The flag marks share groups.
   std::set<PartitionIndex> listed_shards_;  // `groups_` has had all of the source's groups for these shards.
+  // The last call of StartAddedPartitions() has covered these shards, and these mirrors with so many partitions.
+  std::set<PartitionIndex> started_shards_;
+  std::map<TopicId, int32_t> started_topics_;
   size_t asked_bytes_ = 0;  // The memory that requests have added to `groups_` since the last round.
   uint64_t tickets_ = 0;    // Each read takes the next number when it begins.
   ImportReport report_;
