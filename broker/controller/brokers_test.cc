@@ -7,6 +7,7 @@
 #include "broker/controller/testing/test_cluster.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/leader_recovery.h"
+#include "lib/kafka/link_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -342,6 +343,15 @@ TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {
   cluster.Replay(decided.records);
   EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
   EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovering);
+}
+
+TEST_F(BrokersTest, RefusesABrokerThatWouldWriteToAMirror) {
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "demo", std::string(kafka::kLinkSourceProperty),
+                    "{}");
+  auto registration = Registration(4, 77, -1);
+  EXPECT_EQ(Register(registration), ErrorCode::kUnsupportedVersion);
+  registration.features.emplace_back().name = std::string(kafka::kLinkFeature);
+  EXPECT_EQ(Register(registration), ErrorCode::kNone);
 }
 
 TEST_F(BrokersTest, OnlyReplicaWithObjectStorageAwaitsARefillAfterACrash) {

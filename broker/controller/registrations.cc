@@ -13,6 +13,7 @@
 #include "broker/metadata/replica_sync.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/key_order.h"
+#include "lib/kafka/link_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -66,6 +67,20 @@ ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& feat
   return ApiError();
 }
 
+// A broker that does not know mirrors would let producers write to them, and would delete their records by retention.
+ApiError CheckMirrors(const MetadataImage& image, const SupportedFeatures& features) {
+  if (features.contains(kafka::kLinkFeature)) return ApiError();
+  for (const auto& [id, topic] : image.topics.by_id) {
+    if (!image.configs.Topic(topic.name).contains(kafka::kLinkSourceProperty)) continue;
+    return MakeApiError(
+        ErrorCode::kUnsupportedVersion,
+        "The broker does not know the link, and would accept writes to the mirror {}. Upgrade the "
+        "broker, or first promote or delete all mirrors.",
+        topic.name);
+  }
+  return ApiError();
+}
+
 // Returns whether the broker runs in this controller's own process and has one of its previous directories.
 // It then holds the lock on that directory, which proves that the previous process has exited. The
 // registration need not wait for the old session to expire.
@@ -104,7 +119,9 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerSessions&
   if (context.metadata_version() >= kDirectoryAssignmentVersion) {
     DOHLE_RETURN_IF_API_ERROR(CheckDirectories(context.image, request));
   }
-  return CheckFeatures(context.image, metadata::ToFeatures(request.features));
+  const SupportedFeatures features = metadata::ToFeatures(request.features);
+  DOHLE_RETURN_IF_API_ERROR(CheckFeatures(context.image, features));
+  return CheckMirrors(context.image, features);
 }
 
 // Removes the broker's previous incarnation from the partitions. Returns false if the batch is full.
