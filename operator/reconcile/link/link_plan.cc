@@ -61,6 +61,23 @@ std::string AdviceOnLinkSecrets(const api::Link& spec) {
   return advice;
 }
 
+// Returns a further sentence if entries of spec.link.topics select nothing, because they may be misspelt.
+std::string AdviceOnUnusedPatterns(const api::Link& spec, const link::LinkStatus& observed) {
+  std::vector<std::string> unused;
+  for (const std::string& entry : spec.topics) {
+    const auto pattern = regex::JavaPattern::CompileUntrusted(entry);
+    if (pattern.ok() && std::ranges::none_of(observed.topics, [&](const link::TopicStatus& topic) {
+          return pattern->Matches(topic.name);
+        }))
+      unused.push_back(entry);
+  }
+  if (unused.empty()) return "";
+  return fmt::format(
+      ". In spec.link.topics, no topic is selected by {}. Check the spelling and the permissions of the "
+      "link's user",
+      JoinWithAnd(unused));
+}
+
 api::Condition LinkCondition(const char* status, std::string_view reason, const std::string& message) {
   return {kLinkCondition, status, std::string(reason), AsSentence(StatusText(message))};
 }
@@ -78,9 +95,11 @@ api::Condition JudgeLink(const api::Link& spec, const link::LinkStatus& observed
   }
   if (!api::HasListedSource(spec, observed))
     return LinkCondition("Unknown", kReasonLinkStarting, "The link has not listed the source's topics yet");
+  const std::string unused = observed.topics.empty() ? "" : AdviceOnUnusedPatterns(spec, observed);
   if (status.promoted > 0 && status.promoted == std::ssize(observed.topics))
     return LinkCondition("True", kReasonPromoted,
-                         "All topics are promoted, so the link copies nothing. You can remove spec.link");
+                         "All topics are promoted, so the link copies nothing" +
+                             (unused.empty() ? ". You can remove spec.link" : unused));
   std::string message = "The link copies " + CountText(status.mirrors, "topic");
   if (observed.topics.empty()) {
     message += ", because its patterns select no topic that its user may describe on the source";
@@ -89,7 +108,8 @@ api::Condition JudgeLink(const api::Link& spec, const link::LinkStatus& observed
   } else if (!spec.promote.empty() && status.promoting == 0 && PlanPromotions(spec, observed).empty()) {
     message += ", and spec.link.promote matches none of them";
   }
-  return LinkCondition("True", kReasonCopying, message);
+  if (!unused.empty() && message.ends_with('.')) message.pop_back();
+  return LinkCondition("True", kReasonCopying, message + unused);
 }
 
 }  // namespace
