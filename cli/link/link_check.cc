@@ -16,6 +16,8 @@
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/key_order.h"
 #include "lib/kafka/link_properties.h"
+#include "lib/kafka/messages/list_config_resources_request.h"
+#include "lib/kafka/messages/list_config_resources_response.h"
 #include "lib/kafka/record_batch.h"
 #include "lib/kafka/reserved_topics.h"
 #include "lib/link/source.h"
@@ -170,7 +172,9 @@ class LinkCheck {
   // Returns the number of groups whose offsets would be copied.
   size_t CheckGroups() {
     std::vector<std::string> copied, left_out;
+    std::set<std::string> idle = ListConfiguredGroups();
     for (const Group& group : ReadSourceGroups(source_, selection_, findings_)) {
+      if (!group.topics.empty()) idle.erase(group.id);
       if (std::ranges::any_of(group.topics,
                               [&](const std::string& name) { return selection_.HasTopic(name); }))
         (selection_.HasGroup(group.id) ? copied : left_out).push_back(group.id);
@@ -178,24 +182,45 @@ class LinkCheck {
     if (!left_out.empty())
       Warn("groups",
            fmt::format("The pattern leaves out {}, which read copied topics.", SomeNames(left_out)));
+    const size_t count = copied.size();
+    copied.insert(copied.end(), idle.begin(), idle.end());
+    CheckGroupSettings(copied);
+    return count;
+  }
+
+  // The settings of a group exist even while the group does not. Kafka lists them from 4.1 on, with a permission
+  // whose absence the check of the quotas reports.
+  std::set<std::string> ListConfiguredGroups() {
+    constexpr kafka::VersionRange kWithTypes{1, 1};
+    kafka::ListConfigResourcesRequest request{{static_cast<int8_t>(kafka::ConfigResource::kGroup)}};
+    const auto response = source_.Call<kafka::ListConfigResourcesResponse>(kafka::client::Route::Any(),
+                                                                           std::move(request), kWithTypes);
+    std::set<std::string> names;
+    if (!response.ok()) return names;
+    for (const auto& resource : response->message.config_resources) {
+      if (selection_.HasGroup(resource.resource_name.view())) names.emplace(resource.resource_name.view());
+    }
+    return names;
+  }
+
+  void CheckGroupSettings(const std::vector<std::string>& groups) {
     constexpr int8_t kSetForGroup = 8;  // This is a value of ConfigSource.
     const auto visit = [&](size_t index, const kafka::client::DescribedConfigs& described) {
       for (const auto& config : described.configs) {
         if (config.config_source != kSetForGroup) continue;
-        Warn("group " + copied[index],
+        Warn("group " + groups[index],
              fmt::format("The link does not copy {}={}. Repeat it with `dohle group config set`.",
                          config.name.view(), config.value ? config.value->view() : ""));
       }
     };
     const kafka::client::ConfigQuery query{.type = static_cast<int8_t>(kafka::ConfigResource::kGroup),
-                                           .names = copied};
+                                           .names = groups};
     Status failure;
     for (const Status& status : source_.Wait(DescribeResourceConfigs(client_, query, visit))) {
       // Groups have no settings before Kafka 4.0.
       if (kafka::client::KafkaError(status) != kafka::ErrorCode::kInvalidRequest) failure.Update(status);
     }
     Unknown("groups", "read their settings", "DescribeConfigs on the groups", failure);
-    return copied.size();
   }
 
   void CheckSecurity() {

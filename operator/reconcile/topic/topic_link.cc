@@ -19,7 +19,8 @@ bool MayDropCopiedSetting(const api::TopicSpec& spec, const kafka::client::Topic
   return !configs.contains(kafka::kLinkSourceProperty) &&
          std::ranges::any_of(configs, [&](const auto& setting) {
            return kafka::IsCopiedSetting(setting.first) &&
-                  setting.first.find("message.") != std::string::npos &&
+                  (setting.first.find("message.") != std::string::npos ||
+                   setting.first.starts_with("errors.")) &&
                   std::ranges::count(spec.config, setting.first, &api::StringPairs::value_type::first) == 0;
          });
 }
