@@ -38,7 +38,10 @@ def plot_path(benchmark):
 
 def describe_run(about):
     """Returns the end of the sentence "The results come from a run on ..."."""
-    return f"{about['date']}, with the preset `{about['preset']}` on a machine with {about['machine']}"
+    return (
+        f"{about['date']}, with Apache Kafka {about['kafka']} and the preset `{about['preset']}` on a "
+        f"machine with {about['machine']}"
+    )
 
 
 def _about(results):
@@ -56,7 +59,7 @@ def _summary(results, benchmarks):
         (benchmark.name, row.key): (benchmark, row, values)
         for benchmark, row, values in tables.measured_rows(results, benchmarks)
     }
-    lines = [["Three brokers on two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
+    lines = [["Three brokers on two cores", "Dohle", f"Apache Kafka {results.about['kafka']}"]]
     for name, key, title in SUMMARY:
         if (name, key) in measured:
             benchmark, row, values = measured[name, key]

@@ -65,7 +65,7 @@ class PageTest(unittest.TestCase):
         )
 
     def test_a_run_keeps_the_published_results_that_it_does_not_replace(self):
-        published = Results({"date": "2020-01-01", "preset": "dist", "machine": "2 cores"})
+        published = Results({"date": "2020-01-01", "preset": "dist", "kafka": "4", "machine": "2 cores"})
         published.about["other_runs"] = {"slower": "2019-01-01"}
         for name in ("default", "slow", "slower"):
             published.add(name, "dohle", [{"ms": 1}], 1)
@@ -75,7 +75,10 @@ class PageTest(unittest.TestCase):
         self.assertEqual([results.median(name, "dohle", "ms") for name in ("default", "slow")], [2, 1])
         self.assertEqual(
             results.about["other_runs"],
-            {"slow": "2020-01-01, with the preset `dist` on a machine with 2 cores", "slower": "2019-01-01"},
+            {
+                "slow": "2020-01-01, with Apache Kafka 4 and the preset `dist` on a machine with 2 cores",
+                "slower": "2019-01-01",
+            },
         )
 
     def test_a_quick_run_is_not_published(self):
