@@ -18,6 +18,9 @@ KEY = r'"([a-z][a-z0-9]*(?:\.[a-z0-9]+)*)"'
 READ_BUT_IGNORED = {"log.cleaner.threads"}
 # These keys take effect in a way that this test cannot follow.
 INDIRECT = {
+    "group.streams.max.warmup.replicas",
+    "sasl.oauthbearer.allow.unverified.audience",
+    "sasl.oauthbearer.allow.unverified.issuer",
     "sasl.oauthbearer.jwt.retriever.class",
     "sasl.oauthbearer.jwt.validator.class",
     "remote.log.storage.system.enable",
