@@ -5,6 +5,8 @@
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/settings/config_def.h"
 #include "operator/api/config_keys.h"
 #include "operator/api/config_value.h"
 #include "operator/api/regular_expression.h"
@@ -48,6 +50,56 @@ void CheckCustomListener(const std::string& path, const std::string& name, const
     const std::string& secret = custom.secret_names[i];
     if (secret.size() <= kMaxSecurityNameBytes && kSecretReferenceFormat.matches(secret)) continue;
     AddError(errors, fmt::format("{}.secretNames[{}]", path, i), "{}", kSecretReferenceFormat.message);
+  }
+}
+
+// Returns the value that the mechanism OAUTHBEARER of a listener finds for `key`, or an empty string. `own` holds the
+// properties of the listener's authentication, and `shared` is spec.config.
+std::string_view OAuthProperty(const std::string& listener, const StringPairs& own, const StringPairs& shared,
+                               const std::string& key) {
+  const std::string prefix = fmt::format("listener.name.{}.", listener), of_mechanism = "oauthbearer." + key;
+  const std::pair<const StringPairs*, std::string> places[] = {{&own, of_mechanism},
+                                                               {&shared, prefix + of_mechanism},
+                                                               {&own, key},
+                                                               {&shared, prefix + key},
+                                                               {&shared, key}};
+  for (const auto& [config, name] : places) {
+    for (const auto& property : *config) {
+      if (property.first == name) return JavaTrim(property.second);
+    }
+  }
+  return {};
+}
+
+// A broker does not start unless it can verify both claims of a token, so a restart would leave it down.
+void CheckTokenClaims(const std::string& path, const Listener& listener, const StringPairs& shared,
+                      std::vector<FieldError>& errors) {
+  const ListenerAuthentication& authentication = *listener.authentication;
+  StringPairs own;
+  if (authentication.oauth) {
+    own = {{"sasl.enabled.mechanisms", "OAUTHBEARER"},
+           {"sasl.oauthbearer.expected.issuer", authentication.oauth->issuer},
+           {"sasl.oauthbearer.expected.audience", authentication.oauth->audience}};
+  } else if (authentication.custom && authentication.custom->sasl) {
+    own = authentication.custom->config;
+  }
+  const auto value = [&](const std::string& key) { return OAuthProperty(listener.name, own, shared, key); };
+  if (own.empty() || !kafka::ListContains(value("sasl.enabled.mechanisms"), "OAUTHBEARER") ||
+      value("sasl.server.callback.handler.class").ends_with("UnsecuredValidatorCallbackHandler"))
+    return;
+  for (const char* claim : {"issuer", "audience"}) {
+    const std::string expected = fmt::format("sasl.oauthbearer.expected.{}", claim);
+    const std::string waiver = fmt::format("sasl.oauthbearer.allow.unverified.{}", claim);
+    if (!value(expected).empty() || absl::AsciiStrToLower(std::string(value(waiver))) == "true") continue;
+    if (authentication.oauth) {
+      AddError(errors, fmt::format("{}.oauth.{}", path, claim), "must not be blank");
+    } else {
+      AddError(
+          errors, path + ".custom.config",
+          "must set {}, because a broker does not start without it. To accept tokens of every {}, set {} "
+          "to true",
+          expected, claim, waiver);
+    }
   }
 }
 
@@ -129,8 +181,9 @@ void CheckSecurity(const ClusterSpec& spec, std::vector<FieldError>& errors) {
   }
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (!spec.listeners[i].authentication) continue;
-    CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i],
-                                errors);
+    const std::string path = fmt::format("spec.listeners[{}].authentication", i);
+    CheckListenerAuthentication(path, spec.listeners[i], errors);
+    CheckTokenClaims(path, spec.listeners[i], spec.config, errors);
   }
   if (spec.authorization) CheckSuperUsers(spec, errors);
 }

@@ -42,6 +42,25 @@ TEST(SecurityFieldsTest, AcceptsSecretsThatAreReferences) {
               testing::ElementsAre("logins"));
 }
 
+TEST(SecurityFieldsTest, RequiresBothClaimsOfTokensWhereverTheyAreSet) {
+  const auto errors_of = [](const std::string& own, const std::string& shared) {
+    std::string spec = WithCustomListener(
+        R"({"sasl":true,"config":{"sasl.enabled.mechanisms":"PLAIN, OAUTHBEARER")" + own + "}}");
+    return ToString(DecodeSecuredSpec(spec.insert(1, R"("config":{)" + shared + "},")).errors);
+  };
+  const std::string issuer = R"(,"oauthbearer.sasl.oauthbearer.expected.issuer":"i")";
+  const std::string audience = R"("sasl.oauthbearer.expected.audience":"a")";
+  EXPECT_THAT(errors_of("", audience), testing::HasSubstr("must set sasl.oauthbearer.expected.issuer"));
+  EXPECT_THAT(errors_of(issuer + R"(,"sasl.oauthbearer.expected.audience":" ")", audience),
+              testing::HasSubstr("must set sasl.oauthbearer.expected.audience"));
+  EXPECT_EQ(errors_of(issuer, audience), "");
+  EXPECT_EQ(errors_of(issuer, R"("listener.name.b.sasl.oauthbearer.allow.unverified.audience":true)"), "");
+  EXPECT_EQ(errors_of(R"(,"oauthbearer.sasl.server.callback.handler.class":
+                          "OAuthBearerUnsecuredValidatorCallbackHandler")",
+                      ""),
+            "");
+}
+
 TEST(SecurityFieldsTest, ExplainsMistakes) {
   const std::pair<std::string, const char*> mistakes[] = {
       {R"({"internalTls":false,"authorization":{}})", "spec.authorization requires internal TLS"},
@@ -58,6 +77,9 @@ TEST(SecurityFieldsTest, ExplainsMistakes) {
       {R"({"authorization":{},"config":{"super.users":"User:a"}})", "Use spec.authorization.superUsers"},
       {WithSecuredListener(R"("authentication":{"type":"TLS"})"), "needs an encrypted listener"},
       {WithSecuredListener(R"("authentication":{"type":"OAuth"})"), "is required for the type OAuth"},
+      {WithSecuredListener(R"("authentication":{"type":"OAuth","oauth":{"issuer":" ","audience":"a",
+                              "jwksUrl":"https://example.com/keys"}})"),
+       "oauth.issuer must not be blank"},
       {WithSecuredListener(R"("tls":{},"authentication":{"type":"SCRAM","custom":{}})"), "applies only to"},
       {WithSecuredListener(R"("authentication":{"type":"Custom","custom":{}})"), "without SASL or TLS"},
       {WithSecuredListener(R"("tls":{"secretName":"../x"})"), "must be the name of a Secret"},
