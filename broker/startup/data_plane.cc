@@ -40,8 +40,10 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   options.node_id = config_.node_id;
   // Recovery should use every core, even while one of its threads waits for the disk.
   options.recovery_threads = [this] {
-    return std::max(components_.live_config.Current()->config.num_recovery_threads_per_data_dir,
-                    static_cast<int32_t>(env_.executors.size()) + 1);
+    // Each thread takes memory, so a huge stored value would stop every broker at its next start.
+    constexpr int32_t kMaxThreads = 1024;
+    const int32_t wanted = components_.live_config.Current()->config.num_recovery_threads_per_data_dir;
+    return std::max(std::min(wanted, kMaxThreads), static_cast<int32_t>(env_.executors.size()) + 1);
   };
   options.fetchers_per_leader = [this] {
     return components_.live_config.Current()->config.num_replica_fetchers;

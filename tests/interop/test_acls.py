@@ -18,6 +18,7 @@ from harness.broker import answers
 from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, Cluster, combined
 from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
+from harness.share_consumer import REJECT, ShareConsumer
 from interop import tools
 from interop.admin_endpoint import Admin
 from interop.ground import Ground
@@ -98,7 +99,7 @@ def _close_the_cluster(ground):
     )
 
 
-def _create_topic(ground, name, replicas=3):
+def _create_topic(ground, name, replicas=3, *configs):
     """Creates a topic with one partition, and returns its leader when that accepts records."""
     first = ground.cluster.brokers()[0]
     _ask(
@@ -112,7 +113,7 @@ def _create_topic(ground, name, replicas=3):
                 "name": name,
                 "numPartitions": 1,
                 "replicationFactor": replicas,
-                "configs": [{"name": "min.insync.replicas", "value": str(replicas)}],
+                "configs": [{"name": "min.insync.replicas", "value": str(replicas)}, *configs],
             }
         ],
     )
@@ -498,6 +499,54 @@ def test_address_ranges_need_their_metadata_version(testbed):
                 for source in ("127.0.3.255", "127.0.4.1", "127.0.5.127", "127.0.5.128")
             ]
             equal([TOPIC_REFUSED, 0, 0, TOPIC_REFUSED], errors, f"the errors on node {node.node_id}")
+
+
+def test_dead_letters_need_the_consent_of_their_topic(testbed):
+    """The worker may configure its group but write no topic. `-- --broker apache` has the same results."""
+    worker, consent = "127.0.0.3", {"name": "errors.deadletterqueue.group.enable", "value": "true"}
+    # Each row has a topic, its settings, whether the brokers may write it, and the number of its letters.
+    targets = [
+        ("payments", [consent], True, 0),
+        ("dlq.unwilling", [], True, 0),
+        ("dlq.denied", [consent], False, 0),
+        ("dlq.open", [consent], True, 1),
+    ]
+    nodes = {1: (testbed.kind, BOTH), 2: (testbed.kind, BROKER)}
+    with (
+        Ground(testbed, "letters", nodes, **OPEN_UNTIL_FIRST_ACL) as ground,
+        ShareConsumer(ground.cluster.bootstrap, "workers", ["jobs"], source=worker) as consumer,
+    ):
+        _close_the_cluster(ground)
+        _grant(
+            ground,
+            acl(TOPIC, "__share_group_state", "CREATE", "127.0.0.1"),
+            acl(TOPIC, "*", "DESCRIBE", "127.0.0.1"),
+            *(acl(TOPIC, name, "WRITE", "127.0.0.1") for name, _, writable, _ in targets if writable),
+            acl(TOPIC, "jobs", "READ", worker),
+            acl(GROUP, "workers", "ALL", worker),
+        )
+        source = _create_topic(ground, "jobs", 2)
+        consumer.configure(auto_offset_reset="earliest")
+        for name, configs, _, letters in targets:
+            leader = _create_topic(ground, name, 2, *configs)
+            equal(TOPIC_REFUSED, _produce(leader, worker, name), "the error of the worker's own write")
+            change = [{"resourceType": 2, "resourceName": name, "configs": [consent]}]
+            refusal = _ask(leader, worker, "IncrementalAlterConfigs", 1, resources=change)["responses"][0]
+            equal(TOPIC_REFUSED, refusal["errorCode"], "the error of a forged consent")
+            consumer.configure(errors_deadletterqueue_topic_name=name)
+            equal(1, len(consumer.acknowledge(consumer.take(1), REJECT)), "the confirmed rejections")
+            eventually(lambda: consumer.offsets()["jobs", 0][1] == 0, "the group has no lag")
+            latest = [{"name": name, "partitions": [{"partitionIndex": 0, "timestamp": -1}]}]
+            end = _ask(leader, ADMIN, "ListOffsets", 7, replicaId=-1, topics=latest)["topics"][0][
+                "partitions"
+            ]
+            # _create_topic() has written the first record.
+            equal(letters, end[0]["offset"] - 1, f"the number of letters in {name}")
+            equal(0, _produce(source, ADMIN, "jobs"), "the error of the next job")
+        if testbed.kind != APACHE:
+            dropped = source.program.samples("dohle_sharegroup_dead_letters_dropped_total")
+            equal([3], dropped, "the dropped letters")
+            contains(source.log_path.read_text(), "refuses them with TOPIC_AUTHORIZATION_FAILED", "the log")
 
 
 def test_only_super_users_pass_before_the_acls_are_loaded(testbed):

@@ -103,6 +103,34 @@ def test_changes_without_effect_are_refused(new_node):
         check(node.describe(BROKER, "1")[key] != value, f"The broker shows the ignored value of {key}.")
 
 
+def test_invalid_stored_settings_stop_no_listener(new_node):
+    """A controller stores these values without the checks of the broker."""
+    node = new_node()
+    port = _add_plain_listener(node, "alice")
+    node.start()
+    users, mechanisms = (
+        "listener.name.apps.plain.sasl.jaas.config",
+        "listener.name.apps.sasl.enabled.mechanisms",
+    )
+    for stored in (
+        {users: "no entry"},
+        {users: "com.example.Module required;"},
+        {users: "${file:/none:entry}"},
+        {mechanisms: ""},
+        {mechanisms: "PLAIN,OTHER"},
+        {mechanisms: "OAUTHBEARER", "listener.name.apps.oauthbearer.sasl.jaas.config": "M required;"},
+        {"num.recovery.threads.per.data.dir": str(2**31 - 1), "num.replica.fetchers": str(2**31 - 1)},
+    ):
+        equal(0, _replace_all(node, "1", stored, node.controller_port), f"the error of storing {stored}")
+        node.restart()
+        check(_logs_in(node, port, "alice"), f"The static user cannot log in with {stored}.")
+    contains(node.log_path.read_text(), "dynamic SASL settings are rejected", "the log")
+    equal(
+        0, _replace_all(node, "1", {users: sasl.jaas("PLAIN", user_bob="secret")}), "the error of the repair"
+    )
+    eventually(lambda: _logs_in(node, port, "bob"), "the new user logs in")
+
+
 @pytest.mark.quick
 def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
     node, authority = new_node(), certificates.Authority(tmp_path / "ca")

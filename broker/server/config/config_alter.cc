@@ -207,6 +207,23 @@ ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_defa
                      });
 }
 
+// Returns whether `change` would add an item to a list of the broker twice. Apache Kafka refuses that in dynamic broker
+// settings without a listener prefix, although it drops such items everywhere else.
+bool AddsDuplicateItem(const ConfigChange& change, const ConfigMap& overrides) {
+  const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
+  if (key == nullptr || key->validator.kind != kafka::Validator::Kind::kList ||
+      (change.op != AlterOp::kSet && change.op != AlterOp::kAppend))
+    return false;
+  std::vector<std::string> items = SplitList(change.value.value_or(""));
+  if (change.op == AlterOp::kAppend) {
+    const std::vector<std::string> before =
+        SplitList(AppendedOrSubtracted(*key, {change.name, change.op}, overrides));
+    const std::set<std::string> present(before.begin(), before.end());
+    std::erase_if(items, [&present](const std::string& item) { return present.contains(item); });
+  }
+  return std::set(items.begin(), items.end()).size() != items.size();
+}
+
 bool NamesUnknownListener(const ListenersConfig& listeners, std::string_view key) {
   const auto is_named = [&](const std::string& listener) { return key.starts_with(SslPrefixOf(listener)); };
   return ListenerOverrideOf(key) && std::ranges::none_of(listeners.broker, is_named, &ListenerConfig::name) &&
@@ -284,6 +301,7 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
   std::erase_if(current, [&](const auto& entry) {
     return DynamicValueRefusal(view.static_values(), entry.first, entry.second).has_value();
   });
+  std::string_view duplicated;
   for (const ConfigChange& change : changes) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
     if (IsListChange(change)) {
@@ -293,10 +311,13 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                                          change.op == AlterOp::kAppend ? "append" : "subtract", change.name));
       }
     }
+    if (AddsDuplicateItem(change, current)) duplicated = change.name;
     ApplyOne(key, change, current);
   }
   const ConfigError error = CheckDynamicNamesAndTypes(current, cluster_default);
   if (!error.ok()) return error;
+  if (!duplicated.empty())
+    return InvalidRequest(fmt::format("Configuration '{}' values must not be duplicated.", duplicated));
   ConfigMap effective = view.static_values();
   OverlayDynamic(cluster_default ? current : view.dynamic_cluster(), effective);
   OverlayDynamic(cluster_default ? view.dynamic_broker() : current, effective);

@@ -53,6 +53,16 @@ void CheckOnlyAssignor(const EffectiveValues& values, const std::string& key, st
   }
 }
 
+// Apache Kafka drops the duplicates of other lists, but refuses those of this one.
+std::vector<std::string> ReadRackAwareTags(const EffectiveValues& values, std::vector<ConfigIssue>& errors) {
+  const std::string key = "group.streams.rack.aware.assignment.tags";
+  std::vector<std::string> tags = values.List(key);
+  if (const std::string* text = values.Set(key); text != nullptr && SplitList(*text).size() != tags.size())
+    errors.push_back(
+        {{key}, fmt::format("requirement failed: {} must not contain duplicate tag keys.", key)});
+  return tags;
+}
+
 std::vector<std::string> ReadAssignors(const EffectiveValues& values, std::vector<ConfigIssue>& errors) {
   const std::string key = "group.consumer.assignors";
   std::vector<std::string> assignors;
@@ -111,7 +121,7 @@ GroupProtocolsConfig ReadGroupProtocols(const EffectiveValues& values, std::vect
                                             values.Int32("group.streams.min.task.offset.interval.ms"),
                                             std::numeric_limits<int32_t>::max()};
   config.streams_acceptable_recovery_lag = values.Int("group.streams.acceptable.recovery.lag");
-  config.streams_rack_aware_tags = values.List("group.streams.rack.aware.assignment.tags");
+  config.streams_rack_aware_tags = ReadRackAwareTags(values, errors);
   return config;
 }
 

@@ -79,6 +79,13 @@ TEST_F(GroupProtocolsConfigTest, EachProtocolHasItsOwnKeys) {
   EXPECT_EQ(ValueOfGroup(config.share_delivery_count_limit, {}, "share.delivery.count.limit"), 5);
 }
 
+TEST_F(GroupProtocolsConfigTest, RejectsDuplicateTagsButNotDuplicateAssignors) {
+  Read({{"group.streams.rack.aware.assignment.tags", "zone, zone"},
+        {"group.share.assignors", "simple,simple"}});
+  ASSERT_EQ(errors_.size(), 1u);
+  EXPECT_THAT(errors_[0].message, testing::HasSubstr("duplicate tag keys"));
+}
+
 TEST_F(GroupProtocolsConfigTest, RejectsCustomAssignorsOfShareGroups) {
   Read({{"group.share.assignors", "com.example.Mine"}});
   ASSERT_EQ(errors_.size(), 1u);

@@ -8,6 +8,8 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/testing/test_broker.h"
+#include "lib/kafka/messages/create_acls_request.h"
+#include "lib/kafka/messages/create_acls_response.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
@@ -96,6 +98,26 @@ TEST_F(AdminTest, SplitsTopicCreationToFitControllerLimit) {
   EXPECT_EQ(Message(results[7].status()), "TOPIC_ALREADY_EXISTS: Topic 't7' already exists.");
   EXPECT_EQ(KafkaError(results[7].status()), ErrorCode::kTopicAlreadyExists);
   EXPECT_EQ(results[726].status().code(), StatusCode::kUnavailable);
+}
+
+TEST_F(AdminTest, SendsNoAclForARangeToABrokerThatWouldIgnoreIt) {
+  std::string stored;
+  broker_->On<CreateAclsRequest, CreateAclsResponse>([&](const CreateAclsRequest& request, int16_t) {
+    CreateAclsResponse response;
+    for (const auto& creation : request.creations) {
+      stored += creation.host.view();
+      response.results.emplace_back();
+    }
+    return std::optional(response);
+  });
+  std::vector<Acl> acls(2);
+  acls[0].host = "10.0.0.0/8";
+  acls[1].host = "10.0.0.1";
+  SecurityAdmin admin(*client_);
+  const std::vector<Status> results = Run(admin.CreateAcls(acls));
+  EXPECT_EQ(KafkaError(results.at(0)), ErrorCode::kUnsupportedVersion);
+  EXPECT_TRUE(results.at(1).ok());
+  EXPECT_EQ(stored, "10.0.0.1");
 }
 
 TEST_F(AdminTest, AssignmentOverridesPartitionAndReplicaCounts) {

@@ -1,8 +1,10 @@
 #include "lib/kafka/client/security_admin.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/alter_client_quotas_request.h"
@@ -43,6 +45,25 @@ struct AclCreationApi {
     return index < response.results.size() ? StatusOfEntry(response.results[index]) : MissingSecurityResult();
   }
 };
+
+bool NamesRange(const Acl& acl) { return acl.host.find('/') != std::string::npos; }
+
+// An earlier release of Dohle or Apache Kafka stores an ACL for a range, but never applies it. A denial would then
+// seem to be in effect although it protects nothing.
+env::Task<Status> CheckRangesApply(ClusterClient* client) {
+  constexpr int16_t kFirstLevelWithRanges = 32;  // 4.4-IV1
+  ClusterAdmin admin(*client);
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<FeatureDescription> features,
+                            co_await admin.DescribeFeatures());
+  for (const FeatureDescription& feature : features) {
+    if (feature.name == "metadata.version" && feature.finalized >= kFirstLevelWithRanges)
+      co_return OkStatus();
+  }
+  co_return StatusFromKafka(
+      ToCode(ErrorCode::kUnsupportedVersion),
+      "An ACL for a range of addresses needs metadata.version 4.4-IV1 or higher. Upgrade the brokers and "
+      "their feature levels first, or name single addresses.");
+}
 
 struct AclDeletionApi {
   using Request = DeleteAclsRequest;
@@ -154,7 +175,20 @@ env::Task<StatusOr<std::vector<Acl>>> SecurityAdmin::DescribeAcls() {
 }
 
 env::Task<std::vector<Status>> SecurityAdmin::CreateAcls(std::vector<Acl> acls) {
-  return AlterInSlices<AclCreationApi>(&client_, std::move(acls));
+  Status ranges;
+  if (std::ranges::any_of(acls, NamesRange)) ranges = co_await CheckRangesApply(&client_);
+  std::vector<Status> results(acls.size(), ranges);
+  std::vector<size_t> indexes;
+  std::vector<Acl> sent;
+  for (size_t i = 0; i < acls.size(); ++i) {
+    if (!ranges.ok() && NamesRange(acls[i])) continue;
+    indexes.push_back(i);
+    sent.push_back(std::move(acls[i]));
+  }
+  auto creation = AlterInSlices<AclCreationApi>(&client_, std::move(sent));
+  const std::vector<Status> created = co_await std::move(creation);
+  for (size_t i = 0; i < indexes.size(); ++i) results[indexes[i]] = created[i];
+  co_return results;
 }
 
 env::Task<std::vector<Status>> SecurityAdmin::DeleteAcls(std::vector<Acl> acls) {

@@ -13,7 +13,7 @@ from harness.broker import KINDS
 from harness.scenario import check
 
 TRANSCRIPTS = "settings"
-SET, DELETE = 0, 1
+SET, DELETE, APPEND = 0, 1, 2
 # Maps each kind of resource to its type in the protocol, and to the source of the values that it stores.
 RESOURCES = {
     "broker": (4, 2),
@@ -144,4 +144,35 @@ def test_matches_apache_kafka_on_invalid_values(t, verify):
     ):
         result = alter(t, kind, key, SET, value, validateOnly=True)
         lines += [f"> {key}={value}", f"< {result['errorCode']} {result['errorMessage']}"]
+    verify(lines)
+
+
+def test_matches_apache_kafka_on_duplicate_items(t, verify):
+    lines = []
+    for kind, key, item in (
+        ("topic", "cleanup.policy", "compact"),
+        ("topic", "leader.replication.throttled.replicas", "0:1"),
+        ("broker", "log.cleanup.policy", "compact"),
+        ("default", "log.cleanup.policy", "compact"),
+        ("broker", "sasl.enabled.mechanisms", "PLAIN"),
+        ("broker", "sasl.kerberos.principal.to.local.rules", "RULE:[1:$1]"),
+        ("broker", "ssl.enabled.protocols", "TLSv1.3"),
+        ("broker", "ssl.cipher.suites", "TLS_AES_128_GCM_SHA256"),
+        ("client_metrics", "metrics", "org.apache.kafka.producer."),
+        ("client_metrics", "match", "client_id=a"),
+    ):
+        source = RESOURCES[kind][1]
+        # Apache Kafka cannot append to any setting of a subscription.
+        for operation, name in [(SET, "set")] + [(APPEND, "append")] * (kind != "client_metrics"):
+            result = alter(t, kind, key, operation, f"{item},{item}")
+            lines += [f"> {kind} {name} {key}={item},{item}", f"< {result['errorCode']}"]
+            if result["errorCode"]:
+                lines[-1] += f" {result['errorMessage']}"
+            else:
+                entry = describe(
+                    t, kind, key, lambda e, s=source, i=item: e.get("configSource") == s and i in e["value"]
+                )
+                lines[-1] += f" {entry['value']}"
+                alter(t, kind, key, DELETE)
+                describe(t, kind, key, lambda e, s=source: e.get("configSource") != s)
     verify(lines)

@@ -66,11 +66,11 @@ class ShareConsumer:
     """Acts as one member of a share group. As a context manager, it disconnects on exit without leaving.
 
     `bootstrap` is a list of host:port pairs with commas between them. The group reads from the latest offset
-    unless configure() has changed that before the first poll().
+    unless configure() has changed that before the first poll(). `source` is the consumer's own address.
     """
 
-    def __init__(self, bootstrap, group, topics, client_id="share-consumer"):
-        self.group, self.topics, self._client_id = group, list(topics), client_id
+    def __init__(self, bootstrap, group, topics, client_id="share-consumer", source=None):
+        self.group, self.topics, self._client_id, self._source = group, list(topics), client_id, source
         self.member_id, self.member_epoch = uuid.uuid4().hex[:22], 0
         self.assignment = set()  # The (topic id, partition) pairs.
         self.throttle_ms = 0  # The sum of the throttle times of all ShareFetch responses.
@@ -186,7 +186,9 @@ class ShareConsumer:
         """Sends a request to (host, port) and returns the response. Raises ConnectionError without one."""
         try:
             if address not in self._connections:
-                self._connections[address] = wire.Connection(address[1], 15 * PATIENCE, address[0])
+                self._connections[address] = wire.Connection(
+                    address[1], 15 * PATIENCE, address[0], source=self._source
+                )
             self._connections[address].send(_protocol().request(api, version, body, 1, self._client_id))
             data = self._connections[address].receive()
         except OSError:
