@@ -430,6 +430,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&replica_listing);
   if (client_metrics != nullptr) metadata_log->AddPublisher(client_metrics.get());
   if (config().broker_role) {
+    metadata_log->AddPublisher(&broker_listeners);
     metadata_log->AddPublisher(&group_plane->consumer_metadata);
     metadata_log->AddPublisher(&data->replicas());
     metadata_log->AddPublisher(shares.get());
@@ -537,6 +538,8 @@ env::Task<Status> Broker::Parts::Start() {
     co_await security.ApplyStoredSettings();
     if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
+    co_await broker_listeners.BindDynamic();
+    if (stopping) co_return OkStatus();
     if (archive_plane != nullptr) archive_plane->Start();
     if (backup_plane != nullptr) backup_plane->Start();
     auto registered = membership->Register(broker_listeners.AdvertisedEndpoints(), incarnation_id);

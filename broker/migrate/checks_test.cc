@@ -136,7 +136,9 @@ TEST_F(ChecksTest, ADynamicPluginIsDeletedWhereItIsSet) {
       ElementsAre("dohle cluster config unset --bootstrap-server a:1 --broker 2 principal.builder.class"));
 }
 
-TEST_F(ChecksTest, ADynamicListenerMustAlsoBeInTheFile) {
+TEST_F(ChecksTest, ADynamicListenerThatDohleIgnoresMustAlsoBeInTheFile) {
+  Node(2).dynamic["listeners"] = "PLAINTEXT://:9092,SSL://:9094";
+  EXPECT_THAT(Remedies(), IsEmpty());
   Node(2).dynamic["listeners"] = "PLAINTEXT://:1";
   EXPECT_THAT(Remedies(), ElementsAre(R"(printf '\n%s\n' listeners=PLAINTEXT://:1 >> server.properties)"));
   Node(2).file["listeners"] = "PLAINTEXT://:1";

@@ -10,6 +10,7 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/config_providers.h"
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/config/sasl_config.h"
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/ssl_config.h"
@@ -207,17 +208,28 @@ class SettingChecker {
                        "if it names a custom login module, or has a placeholder within the entry.",
                        name, place)});
     }
+    // The static providers limit what the dynamic ones may read.
+    if (name == "config.providers" || (server::IsListenersKey(name) && !(owner && AcceptsListeners(*owner))))
+      return CheckCopyInFile(owner, name, value);
     if (!server::IgnoredStoredSettingReason(kBroker, name)) return;
-    const bool affects_access = server::IsSaslKey(name) || name == "listeners" ||
-                                name == "listener.security.protocol.map" || name == "config.providers";
-    if (!affects_access) {
-      ignored_.insert(name + " (dynamic)");
-      return;
-    }
-    CheckCopyInFile(owner, name, value);
+    if (server::IsSaslKey(name)) return CheckCopyInFile(owner, name, value);
+    ignored_.insert(name + " (dynamic)");
   }
 
-  // Handles a dynamic setting that Dohle reads only from the properties file.
+  // Returns whether Dohle would use the listeners that are stored for the node `id`.
+  bool AcceptsListeners(NodeId id) const {
+    const auto revealed = [](const Settings& settings) {
+      server::ConfigMap values;
+      for (const auto& [name, value] : settings) {
+        if (value) values[name] = *value;
+      }
+      return values;
+    };
+    const NodeSettings& node = nodes_.at(id);
+    return !server::ListenersRefusal(revealed(node.file), revealed(node.dynamic));
+  }
+
+  // Handles a dynamic setting whose value Dohle needs in the properties file.
   void CheckCopyInFile(std::optional<NodeId> owner, const std::string& name,
                        const std::optional<std::string>& value) {
     std::vector<NodeId> lacking;
@@ -227,7 +239,7 @@ class SettingChecker {
       if (copy == node.file.end() || (value && copy->second != value)) lacking.push_back(id);
     }
     if (!lacking.empty()) {
-      AddProblem(fmt::format("{} is set dynamically, but Dohle reads it only from the properties file. Run "
+      AddProblem(fmt::format("{} is set dynamically, but Dohle needs this value in the properties file. Run "
                              "the command on {}, and restart one node at a time.{}",
                              name, NodeNames(lacking),
                              value ? "" : " Replace VALUE, which Apache Kafka does not reveal."),

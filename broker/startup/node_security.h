@@ -32,6 +32,12 @@ class NodeSecurity {
   // Applies the dynamic settings to the broker listeners, and follows them from now on. Call it once on the first
   // executor, when the metadata has been loaded and before these listeners accept connections.
   env::Task<void> ApplyStoredSettings();
+  // Prepares TLS and SASL for a broker listener of the current configuration that is about to be opened. Call
+  // RemoveListener() after an error too. This function and the next one must follow ApplyStoredSettings() on
+  // the first executor, and their calls must not overlap.
+  env::Task<Status> AddListener(server::ListenerConfig listener);
+  // Releases the stores and the mechanisms of a closed listener, unless the static configuration has it.
+  env::Task<void> RemoveListener(std::string name);
   // Returns the reason if a listener would reject the configuration `values`, in which the settings `keys` have
   // changed. It may be awaited on any executor.
   env::Task<Status> CheckChange(server::EffectiveValues values, std::vector<std::string> keys);
@@ -46,6 +52,10 @@ class NodeSecurity {
   env::Env& controller_env() { return *controller_env_; }
 
  private:
+  // Returns the names in `added_sasl_` that are still among `listeners`.
+  std::vector<std::string> AddedSaslAmong(const std::vector<server::ListenerConfig>& listeners) const;
+  env::Task<Status> CheckSasl(server::EffectiveValues values, std::vector<server::ListenerConfig> listeners,
+                              bool has_sasl_key);
   env::Task<void> ReloadSasl();
   env::Task<void> WatchSasl(env::RunningTasks::Hold hold);
 
@@ -56,6 +66,9 @@ class NodeSecurity {
   std::optional<env::Env> inter_broker_env_;
   std::optional<env::Env> controller_env_;
   std::shared_ptr<const server::LoadedConfig> applied_;  // The last configuration that SASL has accepted.
+  // The SASL listeners of AddListener() that the static configuration lacks.
+  std::vector<std::string> added_sasl_;
+  bool watches_sasl_ = false;
   env::StopSignal stop_;
   env::RunningTasks running_;
 };

@@ -149,7 +149,7 @@ def dohle_tables():
 def refused_changes(theirs, ours, page):
     """Yields (line, documented) for each broker setting whose dynamic value Dohle restricts.
 
-    The rules are those of DynamicValueRefusal() in broker/server/config/setting_effect.cc. `page` is the
+    The rules are in listener_changes.h and config_providers.h of broker/server/config. `page` is the
     text of RESTART_PAGE.
     """
     for key, facts in theirs.items():
@@ -157,7 +157,7 @@ def refused_changes(theirs, ours, page):
         if resource != "broker" or facts["mode"] == "read-only" or key not in ours:
             continue
         if ours[key]["static"]:
-            line = f"{key}: mode is {facts['mode']} in Kafka, but Dohle refuses a value that changes the node"
+            line = f"{key}: mode is {facts['mode']} in Kafka, but Dohle refuses some of its values"
             yield line, f"`{name}`" in page
 
 

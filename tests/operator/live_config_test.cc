@@ -22,8 +22,9 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
     const bool needs_restart = !server::IgnoredStaticSettingReason(key.name) &&
                                server::IgnoredStoredSettingReason(server::ConfigResource::kBroker, key.name);
     // The balancer manages the throttles, and the active controller manages the id of the archive.
+    // The operator declares the config providers itself.
     const bool managed = IsThrottle(key.name) || key.name.starts_with("dohle.object.storage.archive.") ||
-                         key.name == "dohle.restore.state";
+                         key.name == "dohle.restore.state" || key.name == "config.providers";
     const bool refused_by_earlier_releases =
         key.name == "num.replica.fetchers" || key.name == "num.recovery.threads.per.data.dir";
     EXPECT_EQ(resources::IsDynamicConfigKey(key.name),

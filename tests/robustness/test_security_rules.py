@@ -91,7 +91,10 @@ def test_changes_without_effect_are_refused(new_node):
         "the error for an unknown listener",
     )
     listeners = node.describe(BROKER, "1")["listeners"]
-    for key, value in {"listeners": f"{listeners},SSL://localhost:0", "config.providers": "file"}.items():
+    for key, value in {
+        "listeners": listeners.replace(f":{node.port}", ":0"),
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
+    }.items():
         equal(INVALID_REQUEST, node.alter(BROKER, "1", {key: value}), f"the error for {key}")
         # The controller cannot judge the value for another node, so the broker must not show it as effective.
         stored = {key: value, "max.connections": str(1000 + len(key))}
@@ -155,6 +158,8 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
             "listener.name.apps.ssl.principal.mapping.rules": "DEFAULT",
             "listener.name.controller.max.connections": "0",
             "dohle.listeners.locked": "false",
+            "listeners": node.describe(BROKER, "1")["listeners"],
+            "config.providers": "file",
             "sasl.enabled.mechanisms": "PLAIN",
             "sasl.kerberos.principal.to.local.rules": "DEFAULT",
             "listener.name.apps.plain.sasl.jaas.config": sasl.jaas("PLAIN", user_admin="secret"),

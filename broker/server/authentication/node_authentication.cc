@@ -8,6 +8,7 @@
 #include "broker/server/config/config_providers.h"
 #include "lib/base/log.h"
 #include "lib/base/text_list.h"
+#include "lib/env/blocking_pool.h"
 #include "lib/sasl/sasl_transport.h"
 
 namespace dohle::server {
@@ -82,8 +83,18 @@ StatusOr<sasl::JaasFile> NodeAuthentication::ReadJaasFile() const {
   return InvalidArgumentError("Failed to read the JAAS file {}: {}.", path, Message(file.status()));
 }
 
-Status NodeAuthentication::AddListener(const std::string& name) {
-  DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig config, ReadSaslListener(config_.values, jaas_file_, name));
+Status NodeAuthentication::PrepareFirstListener() {
+  if (!UsesSasl(config_.config.listeners.controller_protocol)) {
+    DOHLE_ASSIGN_OR_RETURN(jaas_file_, ReadJaasFile());
+  }
+  accounts_.Attach(*std::exchange(unattached_cache_, nullptr), cluster_id_, {}, std::nullopt);
+  accounts_.OnCaughtUp();
+  return OkStatus();
+}
+
+Status NodeAuthentication::AddListener(const EffectiveValues& values, const std::string& name) {
+  if (listeners_.contains(name)) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig config, ReadSaslListener(values, jaas_file_, name));
   SaslListener& listener = listeners_[name];
   if (config.max_receive_bytes > 0)
     listener.max_request_bytes = std::min<size_t>(listener.max_request_bytes, config.max_receive_bytes);
@@ -114,11 +125,14 @@ Status NodeAuthentication::MakeLogin(const EffectiveValues& values, std::string_
   return OkStatus();
 }
 
-StatusOr<NodeAuthentication::Mechanisms> NodeAuthentication::MakeMechanisms(const EffectiveValues& values) {
+StatusOr<NodeAuthentication::Mechanisms> NodeAuthentication::MakeMechanisms(
+    const EffectiveValues& values, const std::vector<std::string>& added) {
   const ListenersConfig& listeners = config_.config.listeners;
   const std::shared_ptr<const Mechanisms> current = mechanisms_.Current();
   Mechanisms next{{}, current->broker_login, current->controller_login};
-  for (const auto& [name, listener] : listeners_) {
+  std::vector<std::string> names = static_names_;
+  names.insert(names.end(), added.begin(), added.end());
+  for (const std::string& name : names) {
     const bool of_controller = std::ranges::count(listeners.controller_listener_names, name) > 0;
     DOHLE_ASSIGN_OR_RETURN(const SaslListenerConfig settings,
                            ReadSaslListener(of_controller ? config_.values : values, jaas_file_, name));
@@ -153,7 +167,7 @@ void NodeAuthentication::Use(Mechanisms mechanisms) {
       enabled->push_back({server, config.max_reauth_ms > 0 ? absl::Milliseconds(config.max_reauth_ms)
                                                            : absl::InfiniteDuration()});
     }
-    DOHLE_CHECK(!enabled->empty());
+    DOHLE_CHECK(!enabled->empty() || std::ranges::count(static_names_, name) == 0);
     listener.mechanisms.Set(std::move(enabled));
   }
   mechanisms_.Set(std::make_shared<const Mechanisms>(std::move(mechanisms)));
@@ -163,16 +177,15 @@ Status NodeAuthentication::Load(env::Transport& to_brokers, env::Transport& to_c
   to_brokers_ = &to_brokers;
   to_controllers_ = &to_controllers;
   const ListenersConfig& listeners = config_.config.listeners;
-  std::vector<std::string> names;
   for (const auto* group : {&listeners.broker, &listeners.controller}) {
     for (const ListenerConfig& listener : *group) {
-      if (UsesSasl(listener.protocol)) names.push_back(listener.name);
+      if (UsesSasl(listener.protocol)) static_names_.push_back(listener.name);
     }
   }
-  if (names.empty() && !UsesSasl(listeners.controller_protocol)) return OkStatus();
+  if (static_names_.empty() && !UsesSasl(listeners.controller_protocol)) return OkStatus();
   DOHLE_ASSIGN_OR_RETURN(jaas_file_, ReadJaasFile());
-  for (const std::string& name : names) DOHLE_RETURN_IF_ERROR(AddListener(name));
-  DOHLE_ASSIGN_OR_RETURN(Mechanisms mechanisms, MakeMechanisms(config_.values));
+  for (const std::string& name : static_names_) DOHLE_RETURN_IF_ERROR(AddListener(config_.values, name));
+  DOHLE_ASSIGN_OR_RETURN(Mechanisms mechanisms, MakeMechanisms(config_.values, {}));
   const auto with_login = [&](LoginTransport::Login login, env::Transport& inner) -> env::Transport* {
     if ((mechanisms.*login).mechanism == nullptr) return &inner;
     return transports_.emplace_back(std::make_unique<LoginTransport>(*this, login, inner)).get();
@@ -188,19 +201,28 @@ env::Task<Status> NodeAuthentication::Start() {
   return StartMechanisms(mechanisms_.Current()->Without({}), *env_.executors.front());
 }
 
-env::Task<Status> NodeAuthentication::Reload(EffectiveValues values, bool validate_only) {
+env::Task<Status> NodeAuthentication::Reload(EffectiveValues values, std::vector<std::string> added,
+                                             bool validate_only) {
   const env::LaneGuard in_lane = co_await lane_.Enter();
-  if (stopped_ || listeners_.empty()) co_return OkStatus();
+  if (stopped_ || (listeners_.empty() && added.empty())) co_return OkStatus();
   DOHLE_CO_RETURN_IF_ERROR(CheckResolved(values, config_.values));
-  DOHLE_CO_ASSIGN_OR_RETURN(const Mechanisms next, MakeMechanisms(values));
+  if (unattached_cache_ != nullptr) {
+    auto prepare = [this] { return PrepareFirstListener(); };
+    const Status prepared = co_await env::RunBlocking<Status>(env_.blocking_pool, prepare);
+    if (!prepared.ok()) co_return prepared;
+  }
+  DOHLE_CO_ASSIGN_OR_RETURN(const Mechanisms next, MakeMechanisms(values, added));
+  for (const std::string& name : added) {
+    if (!validate_only) DOHLE_CO_RETURN_IF_ERROR(AddListener(values, name));
+  }
   const std::shared_ptr<const Mechanisms> previous = mechanisms_.Current();
-  const std::vector<sasl::Mechanism*> added = next.Without(*previous), removed = previous->Without(next);
-  const Status started = co_await StartMechanisms(added, *env_.executors.front());
+  const std::vector<sasl::Mechanism*> created = next.Without(*previous), removed = previous->Without(next);
+  const Status started = co_await StartMechanisms(created, *env_.executors.front());
   const bool replaces = started.ok() && !validate_only;
   if (replaces) Use(next);
-  if (replaces && !(added.empty() && removed.empty()))
+  if (replaces && !(created.empty() && removed.empty()))
     log::Info("sasl", "Later logins use the changed SASL settings.");
-  const std::vector<sasl::Mechanism*>& unused = replaces ? removed : added;
+  const std::vector<sasl::Mechanism*>& unused = replaces ? removed : created;
   for (sasl::Mechanism* mechanism : unused) co_await mechanism->Stop();
   co_return started;
 }
@@ -217,7 +239,12 @@ void NodeAuthentication::RememberUsersOnDisk(const metadata::MetadataImage& imag
 }
 
 Status NodeAuthentication::AttachMetadata(const metadata::MetadataLog& log, std::string_view cluster_id) {
-  if (listeners_.empty()) return OkStatus();
+  // Attaching would initialize OpenSSL, which a node without security does not need.
+  if (listeners_.empty()) {
+    unattached_cache_ = &log.cache();
+    cluster_id_ = cluster_id;
+    return OkStatus();
+  }
   // Only controller listeners serve connections before the metadata has been loaded.
   if (!config_.config.controller_role) {
     accounts_.Attach(log.cache(), cluster_id, {}, std::nullopt);

@@ -40,7 +40,10 @@ class NodeAuthentication {
   // Makes later logins to and from the broker listeners use the settings `values`. Mechanisms whose settings are
   // unchanged keep running. The controller listeners keep the static settings, so that a mistake can be repaired.
   // Changes nothing if it returns an error, or if `validate_only` is set. Must run on the first executor.
-  env::Task<Status> Reload(EffectiveValues values, bool validate_only);
+  //
+  // `added` names the SASL listeners that the static configuration lacks. It must be empty until the metadata
+  // has been loaded. A listener that it no longer names accepts no login.
+  env::Task<Status> Reload(EffectiveValues values, std::vector<std::string> added, bool validate_only);
 
   // Lets a controller accept the SCRAM users in `image` until a quorum has formed. `image` is the metadata on
   // this node's disk.
@@ -52,7 +55,8 @@ class NodeAuthentication {
   env::Task<void> FollowMetadata(metadata::MetadataLog& log);
 
   bool has_listeners() const { return !listeners_.empty(); }
-  // Returns the authentication of a listener, or null if it does not use SASL.
+  // Returns the authentication of a listener, or null if it has never used SASL. Must run on the first
+  // executor.
   ListenerAuthentication* FindListener(std::string_view name);
   // Return the transports that were passed to Load(), wrapped in a login if their listener uses SASL.
   env::Transport& to_brokers() { return *to_brokers_; }
@@ -75,9 +79,12 @@ class NodeAuthentication {
   class LoginTransport;
 
   StatusOr<sasl::JaasFile> ReadJaasFile() const;
-  Status AddListener(const std::string& name);
+  // Does what Load() and AttachMetadata() have skipped on a node without SASL listeners. This function
+  // blocks.
+  Status PrepareFirstListener();
+  Status AddListener(const EffectiveValues& values, const std::string& name);
   // Creates the mechanisms for `values` that the current ones lack, but does not start them.
-  StatusOr<Mechanisms> MakeMechanisms(const EffectiveValues& values);
+  StatusOr<Mechanisms> MakeMechanisms(const EffectiveValues& values, const std::vector<std::string>& added);
   // `mechanism_key` is the key that chooses the mechanism. `login` is kept if its settings are unchanged.
   Status MakeLogin(const EffectiveValues& values, std::string_view listener, std::string_view mechanism_key,
                    const Mechanisms& mechanisms, Configured<sasl::ClientMechanism>& login);
@@ -87,7 +94,12 @@ class NodeAuthentication {
   const LoadedConfig& config_;
   StoredAccounts accounts_;
   kerberos::Acceptor kerberos_acceptor_{env_.blocking_pool, env_.clock};
+  std::vector<std::string> static_names_;  // The SASL listeners of the static configuration.
+  // No entry is ever erased, because connections refer to it.
   std::map<std::string, SaslListener, std::less<>> listeners_;
+  // These two members keep the arguments of AttachMetadata() for as long as `accounts_` does not need them.
+  const metadata::MetadataCache* unattached_cache_ = nullptr;
+  std::string cluster_id_;
   sasl::JaasFile jaas_file_;
   metadata::Published<Mechanisms> mechanisms_;
   std::vector<std::unique_ptr<env::Transport>> transports_;

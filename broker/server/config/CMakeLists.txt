@@ -1,6 +1,6 @@
 dohle_library(broker_config PROFILE compact
   SRCS broker_config.cc config_alter.cc config_view.cc effective_values.cc
-       config_providers.cc listener_config.cc properties.cc topic_config.cc config_sources.cc environment.cc setting_effect.cc
+       config_providers.cc listener_changes.cc listener_config.cc properties.cc topic_config.cc config_sources.cc environment.cc setting_effect.cc
        authorizer_config.cc group_protocols_config.cc object_storage_config.cc sasl_config.cc setting_names.cc ssl_config.cc
   DEPS backup_messages base env kafka_settings object_store_url sasl PkgConfig::RE2)
 

@@ -7,6 +7,8 @@
 
 #include "broker/server/config/broker_config.h"
 #include "broker/server/config/client_selector.h"
+#include "broker/server/config/config_providers.h"
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/ssl_config.h"
 #include "broker/server/config/topic_config.h"
@@ -297,10 +299,17 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
 ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current,
                               std::optional<EffectiveValues>* result) {
-  // Stored settings that the node ignores must not influence the result.
-  std::erase_if(current, [&](const auto& entry) {
-    return DynamicValueRefusal(view.static_values(), entry.first, entry.second).has_value();
-  });
+  // Stored settings that the node ignores must not influence the result. If the request sets one of the two
+  // keys that define the listeners, the node will judge it together with the other one, so that one must
+  // stay.
+  ConfigMap usable = WithoutRefusedSettings(view.static_values(), current, cluster_default);
+  for (const ConfigChange& change : changes) {
+    if (!IsListenersKey(change.name) || change.op == AlterOp::kDelete) continue;
+    for (const auto& entry : current) {
+      if (IsListenersKey(entry.first)) usable.insert(entry);
+    }
+  }
+  current = std::move(usable);
   std::string_view duplicated;
   for (const ConfigChange& change : changes) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, change.name);
@@ -329,22 +338,29 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
   return {};
 }
 
-std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
+std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& now, bool cluster_default,
                                                   std::span<const ConfigChange> changes,
                                                   const EffectiveValues& result) {
+  const StatusOr<BrokerConfig> after = MakeBrokerConfig(result);
+  if (!after.ok()) return InvalidRequest(std::string(Message(after.status())));
   for (const ConfigChange& change : changes) {
-    if (change.op == AlterOp::kDelete) continue;
-    const std::string* value = result.Set(change.name);
-    if (auto refusal =
-            DynamicValueRefusal(startup.static_values, change.name, value == nullptr ? "" : *value))
-      return InvalidRequest(*std::move(refusal));
-    if (!cluster_default && NamesUnknownListener(startup.config.listeners, change.name)) {
-      return InvalidRequest(
-          fmt::format("{} would have no effect, because this node has no such listener. Write "
-                      "the name of the listener in lower case.",
-                      change.name));
+    const bool deletes = change.op == AlterOp::kDelete;
+    std::optional<std::string> refusal;
+    if (!deletes) refusal = DynamicSettingRefusal(now.static_values, change.name);
+    if (!refusal && IsListenersKey(change.name)) refusal = ListenersRefusal(now.static_values, result.set());
+    if (refusal) return InvalidRequest(*std::move(refusal));
+    if (deletes) continue;
+    const Status provider = ConfigProviders::CheckSetting(result.set(), change.name);
+    if (!provider.ok()) return InvalidRequest(std::string(Message(provider)));
+    if (!cluster_default && NamesUnknownListener(after->listeners, change.name)) {
+      return InvalidRequest(fmt::format(
+          "{} would have no effect, because this node has no such listener. Write the name of the "
+          "listener in lower case, or add the listener in the same request.",
+          change.name));
     }
   }
+  if (auto refusal = ProtocolChangeRefusal(now.config.listeners.broker, after->listeners.broker))
+    return InvalidRequest(*std::move(refusal));
   return std::nullopt;
 }
 

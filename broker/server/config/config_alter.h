@@ -62,10 +62,10 @@ ConfigError CheckBrokerChange(const ConfigView& view, bool cluster_default,
                               std::span<const ConfigChange> changes, ConfigMap current,
                               std::optional<EffectiveValues>* result = nullptr);
 
-// Returns an error if `changes` sets a value that DynamicValueRefusal() refuses, or a key of a listener that the
-// node does not have. `startup` is the node's static configuration, and `result` comes from CheckBrokerChange().
-// Deletions are always allowed.
-std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& startup, bool cluster_default,
+// Returns an error if `changes` sets a key that DynamicSettingRefusal() refuses, a key of a listener that the
+// node would not have, or a config provider that it cannot create, or if the listeners cannot change in this
+// way. `now` is the node's current configuration, and `result` comes from CheckBrokerChange().
+std::optional<ConfigError> CheckChangeTakesEffect(const LoadedConfig& now, bool cluster_default,
                                                   std::span<const ConfigChange> changes,
                                                   const EffectiveValues& result);
 

@@ -87,6 +87,14 @@ bool IsProviderKey(std::string_view name) {
          (name.ends_with(".class") || name.find(".param.") != std::string_view::npos);
 }
 
+Status ConfigProviders::CheckSetting(const ConfigMap& settings, std::string_view name) {
+  if (!IsProviderKey(name)) return OkStatus();
+  name.remove_prefix(kPrefix.size());
+  const std::string provider(name.substr(0, std::min(name.find(".param."), name.rfind('.'))));
+  if (!settings.contains(fmt::format("{}{}.class", kPrefix, provider))) return OkStatus();
+  return CreateProvider(settings, provider, {}).status();
+}
+
 StatusOr<ConfigProviders::Provider> ConfigProviders::CreateProvider(const ConfigMap& settings,
                                                                     const std::string& name,
                                                                     const Environment& environment) {
@@ -106,9 +114,11 @@ StatusOr<ConfigProviders::Provider> ConfigProviders::CreateProvider(const Config
   const std::string allowlist_key =
       prefix + (reads_files ? "param.allowed.paths" : "param.allowlist.pattern");
   // A misspelled allowlist would silently allow everything.
-  for (const auto& [key, value] : settings) {
-    if (key.starts_with(prefix + "param.") && key != allowlist_key)
-      return InvalidArgumentError("{} is unknown. The only parameter of this provider is {}.", key,
+  const std::string parameters = prefix + "param.";
+  for (auto it = settings.lower_bound(parameters); it != settings.end() && it->first.starts_with(parameters);
+       ++it) {
+    if (it->first != allowlist_key)
+      return InvalidArgumentError("{} is unknown. The only parameter of this provider is {}.", it->first,
                                   allowlist_key);
   }
   const auto allowlist = settings.find(allowlist_key);
@@ -198,8 +208,34 @@ bool ConfigProviders::NeedsResolution(std::string_view name, std::string_view va
   });
 }
 
+StatusOr<ConfigProviders::Provider> ConfigProviders::DeclaredProvider(const ConfigMap& settings,
+                                                                      const Placeholder& placeholder) const {
+  const auto names = settings.find("config.providers");
+  if (names == settings.end() || std::ranges::count(SplitList(names->second), placeholder.provider) == 0) {
+    return InvalidArgumentError(
+        "The provider of the placeholder is not in config.providers of the dynamic or the static "
+        "configuration.");
+  }
+  Environment allowed;
+  for (const auto& [name, limit] : providers_) {
+    if (limit.has_allowlist) allowed.insert(limit.variables.begin(), limit.variables.end());
+  }
+  DOHLE_ASSIGN_OR_RETURN(Provider declared,
+                         CreateProvider(settings, std::string(placeholder.provider), allowed));
+  for (const auto& [name, limit] : providers_) {
+    if (limit.kind == declared.kind && limit.has_allowlist &&
+        (limit.kind == Kind::kEnvironment || IsBelow(limit.allowed_paths, placeholder.path)))
+      return declared;
+  }
+  return InvalidArgumentError(
+      "The dynamic provider {} can read only what a provider of the same class allows with allowed.paths or "
+      "allowlist.pattern in the static configuration.",
+      placeholder.provider);
+}
+
 StatusOr<std::string> ConfigProviders::ResolveDynamic(env::FileSystem& file_system, std::string_view name,
-                                                      std::string_view value) const {
+                                                      std::string_view value,
+                                                      const ConfigMap& settings) const {
   // The broker describes, logs or acts on every other type of value.
   const ConfigKey* key = FindPrefixedKey(name);
   if (key == nullptr || !key->sensitive())
@@ -210,17 +246,17 @@ StatusOr<std::string> ConfigProviders::ResolveDynamic(env::FileSystem& file_syst
   if (placeholders.empty() || placeholders.front().text != value)
     return InvalidArgumentError("In a dynamic setting, a placeholder must be the whole value.");
   const Placeholder& placeholder = placeholders.front();
-  const auto provider = providers_.find(placeholder.provider);
-  if (provider == providers_.end())
-    return InvalidArgumentError(
-        "The provider of the placeholder is not in config.providers of the static configuration.");
-  if (!provider->second.has_allowlist) {
+  const auto fixed = providers_.find(placeholder.provider);
+  if (fixed != providers_.end() && !fixed->second.has_allowlist) {
     return InvalidArgumentError(
         "A dynamic setting can use the provider {} only if the static configuration limits it with "
         "allowed.paths or allowlist.pattern.",
         placeholder.provider);
   }
-  StatusOr<std::string> secret = Read(file_system, provider->second, placeholder);
+  const StatusOr<Provider> provider =
+      fixed == providers_.end() ? DeclaredProvider(settings, placeholder) : StatusOr<Provider>(fixed->second);
+  if (!provider.ok()) return provider.status();
+  StatusOr<std::string> secret = Read(file_system, *provider, placeholder);
   if (!secret.ok()) return Unresolved(placeholder, secret.status());
   return secret;
 }

@@ -38,6 +38,10 @@ class ConfigProviders {
   // an unknown class, and for a parameter that is invalid or unknown.
   static StatusOr<ConfigProviders> Create(const ConfigMap& settings, const Environment& environment);
 
+  // Returns kInvalidArgument if `name` is the class or a parameter of a provider that cannot be created from
+  // `settings`. As in Apache Kafka, a provider without a class is no error.
+  static Status CheckSetting(const ConfigMap& settings, std::string_view name);
+
   bool Has(std::string_view provider) const { return providers_.contains(provider); }
 
   // Returns a static `value` with its placeholders replaced. The replacements are not searched again, and
@@ -52,8 +56,12 @@ class ConfigProviders {
   // Returns the value of a dynamic setting for which NeedsResolution() is true. A client has chosen `value`
   // and must not learn the result. The function therefore returns kInvalidArgument unless `name` is of the
   // type PASSWORD, `value` is exactly one placeholder, and the provider has an allowlist.
+  //
+  // `settings` are the effective settings, in which the client may have declared further providers. Such a
+  // provider reads only what the allowlist of a static provider of its class permits. It never replaces a
+  // static provider.
   StatusOr<std::string> ResolveDynamic(env::FileSystem& file_system, std::string_view name,
-                                       std::string_view value) const;
+                                       std::string_view value, const ConfigMap& settings = {}) const;
 
  private:
   enum class Kind { kFile, kDirectory, kEnvironment };
@@ -69,6 +77,9 @@ class ConfigProviders {
                                            const Environment& environment);
   static StatusOr<std::string> Read(env::FileSystem& file_system, const Provider& provider,
                                     const Placeholder& placeholder);
+  // Returns the provider that `settings` declare for `placeholder`, if the static allowlists permit what it
+  // reads.
+  StatusOr<Provider> DeclaredProvider(const ConfigMap& settings, const Placeholder& placeholder) const;
 
   std::map<std::string, Provider, std::less<>> providers_;
 };

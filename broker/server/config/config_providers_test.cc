@@ -46,13 +46,14 @@ class ConfigProvidersTest : public ::testing::Test {
   std::string Dynamic(std::string_view value, std::string_view key = kPassword) {
     const auto providers = LoadConfigSources(sources_)->providers;
     if (!providers->NeedsResolution(key, value)) return std::string(value);
-    const StatusOr<std::string> resolved = providers->ResolveDynamic(files_, key, value);
+    const StatusOr<std::string> resolved = providers->ResolveDynamic(files_, key, value, declared_);
     return resolved.ok() ? *resolved : std::string(Message(resolved.status()));
   }
 
   env::SimWorld world_{1};
   env::FileSystem& files_ = world_.AddNode("node").env().file_system;
   ConfigSources sources_;
+  ConfigMap declared_;
 };
 
 TEST_F(ConfigProvidersTest, ReplacesEveryPlaceholderOnce) {
@@ -105,6 +106,27 @@ TEST_F(ConfigProvidersTest, DynamicSettingsCannotRevealSecrets) {
   EXPECT_THAT(Dynamic("${env:APP_A}${env:APP_A}"), HasSubstr("the whole value"));
   EXPECT_THAT(Dynamic("${open:APP_A}"), HasSubstr("allowlist.pattern"));
   EXPECT_THAT(Dynamic("${own:APP_A}"), HasSubstr("static configuration"));
+}
+
+TEST_F(ConfigProvidersTest, DynamicProvidersStayWithinTheStaticAllowlists) {
+  const std::string package = "org.apache.kafka.common.config.provider.";
+  declared_ = {{"config.providers", "f,e,open"},
+               {"config.providers.f.class", package + "FileConfigProvider"},
+               {"config.providers.f.param.allowed.paths", "/"},
+               {"config.providers.e.class", package + "EnvVarConfigProvider"},
+               {"config.providers.open.class", package + "EnvVarConfigProvider"},
+               {"config.providers.open.param.allowlist.pattern", ".*"}};
+  EXPECT_EQ(Dynamic("${f:/secrets/p:a}"), "hunter2");
+  EXPECT_EQ(Dynamic("${e:APP_A}"), "swordfish");
+  EXPECT_THAT(Dynamic("${f:/secrets2/p:a}"), HasSubstr("static configuration"));
+  EXPECT_THAT(Dynamic("${f:/secrets/../secrets2/p:a}"), HasSubstr("static configuration"));
+  EXPECT_THAT(Dynamic("${e:NOT_APP_A}"), HasSubstr("does not match"));
+  EXPECT_THAT(Dynamic("${open:NOT_APP_A}"), HasSubstr("limits it with"));
+  declared_["config.providers.f.param.allowed.paths"] = "/other";
+  EXPECT_THAT(Dynamic("${f:/secrets/p:a}"), HasSubstr("not in allowed.paths"));
+  // The provider `dir` allows this path, but the static provider of files does not.
+  declared_["config.providers.f.class"] = package + "DirectoryConfigProvider";
+  EXPECT_THAT(Dynamic("${f:/other:p}"), HasSubstr("static configuration"));
 }
 
 }  // namespace

@@ -51,11 +51,10 @@ ConfigEntry WithStoredValue(ConfigEntry entry, const ConfigKey& key, const Confi
 }
 
 // Returns the dynamic settings without the invalid and the refused ones, and without the state of a restore.
-ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic) {
+ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic, bool cluster_default) {
   ConfigMap allowed;
-  for (const auto& [name, value] : dynamic) {
-    if (!kafka::IsRestoreRecord(name) && !StoredSettingError(ConfigResource::kBroker, name, value) &&
-        !DynamicValueRefusal(static_values, name, value))
+  for (const auto& [name, value] : WithoutRefusedSettings(static_values, dynamic, cluster_default)) {
+    if (!kafka::IsRestoreRecord(name) && !StoredSettingError(ConfigResource::kBroker, name, value))
       allowed.emplace(name, value);
   }
   return allowed;
@@ -87,8 +86,8 @@ void OverlayDynamic(const ConfigMap& dynamic, ConfigMap& base) {
 
 ConfigView::ConfigView(ConfigMap static_values, ConfigMap dynamic_broker, ConfigMap dynamic_cluster)
     : static_(std::move(static_values)),
-      dynamic_broker_(Allowed(static_, dynamic_broker)),
-      dynamic_cluster_(Allowed(static_, dynamic_cluster)) {
+      dynamic_broker_(Allowed(static_, dynamic_broker, /*cluster_default=*/false)),
+      dynamic_cluster_(Allowed(static_, dynamic_cluster, /*cluster_default=*/true)) {
   ConfigMap effective = static_;
   OverlayDynamic(dynamic_cluster_, effective);
   OverlayDynamic(dynamic_broker_, effective);

@@ -7,6 +7,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
 #include "lib/base/parse_number.h"
@@ -113,12 +114,6 @@ int64_t OverriddenInt(const EffectiveValues& values, const std::string& listener
   return text.ok() ? std::strtoll(text->c_str(), nullptr, 10) : values.Int(key);
 }
 
-const ListenerConfig* Named(const std::vector<ListenerConfig>& listeners, std::string_view name) {
-  const auto found = std::find_if(listeners.begin(), listeners.end(),
-                                  [&](const ListenerConfig& listener) { return listener.name == name; });
-  return found == listeners.end() ? nullptr : &*found;
-}
-
 Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, ListenersConfig& config) {
   constexpr std::string_view kKey = "advertised.listeners";
   if (values.Set(kKey) == nullptr) {
@@ -131,7 +126,7 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
         config.advertised_controller.push_back(listener);
       } else if (config.broker.empty()) {
         continue;  // Apache Kafka lets a dedicated controller share its file with the brokers.
-      } else if (Named(config.broker, listener.name) == nullptr) {
+      } else if (FindListener(config.broker, listener.name) == nullptr) {
         return InvalidArgumentError("advertised.listeners names {}, which is not among the listeners",
                                     listener.name);
       } else {
@@ -139,7 +134,7 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
       }
     }
     for (const ListenerConfig& listener : config.controller) {
-      if (Named(config.advertised_controller, listener.name) == nullptr) {
+      if (FindListener(config.advertised_controller, listener.name) == nullptr) {
         config.advertised_controller.push_back(listener);
       }
     }
@@ -181,7 +176,7 @@ Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config)
   } else {
     config.inter_broker_listener = values.String("security.inter.broker.protocol");
   }
-  if (Named(config.advertised, config.inter_broker_listener) == nullptr) {
+  if (FindListener(config.advertised, config.inter_broker_listener) == nullptr) {
     std::vector<std::string> names;
     for (const ListenerConfig& listener : config.advertised) names.push_back(listener.name);
     return InvalidArgumentError(

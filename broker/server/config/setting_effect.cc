@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 #include "absl/strings/match.h"
 #include "broker/server/config/authorizer_config.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/config/config_providers.h"
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/config/sasl_config.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
@@ -48,8 +48,8 @@ bool HasPrefixOfAny(std::string_view name, std::string_view listeners) {
   });
 }
 
-// Returns whether a dynamic value of `name` can only repeat the static configuration.
-bool IsStaticOnlyKey(std::string_view name) {
+// Returns whether `name` decides which listeners or config providers the node has.
+bool IsNodeLayoutKey(std::string_view name) {
   return HasTrait(ConfigResource::kBroker, name, ConfigKey::kStaticOnly) ||
          name.starts_with("config.providers.");
 }
@@ -59,7 +59,7 @@ bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
   // The numeric keys of SASL only time the renewal of a ticket. The others decide who may log in.
   const ConfigKey* sasl = FindSaslKey(name);
   if (sasl != nullptr && sasl->type != ConfigType::kLong && sasl->type != ConfigType::kDouble) return true;
-  return IsStaticOnlyKey(name) || ListenerOverrideOf(name).value_or(name).starts_with("ssl.") ||
+  return IsNodeLayoutKey(name) || ListenerOverrideOf(name).value_or(name).starts_with("ssl.") ||
          HasPrefixOfAny(name, StaticValue(static_values, "controller.listener.names")) ||
          HasPrefixOfAny(name, StaticValue(static_values, "dohle.operator.listener"));
 }
@@ -69,20 +69,6 @@ bool IsReadOnlyAtStart(std::string_view name) {
   const ConfigKey* sasl = FindSaslKey(name);
   return IsAuthorizerKey(name) || (sasl != nullptr && sasl->read_only()) ||
          ListenerOverrideOf(name) == "dohle.ssl.mode";
-}
-
-// Describes the sockets of a node and their protocols. The result is empty if the settings are invalid.
-std::set<std::string> ListenersOf(const ConfigMap& settings) {
-  const StatusOr<EffectiveValues> values = EffectiveValues::Parse(settings);
-  const StatusOr<BrokerConfig> config = values.ok() ? MakeBrokerConfig(*values) : values.status();
-  if (!config.ok()) return {};
-  std::set<std::string> described = {std::string(Name(config->listeners.controller_protocol))};
-  for (const auto* role : {&config->listeners.broker, &config->listeners.controller}) {
-    for (const ListenerConfig& listener : *role)
-      described.insert(
-          fmt::format("{} {} {}", listener.name, ToString(listener.endpoint), Name(listener.protocol)));
-  }
-  return described;
 }
 
 }  // namespace
@@ -111,22 +97,13 @@ std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values,
   return fmt::format("{} cannot be set dynamically, because it would have no effect in Dohle.", name);
 }
 
-std::optional<std::string> DynamicValueRefusal(const ConfigMap& static_values, std::string_view name,
-                                               std::string_view value) {
-  if (auto refusal = DynamicSettingRefusal(static_values, name)) return refusal;
-  if (!IsStaticOnlyKey(name) || SplitList(value) == SplitList(StaticValue(static_values, name)))
-    return std::nullopt;
-  const bool of_providers = name.starts_with("config.providers");
-  if (!of_providers) {
-    ConfigMap changed = static_values;
-    changed[std::string(name)] = value;
-    if (ListenersOf(changed) == ListenersOf(static_values)) return std::nullopt;
-  }
-  return fmt::format(
-      "{} cannot have this value dynamically, because {}. Set it in server.properties and restart the node.",
-      name,
-      of_providers ? "a provider gives access to the files and variables of the node"
-                   : "the node opens and advertises its listeners only when it starts");
+ConfigMap WithoutRefusedSettings(const ConfigMap& static_values, ConfigMap dynamic, bool cluster_default) {
+  const bool keeps_listeners = !cluster_default && !ListenersRefusal(static_values, dynamic);
+  std::erase_if(dynamic, [&](const auto& entry) {
+    return DynamicSettingRefusal(static_values, entry.first) ||
+           (IsListenersKey(entry.first) && !keeps_listeners);
+  });
+  return dynamic;
 }
 
 std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
@@ -140,10 +117,11 @@ std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, s
   if (auto reason = IgnoredKeyReason(resource, name)) return reason;
   const bool broker = resource == ConfigResource::kBroker;
   const bool sasl = broker && IsSaslKey(name);
+  if (broker && IsProviderKey(name)) return std::nullopt;
   if (!sasl && (broker ? FindBrokerKey(name) : FindKey(resource, name)) == nullptr) {
     return fmt::format("{} is ignored, because it is not a configuration key.", name);
   }
-  if (broker && (IsStaticOnlyKey(name) || IsReadOnlyAtStart(name))) {
+  if (broker && IsReadOnlyAtStart(name)) {
     return fmt::format(
         "{} is ignored, because Dohle cannot change it dynamically. Set it in server.properties and restart "
         "the broker.",

@@ -28,10 +28,9 @@ std::optional<std::string> IgnoredStoredSettingReason(ConfigResource resource, s
 // server.properties but would have none as dynamic values. Unknown keys and keys without any effect are allowed.
 std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values, std::string_view name);
 
-// Like DynamicSettingRefusal(), but also refuses a `value` that would change the node's listeners or its config
-// providers. Only the node to which the value applies can decide that.
-std::optional<std::string> DynamicValueRefusal(const ConfigMap& static_values, std::string_view name,
-                                               std::string_view value);
+// Returns the stored settings `dynamic` without those that DynamicSettingRefusal() or ListenersRefusal()
+// refuses. `cluster_default` is true if they are the defaults of all brokers, which cannot define listeners.
+ConfigMap WithoutRefusedSettings(const ConfigMap& static_values, ConfigMap dynamic, bool cluster_default);
 
 // Returns the reason if a stored value cannot be used. Unknown keys are ignored, but they are not invalid.
 std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,

@@ -8,6 +8,7 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_providers.h"
 #include "broker/server/config/config_view.h"
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/config/setting_effect.h"
 #include "lib/base/check.h"
 #include "lib/env/blocking_pool.h"
@@ -72,7 +73,8 @@ env::Task<ConfigMap> LiveConfig::ResolvePlaceholders(EffectiveValues* values) co
             fmt::format("At most {} dynamic settings can have placeholders.", kMaxDynamicPlaceholders);
         continue;
       }
-      StatusOr<std::string> secret = providers->ResolveDynamic(env_->file_system, name, settings[name]);
+      StatusOr<std::string> secret =
+          providers->ResolveDynamic(env_->file_system, name, settings[name], settings);
       if (secret.ok()) {
         settings[name] = std::move(*secret);
       } else {
@@ -106,6 +108,9 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
   }
   WarnAboutLockedSettings(startup_config_->static_values, own);
   WarnAboutLockedSettings(startup_config_->static_values, shared);
+  if (const auto refusal = ListenersRefusal(startup_config_->static_values, own))
+    log::LimitedWarning("config", "The stored definition of the listeners is ignored. {}",
+                        Abbreviate(*refusal));
   const ConfigView view(startup_config_->static_values, own, shared);
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {

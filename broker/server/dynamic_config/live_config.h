@@ -23,7 +23,7 @@ class LiveConfig : public metadata::MetadataPublisher {
   explicit LiveConfig(LoadedConfig startup_config, env::Env* env = nullptr);
 
   // Returns the current configuration, which is never null. Read-only keys keep their values from startup,
-  // and so do the keys whose stored value DynamicValueRefusal() refuses.
+  // and so do the keys whose stored value WithoutRefusedSettings() removes.
   //
   // If the dynamic settings conflict, only `config.topic_defaults` is updated, and the rest of the result
   // keeps its previous values.

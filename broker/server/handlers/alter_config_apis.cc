@@ -290,8 +290,8 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
     if (change.broker_values && !change.name.empty() && !change.validate_only)
       *cordon = ExpectedCordon{key, change.broker_values->List(kCordonedLogDirsKey)};
     if (change.broker_values && !reply)
-      reply = CheckChangeTakesEffect(components.live_config.startup_config(), change.name.empty(),
-                                     change.changes, *change.broker_values);
+      reply = CheckChangeTakesEffect(*components.live_config.Current(), change.name.empty(), change.changes,
+                                     *change.broker_values);
     if (change.broker_values && !reply)
       reply = co_await CheckSecurityChange(components.check_security, change);
     if (reply) {

@@ -16,6 +16,12 @@ int64_t LimitOf(std::string_view address, const ConnectionLimits& limits) {
 
 }  // namespace
 
+void ConnectionQuotas::AddListener() {
+  const MutexLock lock(mutex_);
+  connections_by_listener_.push_back(0);
+  rate_by_listener_.emplace_back();
+}
+
 env::MonotonicTime ConnectionQuotas::ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,
                                                           env::MonotonicTime now) {
   const auto& rates = limits.creation_rate_by_listener;

@@ -49,6 +49,9 @@ class ConnectionQuotas {
         rate_by_listener_(listeners),
         exempt_(listeners > 1 ? exempt : std::nullopt) {}
 
+  // Adds a listener with the next index. It is never exempt, and does not make another listener exempt.
+  void AddListener();
+
   // Counts a new connection against the creation rates, and returns the earliest time at which it may be
   // admitted. A result that is not later than `now` means that the connection is not throttled.
   env::MonotonicTime ReserveAdmissionTime(size_t listener, const ConnectionLimits& limits,

@@ -6,6 +6,7 @@
 #include "broker/server/network/eviction_policy.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/blocking_pool.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/run_on.h"
 
@@ -53,12 +54,6 @@ std::shared_ptr<MemoryBudget> MakeBudget(int64_t limit_bytes, const KafkaServerO
   return std::make_shared<MemoryBudget>(limit_bytes, static_cast<int64_t>(options.max_frame_bytes));
 }
 
-std::shared_ptr<MemoryBudget> MakeUnauthenticatedBudget(const KafkaServerOptions& options) {
-  const auto uses_sasl = [](const ListenerOptions& listener) { return listener.authentication != nullptr; };
-  if (std::ranges::none_of(options.listeners, uses_sasl)) return nullptr;
-  return std::make_shared<MemoryBudget>(kUnauthenticatedMemoryBudgetBytes, kMaxUnauthenticatedRequestBytes);
-}
-
 OpenConnection Describe(const ClientConnection& connection) {
   OpenConnection described{connection.info().client_host, OpenConnection::Kind::kClient,
                            connection.last_active()};
@@ -98,36 +93,107 @@ KafkaServer::KafkaServer(env::Env& env, KafkaServerOptions options)
       client_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       inter_broker_budget_(MakeBudget(options_.memory_budget_bytes, options_)),
       node_budget_(MakeBudget(kNodeMemoryBudgetBytes, options_)),
-      unauthenticated_budget_(MakeUnauthenticatedBudget(options_)),
+      unauthenticated_budget_(
+          std::make_shared<MemoryBudget>(kUnauthenticatedMemoryBudgetBytes, kMaxUnauthenticatedRequestBytes)),
       quotas_(options_.listeners.size(), InterBroker(options_)) {
   for (env::Executor* executor : env_.executors) {
     shards_.push_back(std::make_unique<Shard>());
     Shard& shard = *shards_.back();
     shard.executor = executor;
-    const auto number = static_cast<int>(shards_.size()) - 1;
-    for (const ListenerOptions& listener : options_.listeners) {
-      auto& by_listener = shard.listeners.emplace_back();
-      if (options_.metrics == nullptr) continue;
-      by_listener.metrics = options_.metrics->ForListener(listener.name, number);
-    }
+    shard.number = static_cast<int>(shards_.size()) - 1;
+    for (size_t i = 0; i < options_.listeners.size(); ++i) Configure(shard, i, options_.listeners[i]);
   }
+  for (const ListenerOptions& listener : options_.listeners) sockets_.push_back({listener.name, nullptr});
+  PublishViews();
 }
 
 KafkaServer::~KafkaServer() = default;
 
+void KafkaServer::PublishViews() {
+  const MutexLock lock(mutex_);
+  views_.assign(sockets_.size(), {});
+  for (size_t i = 0; i < sockets_.size(); ++i) {
+    ListenerView& view = views_[i];
+    view.name = sockets_[i].name;
+    if (sockets_[i].listener != nullptr) view.local = sockets_[i].listener->local();
+    for (const auto& shard : shards_) view.by_shard.push_back(&shard->listeners[i]);
+  }
+}
+
+size_t KafkaServer::IndexOf(std::string_view name) const {
+  size_t index = 0;
+  while (index < sockets_.size() && sockets_[index].name != name) ++index;
+  return index;
+}
+
+void KafkaServer::Configure(Shard& shard, size_t index, const ListenerOptions& listener) {
+  DOHLE_CHECK(index <= shard.listeners.size());
+  if (index == shard.listeners.size()) {
+    Shard::ListenerState& added = shard.listeners.emplace_back();
+    if (options_.metrics != nullptr)
+      added.metrics = options_.metrics->ForListener(listener.name, shard.number);
+  }
+  shard.listeners[index].options = listener;
+  if (listener.authentication != nullptr) uses_sasl_ = true;
+}
+
+Status KafkaServer::Listen(size_t index, const ListenerOptions& listener) {
+  DOHLE_CHECK(kafka::UsesTls(listener.protocol) == (listener.secure != nullptr));
+  auto accept = [this, index](std::unique_ptr<env::Connection> stream) { Accept(index, std::move(stream)); };
+  auto listening = env_.transport.Listen(listener.endpoint, env_.executors, accept);
+  if (!listening.ok()) {
+    return MakeStatus(listening.status().code(), "Failed to start listener {} on {}: {}", listener.name,
+                      ToString(listener.endpoint), Message(listening.status()));
+  }
+  DOHLE_CHECK(sockets_[index].listener == nullptr);
+  sockets_[index].listener = std::move(*listening);
+  PublishViews();
+  return OkStatus();
+}
+
+env::Task<Status> KafkaServer::OpenListener(ListenerOptions listener) {
+  DOHLE_CHECK(kafka::UsesSasl(listener.protocol) == (listener.authentication != nullptr));
+  const size_t index = IndexOf(listener.name);
+  if (index == sockets_.size()) {
+    sockets_.push_back({listener.name, nullptr});
+    quotas_.AddListener();
+  }
+  for (const auto& shard : shards_) {
+    auto configure = [this, it = shard.get(), index, &listener] { Configure(*it, index, listener); };
+    co_await env::CallOn(*shard->executor, configure);
+  }
+  auto listen = [this, index, &listener] { return Listen(index, listener); };
+  const Status status = co_await env::RunBlocking<Status>(env_.blocking_pool, listen);
+  if (!status.ok()) co_await CloseListener(listener.name);
+  co_return status;
+}
+
+env::Task<void> KafkaServer::CloseListener(std::string name) {
+  const size_t index = IndexOf(name);
+  DOHLE_CHECK(index < sockets_.size());
+  sockets_[index].listener = nullptr;
+  PublishViews();
+  for (const auto& shard : shards_) {
+    auto close = [it = shard.get(), index] {
+      it->listeners[index].options.closed = true;
+      it->listeners[index].options.secure = nullptr;
+      std::erase_if(it->waiting, [&](const PendingConnection& other) { return other.listener == index; });
+      const auto clients = it->clients;
+      for (const auto& [number, client] : clients) {
+        if (client.listener == index) client.connection->Close(CloseReason::kShutdown);
+      }
+    };
+    co_await env::CallOn(*shard->executor, close);
+  }
+}
+
 Status KafkaServer::Start() {
   for (size_t i = 0; i < options_.listeners.size(); ++i) {
-    const ListenerOptions& listener = options_.listeners[i];
-    DOHLE_CHECK(kafka::UsesTls(listener.protocol) == (listener.secure != nullptr));
-    auto accept = [this, i](std::unique_ptr<env::Connection> stream) { Accept(i, std::move(stream)); };
-    auto listening = env_.transport.Listen(listener.endpoint, env_.executors, accept);
-    if (!listening.ok()) {
-      for (auto& other : listeners_) other->Stop();
-      listeners_.clear();
-      return MakeStatus(listening.status().code(), "Failed to start listener {} on {}: {}", listener.name,
-                        ToString(listener.endpoint), Message(listening.status()));
-    }
-    listeners_.push_back(std::move(*listening));
+    const Status status = options_.listeners[i].closed ? OkStatus() : Listen(i, options_.listeners[i]);
+    if (status.ok()) continue;
+    for (Socket& socket : sockets_) socket.listener = nullptr;
+    PublishViews();
+    return status;
   }
   for (auto& shard : shards_) {
     Shard* it = shard.get();
@@ -149,8 +215,9 @@ void KafkaServer::Serve(const Dispatcher& dispatcher) {
 
 std::vector<ListenerOptions> KafkaServer::local_listeners() const {
   std::vector<ListenerOptions> local;
-  for (size_t i = 0; i < listeners_.size(); ++i) {
-    local.push_back({options_.listeners[i].name, listeners_[i]->local()});
+  const MutexLock lock(mutex_);
+  for (const ListenerView& view : views_) {
+    if (view.local) local.push_back({view.name, *view.local});
   }
   return local;
 }
@@ -171,7 +238,7 @@ ConnectionLimits KafkaServer::Limits() const {
 
 void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> stream) {
   Shard& shard = ShardOf(stream->executor());
-  if (shard.stopping) return;
+  if (shard.stopping || shard.listeners[listener].options.closed) return;
   const auto waiting_on_all_shards = static_cast<int64_t>(shard.waiting.size() * shards_.size());
   if (!shard.serving && waiting_on_all_shards >= options_.max_descriptors) {
     shard.listeners[listener].metrics.CountClose(CloseReason::kConnectionLimit);
@@ -182,7 +249,7 @@ void KafkaServer::Accept(size_t listener, std::unique_ptr<env::Connection> strea
     if (delay > absl::ZeroDuration()) return HoldAndClose(shard, listener, std::move(stream), delay);
   }
   std::unique_ptr<SecureStream> secured;
-  if (const SecureStreamFactory& wrap = options_.listeners[listener].secure)
+  if (const SecureStreamFactory& wrap = shard.listeners[listener].options.secure)
     secured = wrap(std::move(stream));
   SecureStream* const secure = secured.get();
   if (secure != nullptr) stream = std::move(secured);
@@ -209,8 +276,8 @@ void KafkaServer::AdmitPending(Shard& shard) {
   if (shard.waiting.empty()) return;
   const ConnectionLimits limits = Limits();
   const env::MonotonicTime now = shard.executor->clock().Now();
-  std::vector<size_t> waiting_of_listener(options_.listeners.size());
-  std::vector<bool> too_fast(options_.listeners.size());
+  std::vector<size_t> waiting_of_listener(shard.listeners.size());
+  std::vector<bool> too_fast(shard.listeners.size());
   for (PendingConnection& incoming : std::exchange(shard.waiting, {})) {
     size_t& before = waiting_of_listener[incoming.listener];
     if (before == 0) {
@@ -280,7 +347,7 @@ bool KafkaServer::TryAdmitFollower(Shard& shard, PendingConnection& incoming,
   if (!options_.trust_follower_greeting) return false;
   if (incoming.listener != InterBroker(options_) || quotas_.IsExempt(incoming.listener)) return false;
   // Any client can claim to be a follower, so the claim counts for nothing where peers must prove who they are.
-  if (options_.listeners[incoming.listener].authentication != nullptr) return false;
+  if (shard.listeners[incoming.listener].options.authentication != nullptr) return false;
   char bytes[kFollowerRequestPrefixBytes];
   // With TLS, the first request only arrives after the handshake.
   if (incoming.secure != nullptr) incoming.secure->BeginHandshake();
@@ -351,14 +418,14 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   Shard::ListenerState& by_listener = shard.listeners[listener];
   incoming.stream->SetBufferBytes(options_.send_buffer_bytes, options_.receive_buffer_bytes);
   ClientConnection::Options options{options_.max_frame_bytes,
-                                    options_.listeners[listener].name,
+                                    by_listener.options.name,
                                     &by_listener.metrics,
                                     &by_listener.responses_waiting,
                                     quotas_.IsExempt(listener) ? inter_broker_budget_ : client_budget_,
                                     node_budget_,
                                     options_.max_idle_time,
                                     env_.background_executor};
-  options.authentication = options_.listeners[listener].authentication;
+  options.authentication = by_listener.options.authentication;
   options.unauthenticated_budget = unauthenticated_budget_;
   if (options.authentication != nullptr && quotas_.IsExempt(listener)) {
     ++unproven_nodes_;
@@ -369,9 +436,9 @@ void KafkaServer::Begin(Shard& shard, PendingConnection& incoming) {
   const uint64_t number = shard.accepted++;
   shard.clients.emplace(number, Client{connection, listener});
   ++by_listener.connections;
-  connection->mutable_info().security_protocol = options_.listeners[listener].protocol;
+  connection->mutable_info().security_protocol = by_listener.options.protocol;
   const auto on_end = [this, &shard, number] { End(shard, number); };
-  const RevocationCheckFactory& new_check = options_.listeners[listener].new_revocation_check;
+  const RevocationCheckFactory& new_check = by_listener.options.new_revocation_check;
   if (incoming.secure == nullptr) {
     if (new_check) connection->mutable_info().is_revoked = new_check(std::nullopt);
     return connection->Start(on_end);
@@ -398,7 +465,7 @@ std::vector<MemoryPoolSample> KafkaServer::MemoryPools() const {
   add(controller ? "controller" : "clients", *client_budget_);
   add(controller ? "quorum" : "followers", *node_budget_);
   if (quotas_.has_exempt_listener()) add("inter_broker", *inter_broker_budget_);
-  if (unauthenticated_budget_ != nullptr)
+  if (uses_sasl_)
     add(controller ? "controller_unauthenticated" : "unauthenticated", *unauthenticated_budget_);
   return pools;
 }
@@ -410,20 +477,19 @@ int64_t KafkaServer::requests_waiting() const {
 
 int64_t KafkaServer::responses_waiting() const {
   int64_t waiting = 0;
-  for (const auto& shard : shards_) {
-    for (const Shard::ListenerState& listener : shard->listeners)
-      waiting += listener.responses_waiting.load();
+  const MutexLock lock(mutex_);
+  for (const ListenerView& view : views_) {
+    for (const Shard::ListenerState* state : view.by_shard) waiting += state->responses_waiting.load();
   }
   return waiting;
 }
 
 std::vector<KafkaServer::Count> KafkaServer::ConnectionCounts() const {
   std::vector<Count> counts;
+  const MutexLock lock(mutex_);
   for (size_t executor = 0; executor < shards_.size(); ++executor) {
-    for (size_t i = 0; i < options_.listeners.size(); ++i) {
-      counts.push_back({options_.listeners[i].name, static_cast<int>(executor),
-                        shards_[executor]->listeners[i].connections.load()});
-    }
+    for (const ListenerView& view : views_)
+      counts.push_back({view.name, static_cast<int>(executor), view.by_shard[executor]->connections.load()});
   }
   return counts;
 }
@@ -433,11 +499,10 @@ void KafkaServer::RunMaintenance(Shard& shard) {
   absl::Duration interval = kProgressCheckInterval;
   if (options_.max_idle_time >= absl::ZeroDuration())
     interval = std::clamp(options_.max_idle_time / 10, kMinMaintenanceInterval, kProgressCheckInterval);
-  const auto revokes = [](const ListenerOptions& listener) {
-    return listener.new_revocation_check != nullptr;
-  };
-  if (unauthenticated_budget_ != nullptr || std::ranges::any_of(options_.listeners, revokes))
-    interval = std::min(interval, kSessionCheckInterval);
+  for (const Shard::ListenerState& listener : shard.listeners) {
+    if (listener.options.authentication != nullptr || listener.options.new_revocation_check != nullptr)
+      interval = std::min(interval, kSessionCheckInterval);
+  }
   const env::MonotonicTime now = shard.executor->clock().Now();
   // A connection that is closed here leaves the map in a later turn of the event loop.
   for (const auto& [number, client] : shard.clients) client.connection->CheckProgress(now);
@@ -486,7 +551,8 @@ env::Task<void> KafkaServer::RefreshClients(GrownTopic topic, absl::Duration del
 }
 
 env::Task<void> KafkaServer::Stop() {
-  for (auto& listener : listeners_) listener->Stop();
+  for (Socket& socket : sockets_) socket.listener = nullptr;
+  PublishViews();
   for (auto& shard : shards_) {
     co_await env::CallOn(*shard->executor, [it = shard.get()] {
       it->stopping = true;
@@ -499,7 +565,6 @@ env::Task<void> KafkaServer::Stop() {
       for (const auto& [number, client] : clients) client.connection->Close(CloseReason::kShutdown);
     });
   }
-  listeners_.clear();
 }
 
 }  // namespace dohle::server

@@ -30,6 +30,7 @@
 #include "broker/server/network/memory_budget.h"
 #include "broker/server/network/revocation_check.h"
 #include "broker/server/network/secure_stream.h"
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 
@@ -51,6 +52,7 @@ struct ListenerOptions {
   ListenerAuthentication* authentication = nullptr;
   // If it is set, the connections of revoked principals are refused and closed.
   RevocationCheckFactory new_revocation_check = nullptr;
+  bool closed = false;  // If it is true, Start() only reserves the index of the listener for OpenListener().
 };
 
 struct KafkaServerOptions {
@@ -67,8 +69,9 @@ struct KafkaServerOptions {
   absl::Duration max_idle_time = absl::Minutes(10);
   // The metrics to update, which must outlive the server. If this is null, no metrics are recorded.
   const ServerMetrics* metrics = nullptr;
-  // Returns the current limits, with the per-listener limits in the order of `listeners`. The function is
-  // called on any thread. If it is empty, there are no limits.
+  // Returns the current limits, with the per-listener limits in the order of `listeners`, followed by the
+  // further names in the order of their first call of OpenListener(). The function is called on any thread.
+  // If it is empty, there are no limits.
   std::function<ConnectionLimits()> connection_limits;
   // The name of the inter-broker listener. It may be empty, or name a listener of another server.
   std::string inter_broker_listener;
@@ -95,6 +98,11 @@ class KafkaServer {
   // Starts serving connections, beginning with those that are already waiting. Must be called only once.
   // `dispatcher` must outlive this object.
   void Serve(const Dispatcher& dispatcher);
+  // Opens a new or closed listener. If it cannot be bound, it stays closed. Calls of this function, of
+  // CloseListener() and of Stop() must follow Start() and must not overlap.
+  env::Task<Status> OpenListener(ListenerOptions listener);
+  // Closes the socket and the connections of a listener of the options or of OpenListener().
+  env::Task<void> CloseListener(std::string name);
   // Returns the bound endpoints in the order of the options, including ports that the system has chosen.
   std::vector<ListenerOptions> local_listeners() const;
   // Stops accepting connections and closes all existing ones. Returns when their sockets have been closed.
@@ -142,6 +150,7 @@ class KafkaServer {
   // The connections of one executor. Only that executor may use the shard, except for the atomic counters.
   struct Shard {
     env::Executor* executor;
+    int number = 0;                      // The position of `executor` in the environment.
     std::map<uint64_t, Client> clients;  // The key is a sequence number in order of admission.
     uint64_t accepted = 0;
     // The connections that wait for Serve(), for a free slot or for the creation rate, in order of arrival.
@@ -151,16 +160,38 @@ class KafkaServer {
     // The timers that close the connections that have exceeded the quota of their address.
     std::map<const env::Connection*, env::TimerId> held;
     struct ListenerState {
+      ListenerOptions options;
       ListenerMetrics metrics;
       std::atomic<int64_t> connections{0};
       std::atomic<int64_t> responses_waiting{0};
     };
-    std::deque<ListenerState> listeners;  // The state of each listener, in the order of the options.
+    std::deque<ListenerState> listeners;  // The state of each listener, by index.
     bool serving = false;
     env::TimerId maintenance_timer = env::kNoTimer;
     bool stopping = false;
   };
 
+  struct Socket {
+    std::string name;
+    std::unique_ptr<env::Listener> listener;  // It is null while the listener is closed.
+  };
+
+  // The facts about a listener that any thread may read.
+  struct ListenerView {
+    std::string name;
+    std::optional<env::Endpoint> local;  // It is empty while the listener is closed.
+    std::vector<const Shard::ListenerState*> by_shard;
+  };
+
+  // Updates `views_` after a change of `sockets_`.
+  void PublishViews();
+  // Returns the index of the listener `name`, or the number of listeners if there is none.
+  size_t IndexOf(std::string_view name) const;
+  // Makes later connections of `shard` to the listener with this index use `listener`. The index may be the
+  // next one.
+  void Configure(Shard& shard, size_t index, const ListenerOptions& listener);
+  // Binds the socket. It blocks while a host name is resolved.
+  Status Listen(size_t index, const ListenerOptions& listener);
   ConnectionLimits Limits() const;
   void Accept(size_t listener, std::unique_ptr<env::Connection> stream);
   // Closes `stream` after `delay`, or at once if too many connections are being held.
@@ -194,12 +225,15 @@ class KafkaServer {
   const std::shared_ptr<MemoryBudget> client_budget_;
   const std::shared_ptr<MemoryBudget> inter_broker_budget_;
   const std::shared_ptr<MemoryBudget> node_budget_;
-  const std::shared_ptr<MemoryBudget> unauthenticated_budget_;  // Null if no listener uses SASL.
+  const std::shared_ptr<MemoryBudget> unauthenticated_budget_;
+  std::atomic<bool> uses_sasl_{false};  // Whether any listener has used SASL.
   // The connections of a separate inter-broker listener that have not authenticated with SASL yet.
   std::atomic<int64_t> unproven_nodes_{0};
   ConnectionQuotas quotas_;
   std::vector<std::unique_ptr<Shard>> shards_;
-  std::vector<std::unique_ptr<env::Listener>> listeners_;
+  std::vector<Socket> sockets_;  // A listener keeps its index when it is closed.
+  mutable Mutex mutex_;
+  std::vector<ListenerView> views_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace dohle::server

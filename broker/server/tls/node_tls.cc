@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/server/config/listener_changes.h"
 #include "broker/server/tls/optional_tls.h"
 #include "broker/server/tls/tls_acceptor.h"
 #include "lib/base/log.h"
@@ -25,6 +26,17 @@ bool KernelHasTls(env::FileSystem& file_system) {
   return std::ranges::count(NonEmptyParts(names, ' '), "tls") > 0;
 }
 
+TlsUse AcceptingUse(const ListenerConfig& listener) {
+  return {.listener = listener.name, .protocol = listener.protocol, .accepts = true};
+}
+
+Status CheckNewTlsListener(env::FileSystem& file_system, const ListenerConfig& listener,
+                           const EffectiveValues& values) {
+  DOHLE_ASSIGN_OR_RETURN(SslConfig config, ReadSslConfig(values, listener.name, listener.protocol));
+  return MakeCredentials(ReadCredentialSource(file_system, std::move(config)), AcceptingUse(listener))
+      .status();
+}
+
 }  // namespace
 
 NodeTls::NodeTls(env::Env& env, const LiveConfig& config)
@@ -36,8 +48,7 @@ NodeTls::NodeTls(env::Env& env, const LiveConfig& config)
   const ListenersConfig& listeners = config_.listeners;
   for (const std::vector<ListenerConfig>* role : {&listeners.broker, &listeners.controller}) {
     for (const ListenerConfig& listener : *role) {
-      if (kafka::UsesTls(listener.protocol))
-        uses_[listener.name] = {.listener = listener.name, .protocol = listener.protocol, .accepts = true};
+      if (kafka::UsesTls(listener.protocol)) uses_[listener.name] = AcceptingUse(listener);
     }
   }
   if (uses_.contains(listeners.inter_broker_listener))
@@ -54,33 +65,55 @@ std::unique_ptr<env::Transport> NodeTls::MakeTransport(const std::string& listen
   uses_.at(listener).connects = true;
   if (ReadTlsMode(live_config_.startup_config().values, listener) == TlsMode::kAllow) return nullptr;
   return std::make_unique<tls::TlsTransport>(env_.transport, env_.blocking_pool, [this, listener] {
-    return listeners_.at(listener)->Current()->context;
+    return listeners_.Current()->at(listener)->Current()->context;
   });
 }
 
-Status NodeTls::OpenListeners(metrics::Registry& registry) {
-  const EffectiveValues& values = live_config_.startup_config().values;
-  const bool kernel_offload = values.Bool("dohle.ssl.kernel.offload") && KernelHasTls(env_.file_system);
-  for (auto& [name, use] : uses_) {
-    use.kernel_offload = kernel_offload;
-    DOHLE_ASSIGN_OR_RETURN(listeners_[name], ListenerTls::Open(env_, registry, use, values));
-  }
+Status NodeTls::OpenListener(TlsUse use, const EffectiveValues& values) {
+  use.kernel_offload = values.Bool("dohle.ssl.kernel.offload") && KernelHasTls(env_.file_system);
+  auto next = std::make_shared<ByName>(*listeners_.Current());
+  DOHLE_ASSIGN_OR_RETURN((*next)[use.listener], ListenerTls::Open(env_, *registry_, use, values));
+  listeners_.Set(std::move(next));
   return OkStatus();
 }
 
 env::Task<Status> NodeTls::Start(metrics::Registry& registry) {
+  registry_ = &registry;
   if (uses_.empty()) co_return OkStatus();
-  auto open = [this, &registry] { return OpenListeners(registry); };
+  auto open = [this]() -> Status {
+    for (const auto& [name, use] : uses_)
+      DOHLE_RETURN_IF_ERROR(OpenListener(use, live_config_.startup_config().values));
+    return OkStatus();
+  };
   const Status opened = co_await env::RunBlocking<Status>(env_.blocking_pool, open);
-  if (opened.ok()) env::Spawn(*env_.executors.front(), Watch(running_.Take()));
+  watching_ = opened.ok();
+  if (watching_) env::Spawn(*env_.executors.front(), Watch(running_.Take()));
   co_return opened;
+}
+
+env::Task<Status> NodeTls::AddListener(ListenerConfig listener, EffectiveValues values) {
+  if (!kafka::UsesTls(listener.protocol) || uses_.contains(listener.name)) co_return OkStatus();
+  if (!std::exchange(watching_, true)) env::Spawn(*env_.executors.front(), Watch(running_.Take()));
+  auto open = [&] { return OpenListener(AcceptingUse(listener), values); };
+  co_return co_await env::RunBlocking<Status>(env_.blocking_pool, open);
+}
+
+void NodeTls::RemoveListener(const std::string& name) {
+  auto next = std::make_shared<ByName>(*listeners_.Current());
+  if (!uses_.contains(name) && next->erase(name) > 0) listeners_.Set(std::move(next));
+}
+
+bool NodeTls::IsRemoved(const std::string& name, const std::vector<ListenerConfig>& listeners) const {
+  return !uses_.contains(name) && FindListener(listeners, name) == nullptr;
 }
 
 env::Task<void> NodeTls::Reload(ListenerTls::State broker_listeners) {
   const env::LaneGuard in_lane = co_await reload_lane_.Enter();
   auto reload = [this, broker_listeners] {
+    const std::shared_ptr<const ByName> all = listeners_.Current();
     const std::shared_ptr<const LoadedConfig> now = live_config_.Current();
-    for (const auto& [name, listener] : listeners_) {
+    for (const auto& [name, listener] : *all) {
+      if (IsRemoved(name, now->config.listeners.broker)) continue;
       const bool for_controller = std::ranges::count(config_.listeners.controller_listener_names, name) > 0;
       listener->Reload(now->values, for_controller ? ListenerTls::State::kInUse : broker_listeners);
     }
@@ -107,9 +140,10 @@ env::Task<void> NodeTls::Stop() {
 }
 
 SecureStreamFactory NodeTls::AcceptorFor(const std::string& listener) const {
-  const auto found = listeners_.find(listener);
-  if (found == listeners_.end()) return nullptr;
-  const ListenerTls* secured = found->second.get();
+  const std::shared_ptr<const ByName> all = listeners_.Current();
+  const auto found = all->find(listener);
+  if (found == all->end()) return nullptr;
+  const std::shared_ptr<const ListenerTls> secured = found->second;
   const TlsAcceptor acceptor(secured->use(), env_.executors, workers_);
   SecureStreamFactory secure = [secured, acceptor](std::unique_ptr<env::Connection> stream) {
     return acceptor.Accept(std::move(stream), secured->Current());
@@ -123,23 +157,33 @@ SecureStreamFactory NodeTls::AcceptorFor(const std::string& listener) const {
   return WithOptionalTls(std::move(secure));
 }
 
-env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::string> keys) const {
-  if (uses_.empty()) co_return OkStatus();
+env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<ListenerConfig> listeners,
+                                       std::vector<std::string> keys) const {
+  const std::shared_ptr<const ByName> all = listeners_.Current();
+  std::erase_if(listeners, [](const ListenerConfig& listener) { return !kafka::UsesTls(listener.protocol); });
+  if (all->empty() && listeners.empty()) co_return OkStatus();
   Status status;
+  const auto accepts = [&](const std::string& name, const Status& checked) {
+    if (!checked.ok())
+      status = MakeStatus(checked.code(), "Listener {} rejects the new TLS configuration: {}.", name,
+                          Message(checked));
+    return checked.ok();
+  };
   const auto check = [&] {
     const std::shared_ptr<const LoadedConfig> now = live_config_.Current();
-    for (const auto& [name, listener] : listeners_) {
+    for (const ListenerConfig& listener : listeners) {
+      if (uses_.contains(listener.name) || HasListener(now->config.listeners.broker, listener)) continue;
+      if (!accepts(listener.name, CheckNewTlsListener(env_.file_system, listener, values))) return;
+    }
+    for (const auto& [name, listener] : *all) {
+      if (IsRemoved(name, listeners)) continue;
       const std::string prefix = SslPrefixOf(name) + "ssl.";
       const kafka::SecurityProtocol protocol = listener->use().protocol;
       if (std::ranges::none_of(keys, [&](const std::string& key) { return key.starts_with(prefix); }) &&
           ReadSslConfig(values, name, protocol) == ReadSslConfig(now->values, name, protocol)) {
         continue;
       }
-      const Status checked = listener->Check(values);
-      if (checked.ok()) continue;
-      status = MakeStatus(checked.code(), "Listener {} rejects the new TLS configuration: {}.", name,
-                          Message(checked));
-      return;
+      if (!accepts(name, listener->Check(values))) return;
     }
   };
   const absl::FunctionRef<void()> job(check);
@@ -149,15 +193,16 @@ env::Task<Status> NodeTls::CheckChange(EffectiveValues values, std::vector<std::
 }
 
 Status NodeTls::CheckListeners() const {
-  for (const auto& [name, listener] : listeners_)
+  const std::shared_ptr<const ByName> all = listeners_.Current();
+  for (const auto& [name, listener] : *all)
     DOHLE_RETURN_IF_ERROR(CheckUsable(*listener->Current(), listener->use(), env_.clock.WallTimeMs()));
   return OkStatus();
 }
 
 std::string NodeTls::CertificatesPage() const {
   std::string page;
-  for (const auto& [name, listener] : listeners_)
-    page += ListCertificates(*listener->Current(), listener->use());
+  const std::shared_ptr<const ByName> all = listeners_.Current();
+  for (const auto& [name, listener] : *all) page += ListCertificates(*listener->Current(), listener->use());
   return page;
 }
 

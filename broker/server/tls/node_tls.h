@@ -1,8 +1,8 @@
 // Provides TLS for all listeners and outgoing connections of a node, and keeps their certificates up to date.
 // If no listener uses TLS, the class starts no task and does not initialize OpenSSL.
 //
-// Start(), ApplyStoredSettings() and Stop() must be awaited on the first executor. The other methods are
-// thread-safe once Start() has succeeded.
+// Start(), ApplyStoredSettings(), AddListener(), RemoveListener() and Stop() must run on the first executor,
+// one at a time. The other methods are thread-safe once Start() has succeeded.
 #pragma once
 
 #include <map>
@@ -41,6 +41,10 @@ class NodeTls {
   // Applies the dynamic settings to the broker listeners. Call it when the metadata has been loaded, and
   // before these listeners accept connections.
   env::Task<void> ApplyStoredSettings();
+  // Load and drop the stores of a listener that was added dynamically. Both functions do nothing for a
+  // listener of the static configuration, or for one without TLS. The errors are those of Start().
+  env::Task<Status> AddListener(ListenerConfig listener, EffectiveValues values);
+  void RemoveListener(const std::string& name);
   // Stops watching the stores. The current certificates stay usable.
   env::Task<void> Stop();
 
@@ -50,7 +54,9 @@ class NodeTls {
 
   // Returns the reason if a listener would reject the configuration `values`. A listener is only checked if
   // its settings change, or if `keys` names one of them. Setting a location again therefore checks its file.
-  env::Task<Status> CheckChange(EffectiveValues values, std::vector<std::string> keys) const;
+  // `listeners` are the broker listeners that `values` define.
+  env::Task<Status> CheckChange(EffectiveValues values, std::vector<ListenerConfig> listeners,
+                                std::vector<std::string> keys) const;
 
   // Returns the first error of CheckUsable() for the current credentials. Start() only logs these errors,
   // because a replaced file can repair them. The call takes milliseconds.
@@ -60,8 +66,12 @@ class NodeTls {
   std::string CertificatesPage() const;
 
  private:
+  using ByName = std::map<std::string, std::shared_ptr<ListenerTls>>;
+
+  // Returns whether the listener `name` was added dynamically and is not among `listeners`.
+  bool IsRemoved(const std::string& name, const std::vector<ListenerConfig>& listeners) const;
+  Status OpenListener(TlsUse use, const EffectiveValues& values);
   std::unique_ptr<env::Transport> MakeTransport(const std::string& listener);
-  Status OpenListeners(metrics::Registry& registry);
   env::Task<void> Reload(ListenerTls::State broker_listeners);
   env::Task<void> Watch(env::RunningTasks::Hold hold);
 
@@ -69,8 +79,10 @@ class NodeTls {
   const LiveConfig& live_config_;
   const BrokerConfig& config_;
   const std::shared_ptr<FairWorkerPool> workers_;
-  std::map<std::string, TlsUse> uses_;
-  std::map<std::string, std::unique_ptr<ListenerTls>> listeners_;  // It does not change after Start().
+  std::map<std::string, TlsUse> uses_;  // The listeners of the static configuration.
+  metadata::Published<ByName> listeners_;
+  metrics::Registry* registry_ = nullptr;
+  bool watching_ = false;
   std::unique_ptr<env::Transport> inter_broker_;
   std::unique_ptr<env::Transport> controller_;
   env::Lane reload_lane_;
