@@ -13,6 +13,21 @@ OWN_CONFIGS = ("metrics.port", "dohle.event.loops")
 # Maps (scenario, prefix of the request) to (pattern in Apache Kafka's response, replacement, reason).
 ANSWERS = {
     **{
+        ("settings/changes_of_listeners", change): ("0", "42", reason)
+        for change, reason in {
+            "move the inter-broker listener": "the next start would cut the broker off from the others",
+            "move the controller listener": "the node needs that listener before it can read the metadata",
+            "add TLS without a key": "no client could use the listener",
+            "add SASL without a JAAS entry": "the listener could not be opened",
+            "configure a missing listener": "a misspelled name would leave a listener without its protection",
+        }.items()
+    },
+    ("settings/dynamic_providers", "copy a variable into a visible setting"): (
+        "0",
+        "42",
+        "DescribeConfigs would reveal the variables and files of the broker",
+    ),
+    **{
         ("tiered/settings", settings): (
             r"4[02] .*local\.retention\.bytes.*",
             "0 None",
