@@ -7944,7 +7944,8 @@ spec:
                     items:
                       properties:
                         host:
-                          description: The client's IP address, a range such as `10.0.0.0/8`, or `*` for all addresses.
+                          description: The client's IP address, a range such as `10.0.0.0/8`,
+                            or `*` for all addresses.
                           maxLength: 64
                           minLength: 1
                           type: string

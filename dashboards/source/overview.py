@@ -369,7 +369,7 @@ def _backup():
 
 
 def _link():
-    optional = {"missing": "No link or no data", "width": 6, "height": 6}
+    optional = {"missing": "Off or no data", "width": 6, "height": 6}
     return [
         "Does the link keep up?",
         graph(

@@ -17,6 +17,8 @@ each_dashboard = pytest.mark.parametrize("name", boards.NAMES)
 STABLE_LABELS = {
     "group",
     "protocol",
+    "phase",
+    "reason",
     "dohle_broker",
     "topic",
     "consumergroup",
