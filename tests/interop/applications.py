@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import shutil
 import urllib.request
 
 from harness import java, packages
@@ -156,6 +157,15 @@ class WordCountAndJoin(Instances):
     def __exit__(self, *_):
         self._stack.close()
         super().__exit__()
+
+    def kill(self, i):
+        """Also removes the stores of the instance, which Kafka Streams discards after a crash anyway.
+
+        If the signal has interrupted such a removal, RocksDB cannot open the rest, and the instance exits.
+        """
+        super().kill(i)
+        for task in (self._ground.directory / f"state-{i}").glob("*/[0-9]*_[0-9]*"):
+            shutil.rmtree(task)
 
     def await_output(self, what):
         await_committed_output(self._ground, self, self._joined, what)
