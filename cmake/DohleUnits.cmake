@@ -10,7 +10,7 @@
 # Only the sources that are hot in the broker's profile, cmake/broker.proftext, are optimised for speed.
 dohle_unit(foundation common
   base env env_posix kafka kafka_connection kafka_encoding lib/kafka/client/node_client "lib/tls/(session|tls_connection)")
-dohle_unit(data_path broker
+dohle_unit(data_path common
   broker/metadata/image
   "broker/replica/fetcher/(fetch_plan|followed_partitions|replica_fetcher|replication_quota)"
   "broker/replica/isr/.*"
