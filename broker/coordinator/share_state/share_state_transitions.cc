@@ -145,9 +145,7 @@ share::PersisterResult ShareStateError(ErrorCode error) {
     case ErrorCode::kFencedLeaderEpoch:
       return {error, "The leader epoch in the request is older than the epoch on the broker."};
     case ErrorCode::kFencedStateEpoch:
-      return {
-          error,
-          "The coordinator rejected the request because the state epoch did not match."};
+      return {error, "The coordinator rejected the request because the state epoch did not match."};
     case ErrorCode::kUnknownTopicOrPartition:
       return {error, "This server does not host this topic-partition."};
     case ErrorCode::kNotCoordinator:
