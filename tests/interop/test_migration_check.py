@@ -102,6 +102,10 @@ def test_commands_resolve_plugins_and_tiered_storage(testbed):
             "--add-config",
             "listener.name.plaintext.principal.builder.class=Plugins$Principals",
         )
+        eventually(
+            lambda: "Plugins$Principals" in kafka_tools.ask(tools.CONFIG, "--describe", "--broker", 1),
+            "the broker has applied the dynamic setting",
+        )
 
         report = migrate_check(apache.bootstrap)
         _expect(
@@ -140,11 +144,11 @@ def test_commands_resolve_feature_levels_and_old_records(testbed):
         (directory / f"{2:020}.log").touch()
         apache.overrides["unstable.feature.versions.enable"] = "true"
         apache.start()
-        kafka_tools.ask(tools.FEATURES, "upgrade", "--feature", "metadata.version=31")
+        kafka_tools.ask(tools.FEATURES, "upgrade", "--feature", "metadata.version=34")
         kafka_tools.produce(topic, ["key:new"])
 
         report = migrate_check(apache.bootstrap, "--config", properties)
-        _expect(report, "metadata.version has level 31", "records below offset 2")
+        _expect(report, "metadata.version has level 34", "records below offset 2")
         _resolve(kafka_tools, report.problems)
         await_no_problem(apache.bootstrap, "--config", properties)
         _take_over(testbed, apache)
