@@ -194,7 +194,7 @@ env::Task<void> OffsetImporter::StartAddedPartitions(metadata::ImagePtr image,
   };
   std::set<PartitionIndex> shards;
   if (!grown.empty()) co_await parts_.groups.VisitGroups(visit, &shards);
-  // The next round repeats a write that has failed. A limit of the memory must not stop the groups meanwhile.
+  // The next import repeats a failed write. The groups continue meanwhile, so that a memory limit cannot stop them.
   absl::AnyInvocable<env::Task<void>(size_t)> store = [&](size_t i) {
     return StoreStarts(parts_.groups, missing[i]);
   };

@@ -64,7 +64,7 @@ bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
          HasPrefixOfAny(name, StaticValue(static_values, "dohle.operator.listener"));
 }
 
-// Covers the keys whose row does not say that they are read-only, or that have no row.
+// Returns whether the node reads `name` only at its start, although the table of keys does not mark it as read-only.
 bool IsReadOnlyAtStart(std::string_view name) {
   const ConfigKey* sasl = FindSaslKey(name);
   return IsAuthorizerKey(name) || (sasl != nullptr && sasl->read_only()) ||

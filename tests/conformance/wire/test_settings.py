@@ -100,7 +100,7 @@ def alter(t, kind, key, operation, value=None, **more):
 
 
 def change(t, kind, key, value):
-    """Sets a key and deletes it again. Returns the error codes, and what the broker described in between."""
+    """Sets and deletes a key. Returns the error codes, and the key's description while it was set."""
     source = RESOURCES[kind][1]
     if error := alter(t, kind, key, SET, value)["errorCode"]:
         return f"{kind} refuses with {error}"
