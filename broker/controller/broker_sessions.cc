@@ -31,8 +31,18 @@ Offset BrokerSessions::RegistrationOffset(const MetadataImage& image, NodeId bro
   return registered == nullptr ? kNoOffset : Offset(registered->epoch.value());
 }
 
+int64_t BrokerSessions::TimeoutMs(const State& state) const {
+  DOHLE_CHECK(state.last_contact_ms.has_value());
+  return absl::ToInt64Milliseconds(state.patience.Stretch(absl::Milliseconds(session_timeout_ms_),
+                                                          absl::Milliseconds(*state.last_contact_ms)));
+}
+
 void BrokerSessions::Touch(NodeId broker, int64_t metadata_offset, int64_t now_ms) {
   State& state = brokers_[broker];
+  if (patient_ && state.last_contact_ms.has_value()) {
+    const int64_t delay_ms = std::min(now_ms - *state.last_contact_ms, TimeoutMs(state));
+    state.patience.Record(absl::Milliseconds(delay_ms), absl::Milliseconds(now_ms));
+  }
   state.last_contact_ms = now_ms;
   if (state.metadata_offset != metadata_offset) {
     state.metadata_offset = metadata_offset;
@@ -58,7 +68,7 @@ void BrokerSessions::EndSession(NodeId broker) {
 bool BrokerSessions::HasValidSession(NodeId broker, int64_t now_ms) const {
   const auto found = brokers_.find(broker);
   return found != brokers_.end() && found->second.last_contact_ms.has_value() &&
-         now_ms < *found->second.last_contact_ms + session_timeout_ms_;
+         now_ms < *found->second.last_contact_ms + TimeoutMs(found->second);
 }
 
 std::vector<NodeId> BrokerSessions::ExpiredBrokers(const MetadataImage& image, int64_t now_ms) const {
@@ -74,7 +84,7 @@ std::optional<int64_t> BrokerSessions::NextExpiryMs(const MetadataImage& image) 
   for (const auto& [id, state] : brokers_) {
     const metadata::BrokerRegistration* broker = image.cluster.Broker(id);
     if (broker == nullptr || broker->fenced || !state.last_contact_ms.has_value()) continue;
-    const int64_t stale_ms = *state.last_contact_ms + session_timeout_ms_;
+    const int64_t stale_ms = *state.last_contact_ms + TimeoutMs(state);
     next = std::min(next.value_or(stale_ms), stale_ms);
   }
   return next;

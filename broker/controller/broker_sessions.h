@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/controller/decision.h"
+#include "lib/base/patience.h"
 
 namespace dohle::controller {
 
@@ -19,7 +20,10 @@ class BrokerSessions {
   // The time for which a broker may be behind another broker without applying any metadata.
   static constexpr int64_t kMaxStallMs = 30'000;
 
-  explicit BrokerSessions(int64_t session_timeout_ms) : session_timeout_ms_(session_timeout_ms) {}
+  // If `patient` is true, the session of a broker grows after a late heartbeat (lib/base/patience.h). Fencing a broker
+  // changes all its partitions, so it would prolong the overload that has delayed the heartbeat.
+  explicit BrokerSessions(int64_t session_timeout_ms, bool patient = false)
+      : session_timeout_ms_(session_timeout_ms), patient_(patient) {}
 
   // Starts a new session for every unfenced broker. Call it when this controller becomes active. `silent` is
   // the previous active controller, which has already been unresponsive for `silent_ms`. If that node is also
@@ -68,12 +72,17 @@ class BrokerSessions {
  private:
   struct State {
     std::optional<int64_t> last_contact_ms;
+    Patience patience;
     int64_t metadata_offset = -1;
     std::optional<int64_t> behind_since_ms;  // The time since which another broker is known to be ahead.
     std::optional<Offset> controlled_shutdown_offset;
   };
 
+  // Returns the length of the session that has begun with the last contact, which must exist.
+  int64_t TimeoutMs(const State& state) const;
+
   int64_t session_timeout_ms_;
+  bool patient_;
   std::map<NodeId, State> brokers_;
   std::map<NodeId, Offset> registration_offsets_;
   std::map<std::string, Offset> deletions_;  // The last deletion of each name after `forgotten_deletions_`.

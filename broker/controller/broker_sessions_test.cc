@@ -30,6 +30,18 @@ TEST_F(BrokerSessionsTest, TheFormerControllersSessionEndsSooner) {
       << "the broker may still be alive";
 }
 
+TEST_F(BrokerSessionsTest, OnlyTheSessionOfABrokerWithLateHeartbeatsGrows) {
+  BrokerSessions patient(kSessionMs, /*patient=*/true);
+  patient.Reset(cluster.image(), 0);
+  for (int64_t now_ms = 2000; now_ms <= 8000; now_ms += 2000) patient.Touch(NodeId(1), 0, now_ms);
+  patient.EndSession(NodeId(2));
+  patient.Touch(NodeId(2), 0, 8000);
+  patient.Touch(NodeId(3), 0, 8000);
+  EXPECT_EQ(patient.ExpiredBrokers(cluster.image(), 8000 + kSessionMs), (std::vector{NodeId(1), NodeId(2)}));
+  EXPECT_TRUE(patient.HasValidSession(NodeId(3), 23'999));
+  EXPECT_FALSE(patient.HasValidSession(NodeId(3), 24'000));
+}
+
 TEST_F(BrokerSessionsTest, OnlyABrokerThatStandsStillBehindAnotherIsStalled) {
   for (int64_t now_ms = 0; now_ms <= 120'000; now_ms += 2000) {
     const int64_t slow_offset = now_ms / 25'000;

@@ -33,6 +33,7 @@ struct ControllerConfig : kafka::BrokerSettings {
   std::vector<metadata::ListenerEndpoint> endpoints;
   ControllerRules rules;
   int16_t max_format_level = kafka::kMaxFormatLevel;
+  bool patient_sessions = false;  // See BrokerSessions.
 };
 
 }  // namespace dohle::controller

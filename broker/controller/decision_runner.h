@@ -119,7 +119,7 @@ class DecisionRunner {
   env::Env& env_;
   const TopicReservations* reservations_ = nullptr;
   LogReports log_reports_;
-  BrokerSessions sessions_{config_.broker_session_timeout_ms};
+  BrokerSessions sessions_{config_.broker_session_timeout_ms, config_.patient_sessions};
   MetadataLimits limits_;  // The metadata lane guards it.
   std::atomic<int32_t> active_epoch_ = kNotActive;
   const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();

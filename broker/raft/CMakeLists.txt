@@ -6,7 +6,7 @@ dohle_library(broker_raft_json PROFILE plain
 dohle_library(broker_raft
   SRCS candidate_state.cc divergence.cc election.cc election_delays.cc epoch_limit.cc follower_state.cc
        leader_state.cc membership.cc message_validator.cc own_voter_entry.cc pending_requests.cc replica_tracker.cc
-       role_machine.cc types.cc voter_changes.cc raft.cc
+       role_machine.cc types.cc voter_changes.cc voter_delays.cc raft.cc
   DEPS base broker_raft_json)
 
 dohle_library(broker_raft_sim
@@ -16,7 +16,7 @@ dohle_library(broker_raft_sim
 dohle_test(broker_raft_test
   SRCS candidate_state_test.cc divergence_test.cc election_delays_test.cc follower_state_test.cc json_object_test.cc
        leader_state_test.cc membership_test.cc message_validator_test.cc own_voter_entry_test.cc
-       pending_requests_test.cc scenario_test.cc testing/scenario_harness.cc types_test.cc voter_changes_test.cc
+       pending_requests_test.cc scenario_test.cc testing/scenario_harness.cc types_test.cc voter_changes_test.cc voter_delays_test.cc
        raft_failover_test.cc raft_replication_test.cc raft_test.cc raft_upgrade_test.cc raft_validation_test.cc
   DEPS broker_raft_sim rapidcheck)
 

@@ -17,6 +17,8 @@ struct RaftTimeouts {
   int64_t fetch_timeout_ms = 2000;         // controller.quorum.fetch.timeout.ms
   int64_t request_timeout_ms = 2000;       // controller.quorum.request.timeout.ms
   int64_t retry_backoff_ms = 20;           // controller.quorum.retry.backoff.ms
+  // If true, the fetch and election timeouts grow while voters are slow (voter_delays.h). No property sets this.
+  bool patient = false;
 };
 
 struct RaftConfig {

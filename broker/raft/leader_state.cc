@@ -10,8 +10,7 @@ LeaderState::LeaderState(const RaftConfig& config, const Membership& membership,
     : config_(config),
       membership_(membership),
       epoch_start_(config.log->End().offset),
-      // Like Kafka, use 1.5 times the fetch timeout to allow for slow networks and disks.
-      replicas_(membership, config.timeouts.fetch_timeout_ms * 3 / 2, now_ms),
+      replicas_(membership, CheckQuorumMs(config.timeouts.fetch_timeout_ms), now_ms),
       changes_(config, membership),
       next_silence_check_ms_(now_ms + silence_ms()) {}
 

@@ -28,6 +28,9 @@ class LeaderState {
   // kRequestTimedOut while a change is in progress or no record of this epoch is committed.
   VoterChangeDecision ChangeVoters(const VoterChange& change, Offset high_watermark, int64_t now_ms);
 
+  // Replaces the fetch timeout from which the time for check-quorum is derived.
+  void SetFetchTimeout(int64_t timeout_ms) { replicas_.SetTimeout(CheckQuorumMs(timeout_ms)); }
+
   // Returns the next time at which the leader must check its majority, the silent voters or the voter change.
   int64_t deadline_ms() const;
   // Returns the offset of the first record of this epoch.
@@ -40,6 +43,8 @@ class LeaderState {
   VoterChanges& changes() { return changes_; }
 
  private:
+  // Like Kafka, the leader allows 1.5 times the fetch timeout for slow networks and disks.
+  static int64_t CheckQuorumMs(int64_t fetch_timeout_ms) { return fetch_timeout_ms * 3 / 2; }
   int64_t silence_ms() const { return config_.timeouts.fetch_timeout_ms / 2; }
 
   const RaftConfig& config_;

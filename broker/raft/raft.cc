@@ -16,7 +16,7 @@ Effects Raft::Step(const Input& input, int64_t now_ms) {
 // ---- Responses from other nodes
 
 bool Raft::ApplyResponseHeader(NodeId from, RaftError error, const KnownLeader& leader) {
-  delays().MarkAlive(from);
+  OnMessageFrom(from, step_time_ms());
   if (!validator().AdmitResponse(error, leader, epoch(), step_time_ms())) return false;
   const bool same_epoch = leader.epoch == epoch();
   // A forged request may have named the wrong leader for this epoch. The real leader's response corrects it.
@@ -44,7 +44,7 @@ void Raft::On(const VoteResponseReceived& received) {
   };
   if (response.error == RaftError::kUnsupportedVersion) {
     // The voter does not support pre-votes (KIP-996). Like Kafka, skip them and start the real election.
-    delays().MarkAlive(from);
+    OnMessageFrom(from, step_time_ms());
     if (request.pre_vote && round_in_progress()) BecomeCandidate();
     return;
   }
@@ -127,7 +127,7 @@ ResponseWithEffects<VoteResponse> Raft::Vote(const VoteRequest& request, int64_t
 VoteResponse Raft::DecideVote(const VoteRequest& request) {
   const MessageValidator::VoteCheck check = validator().CheckVote(request, epoch(), step_time_ms());
   if (!check.valid) return {check.error, {}, false};
-  delays().MarkAlive(request.candidate.id);
+  OnMessageFrom(request.candidate.id, step_time_ms());
   if (request.epoch > epoch() && config().rules.leave_older_epoch) BecomeUnattached(request.epoch, kNoNode);
   if (!membership().IsAddressedToSelf(request.voter)) return {RaftError::kInvalidVoterKey, {}, false};
 
@@ -148,7 +148,7 @@ VoteResponse Raft::DecideVote(const VoteRequest& request) {
 RaftError Raft::LearnFromRequest(KnownLeader leader, const std::optional<ReplicaKey>& recipient) {
   const RaftError error = validator().CheckLeader(&leader, recipient, election(), step_time_ms());
   if (error != RaftError::kNone) return error;
-  delays().MarkAlive(leader.id);
+  OnMessageFrom(leader.id, step_time_ms());
   return LearnLeader(leader) ? RaftError::kNone : RaftError::kInvalidRequest;
 }
 
@@ -188,7 +188,7 @@ FetchResponse Raft::LeaderResponse(RaftError error) const {
 
 ResponseWithEffects<FetchResponse> Raft::Fetch(const FetchRequest& request, int64_t now_ms) {
   BeginStep(now_ms);
-  delays().MarkAlive(request.replica.id);
+  OnMessageFrom(request.replica.id, now_ms);
   const RaftError error = validator().IsWellFormed(request) ? CheckLeadership(request.current_leader_epoch)
                                                             : RaftError::kInvalidRequest;
   if (error != RaftError::kNone) return {LeaderResponse(error), FinishStep()};
@@ -198,6 +198,7 @@ ResponseWithEffects<FetchResponse> Raft::Fetch(const FetchRequest& request, int6
   if (!position.diverging.has_value() && !position.snapshot.has_value()) {
     leading()->replicas().RecordFetch(request.replica, request.fetch_offset, log_end().offset, now_ms);
     leading()->changes().OnFetch(request.replica);
+    if (voters().Find(request.replica.id) != nullptr) voter_delays().Expect(request.replica.id, now_ms);
     requests().Remove(request.replica.id);  // The replica knows its leader and needs no BeginQuorumEpoch.
     CommitAsLeader();
   }
@@ -209,7 +210,7 @@ ResponseWithEffects<FetchResponse> Raft::Fetch(const FetchRequest& request, int6
 }
 
 FetchResponse Raft::ValidateFetchSnapshot(const FetchSnapshotRequest& request, int64_t now_ms) {
-  delays().MarkAlive(request.replica.id);
+  OnMessageFrom(request.replica.id, now_ms);
   const RaftError error = CheckLeadership(request.current_leader_epoch);
   if (error == RaftError::kNone) leading()->replicas().RecordContact(request.replica, now_ms);
   return LeaderResponse(error);

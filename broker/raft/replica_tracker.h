@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "broker/raft/membership.h"
@@ -31,6 +32,10 @@ class ReplicaTracker {
   // Restarts the check-quorum timer. Call it when the leader stops being the only voter, because the timer
   // was not maintained until then.
   void ResetCheckQuorumTimer(int64_t now_ms);
+  // Replaces the constructor's `timeout_ms`, also for the running timer.
+  void SetTimeout(int64_t timeout_ms) {
+    majority_deadline_ms_ += timeout_ms - std::exchange(timeout_ms_, timeout_ms);
+  }
   // Removes the observers that have not fetched for five minutes.
   void RemoveInactiveObservers(int64_t now_ms);
 

@@ -72,7 +72,7 @@ void RoleMachine::Enter(Args&&... args) {
 
 void RoleMachine::BecomeUnattached(LeaderEpoch new_epoch, NodeId leader) {
   const bool had_election_timer = role() == Role::kUnattached || campaigning() != nullptr;
-  int64_t deadline = now_ms_ + delays_.RandomTimeoutMs();
+  int64_t deadline = now_ms_ + ElectionTimeoutMs();
   if ((had_election_timer || leader_lost_) && role_deadline_ms_ > now_ms_) {
     deadline = std::min(deadline, role_deadline_ms_);
   }
@@ -97,6 +97,7 @@ void RoleMachine::BecomeFollower(KnownLeader leader) {
   leader_lost_ = false;
   addressed_as_voter_ = false;
   RestartFetchTimer();
+  voter_delays_.Expect(leader.id, now_ms_);
   AdoptElection({leader.epoch, leader.id, same_epoch ? election_.voted : std::nullopt});
   ReportLeader();
   const auto& recorded = membership_.EndpointsOf(leader.id);
@@ -113,7 +114,7 @@ void RoleMachine::BecomeFollower(KnownLeader leader) {
 void RoleMachine::BecomeProspective() {
   DOHLE_CHECK(may_elect() && !is_leader());
   Enter<CandidateState>(membership_, /*pre_vote=*/true);
-  role_deadline_ms_ = now_ms_ + (leaderless() ? delays_.ShortPreVoteTimeoutMs() : delays_.RandomTimeoutMs());
+  role_deadline_ms_ = now_ms_ + (leaderless() ? delays_.ShortPreVoteTimeoutMs() : ElectionTimeoutMs());
   SendToAll();
   AdvanceElectionIfDecided();
 }
@@ -124,7 +125,7 @@ void RoleMachine::LosePreVote() {
   addressed_as_voter_ = false;
   if (!knows_leader() || leader_endpoints_.empty() || election_.leader_id == config_.local.id) {
     Enter<Unattached>();
-    role_deadline_ms_ = now_ms_ + (leaderless() ? delays_.BackoffMs() : delays_.RandomTimeoutMs());
+    role_deadline_ms_ = now_ms_ + (leaderless() ? delays_.BackoffMs() : ElectionTimeoutMs());
     return;
   }
   Enter<FollowerState>(*config_.log);
@@ -137,7 +138,7 @@ void RoleMachine::BecomeCandidate() {
   if (epoch() == kLastEpoch) return LosePreVote();
   Enter<CandidateState>(membership_, /*pre_vote=*/false);
   leader_endpoints_.clear();
-  role_deadline_ms_ = now_ms_ + delays_.RandomTimeoutMs();
+  role_deadline_ms_ = now_ms_ + ElectionTimeoutMs();
   AdoptElection({epoch() + 1, kNoNode, config_.local});
   ReportLeader();
   SendToAll();
@@ -184,7 +185,7 @@ void RoleMachine::BecomeResigned() {
   if (is_leader()) resigned.successors = leading()->replicas().Successors();
   Enter<Resigned>(std::move(resigned));
   leader_endpoints_.clear();
-  role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + delays_.RandomTimeoutMs();
+  role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + ElectionTimeoutMs();
   ReportLeader();
   SendToAll();
 }
@@ -195,7 +196,7 @@ void RoleMachine::VoteFor(const ReplicaKey& candidate) {
   DOHLE_CHECK(!is_leader() && (repeats || !config_.rules.one_vote_per_epoch));
   Enter<Unattached>();
   // Restart the election timer, so that this node does not compete with the candidate that it supports.
-  role_deadline_ms_ = may_elect() ? now_ms_ + delays_.RandomTimeoutMs() : INT64_MAX;
+  role_deadline_ms_ = may_elect() ? now_ms_ + ElectionTimeoutMs() : INT64_MAX;
   election_.voted = candidate;
   if (!config_.rules.persist_votes) return;
   // If the epoch is also new, persist the epoch and the vote in one write. Disk syncs dominate the duration
@@ -302,10 +303,12 @@ Effects RoleMachine::FinishStep() {
   DOHLE_CHECK(role() != Role::kCandidate || (election_.voted == config_.local && !knows_leader()));
   DOHLE_CHECK(role() != Role::kFollower || (knows_leader() && !leader_endpoints_.empty()));
   DOHLE_CHECK((role() != Role::kFollower && role() != Role::kUnattached) || requests_.empty());
+  if (is_leader()) leading()->SetFetchTimeout(FetchTimeoutMs());
   for (const NodeId id : requests_.TakeDue(now_ms_)) {
     const Voter* voter = voters().Find(id);
     if (voter == nullptr) continue;
     const ReplicaKey& to = voter->key;
+    voter_delays_.Expect(id, now_ms_);
     if (const CandidateState* candidate = campaigning()) {
       effects_.push_back(SendVote{to, {config_.local, epoch(), log_end(), candidate->pre_vote(), to}});
     } else if (const auto* resigned = std::get_if<Resigned>(&state_)) {
@@ -394,8 +397,7 @@ void RoleMachine::On(const VotersChanged& changed) {
   if (campaigning() != nullptr && !may_elect()) Enter<Unattached>();
   if (role() == Role::kUnattached && is_voter() && role_deadline_ms_ == INT64_MAX) {
     // A new quorum has no leader that an early election could disturb.
-    role_deadline_ms_ =
-        now_ms_ + (epoch() == LeaderEpoch(0) ? StaggeredDelayMs() : delays_.RandomTimeoutMs());
+    role_deadline_ms_ = now_ms_ + (epoch() == LeaderEpoch(0) ? StaggeredDelayMs() : ElectionTimeoutMs());
   }
 }
 
@@ -407,6 +409,7 @@ void RoleMachine::On(const RequestFailed& failed) {
 void RoleMachine::On(const PeerDied& peer) {
   if (peer.id == config_.local.id) return;
   delays_.MarkDead(peer.id);
+  voter_delays_.Forget(peer.id);
   if (is_leader()) return;
   requests_.Remove(peer.id);
   const bool was_leader = election_.leader_id == peer.id;
@@ -440,7 +443,13 @@ void RoleMachine::On(const StepDown&) {
 
 // ---- Consequences of messages
 
+void RoleMachine::OnMessageFrom(NodeId from, int64_t now_ms) {
+  delays_.MarkAlive(from);
+  voter_delays_.OnMessage(from, now_ms);
+}
+
 void RoleMachine::OnFetched() {
+  voter_delays_.Expect(election_.leader_id, now_ms_);
   following()->set_has_fetched(true);
   restart_wait_.End();
   validator_.RecordLeaderContact(now_ms_);

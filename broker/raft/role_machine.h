@@ -23,6 +23,7 @@
 #include "broker/raft/pending_requests.h"
 #include "broker/raft/restart_wait.h"
 #include "broker/raft/steps.h"
+#include "broker/raft/voter_delays.h"
 
 namespace dohle::raft {
 
@@ -76,7 +77,7 @@ class RoleMachine {
   const RaftConfig& config() const { return config_; }
   const Membership& membership() const { return membership_; }
   MessageValidator& validator() { return validator_; }
-  ElectionDelays& delays() { return delays_; }
+  VoterDelays& voter_delays() { return voter_delays_; }
   PendingRequests& requests() { return requests_; }
 
   // Each of these returns the state of a role, or null in other roles. A transition invalidates the pointer.
@@ -140,6 +141,8 @@ class RoleMachine {
   void On(const StepDown&);
 
   // ---- Consequences of messages
+  // Records that the node `from` is alive.
+  void OnMessageFrom(NodeId from, int64_t now_ms);
   // Handles any response of the leader to a fetch.
   void OnFetched();
   // Handles a fetch response that the follower has accepted, which ends all doubts about the leader.
@@ -159,12 +162,14 @@ class RoleMachine {
   };
 
   int64_t StaggeredDelayMs() { return delays_.StaggeredDelayMs(voters(), election_.leader_id); }
+  int64_t ElectionTimeoutMs() { return voter_delays_.StretchMs(delays_.RandomTimeoutMs(), now_ms_); }
+  int64_t FetchTimeoutMs() const {
+    return voter_delays_.StretchMs(config_.timeouts.fetch_timeout_ms, now_ms_);
+  }
   void BringDeadlineForward(int64_t delay_ms) {
     role_deadline_ms_ = std::min(role_deadline_ms_, now_ms_ + delay_ms);
   }
-  void RestartFetchTimer() {
-    role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + config_.timeouts.fetch_timeout_ms;
-  }
+  void RestartFetchTimer() { role_deadline_ms_ = stopping_ ? INT64_MAX : now_ms_ + FetchTimeoutMs(); }
 
   // Discards the state and the requests of the current role, and creates the state of the next one.
   template <typename State, typename... Args>
@@ -175,6 +180,7 @@ class RoleMachine {
   MessageValidator validator_{config_, membership_};
   OwnVoterEntry own_entry_{config_, membership_};
   ElectionDelays delays_{config_.local.id, config_.timeouts, config_.random_seed};
+  VoterDelays voter_delays_{config_.timeouts};
   PendingRequests requests_{config_.timeouts.retry_backoff_ms};
   RestartWait restart_wait_;
   std::variant<Unattached, CandidateState, LeaderState, Resigned, FollowerState> state_;

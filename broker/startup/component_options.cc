@@ -40,6 +40,8 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
   options.timeouts.fetch_timeout_ms = config.controller_quorum_fetch_timeout_ms;
   options.timeouts.request_timeout_ms = config.controller_quorum_request_timeout_ms;
   options.timeouts.retry_backoff_ms = config.controller_quorum_retry_backoff_ms;
+  // Pings detect a failure long before these timeouts do.
+  options.timeouts.patient = config.pings_enabled;
   options.config = config;
   return options;
 }
@@ -47,6 +49,7 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints) {
   controller::ControllerConfig options{config};
+  options.patient_sessions = config.pings_enabled;
   options.node_id = config.node_id;
   options.max_format_level = config.max_format_level;
   options.log_dir = config.metadata_log_dir;

@@ -30,6 +30,7 @@ enum class ErrorCause : int16_t {
   kMechanismDisabled,     // The server has not enabled the client's SASL mechanism.
   kNamesAction,           // The message of the tool already names the action that has failed.
   kOversizedResponse,     // The API server has served a request, but its object is too large to be parsed.
+  kSlowHandshake,  // The peer has accepted a connection, but the TLS handshake or the login has timed out.
 };
 
 // Returns `status` with `cause` instead of any earlier cause. An OK status stays unchanged.

@@ -16,7 +16,9 @@ env::Task<StatusOr<absl::Duration>> LogIn(env::Connection& connection, const Log
   StatusOr<absl::Duration> lifetime = absl::InfiniteDuration();
   const Status begun = co_await login.Begin();
   if (begun.ok()) lifetime = co_await login.Finish();
-  if (deadline.passed()) co_return absl::DeadlineExceededError("the server did not respond in time");
+  if (deadline.passed())
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, ErrorCause::kSlowHandshake,
+                         "the server did not respond in time");
   if (!begun.ok()) co_return begun;
   co_return lifetime;
 }

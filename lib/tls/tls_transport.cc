@@ -21,8 +21,8 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> TlsTransport::Connect(env:
   const Status status = co_await connection->Handshake(runner);
   if (status.ok()) co_return std::unique_ptr<env::Connection>(std::move(connection));
   if (deadline.passed()) {
-    co_return MakeStatus(StatusCode::kDeadlineExceeded, "the TLS handshake with {} timed out",
-                         env::ToString(endpoint));
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, ErrorCause::kSlowHandshake,
+                         "the TLS handshake with {} timed out", env::ToString(endpoint));
   }
   // Most callers retry silently, but only an administrator can repair a certificate.
   log::LimitedWarning("tls", "The TLS handshake with {} failed: {}.", env::ToString(endpoint),

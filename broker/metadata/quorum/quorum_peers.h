@@ -53,12 +53,12 @@ class QuorumPeers {
   using Key = std::pair<std::string, Traffic>;
 
   env::Task<StatusOr<LinkPtr>> Connect(env::Endpoint to, Traffic traffic);
-  env::Task<StatusOr<LinkPtr>> Open(env::Endpoint to);
+  LinkPtr NewLink(env::Endpoint to);
 
   env::Transport& transport_;
   env::Executor& executor_;
   const absl::Duration request_timeout_;
-  std::map<Key, LinkPtr> links_;
+  std::map<Key, LinkPtr> links_;  // A client outlives a timeout, so that it remembers a slow peer.
   // This includes the clients that are connecting, and replaced ones that still have calls in progress.
   std::vector<std::weak_ptr<kafka::client::NodeClient>> all_links_;
   bool closed_ = false;

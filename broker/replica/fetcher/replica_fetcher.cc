@@ -262,7 +262,7 @@ env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<
 }
 
 void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
-  leader_.Disconnect();
+  if (!leader_.connecting()) leader_.Disconnect();  // The next attempt continues a slow handshake.
   partitions_.plan().OnConnectionLost();
   if (stopped_ || std::exchange(fetch_aborted_, false)) return;
   connect_at_ms_ =

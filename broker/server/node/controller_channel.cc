@@ -33,6 +33,8 @@ using kafka::client::AnyRequest;
 using kafka::client::DecodedResponse;
 using kafka::client::RawResponse;
 
+// A shutdown waits for up to three attempts in a row, and must leave time to close the logs within a Pod's grace period.
+constexpr absl::Duration kMaxStretchedAttempt = absl::Seconds(10);
 constexpr Backoff kControllerBackoff{absl::Milliseconds(20), absl::Seconds(1)};
 
 kafka::client::NodeClient MakeControllerClient(const ControllerChannelOptions& options, env::Env& env) {
@@ -121,6 +123,10 @@ env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest requ
   if (!endpoint) co_return UnavailableError("no active controller is known");
   kafka::client::NodeClient& link = IsOnBehalfOfClient(request.key()) ? client_link_ : node_link_;
   link.SetEndpoint(std::move(endpoint));
+  // A late response still arrives on the link, which thereby learns that the controller is only slow.
+  if (&link == &node_link_)
+    attempt_timeout =
+        std::max(attempt_timeout, std::min(link.Stretch(attempt_timeout), kMaxStretchedAttempt));
   // The request borrows from the caller, so it must not still wait for a connection after a timeout.
   const Status connected = co_await link.Connect(attempt_timeout);
   if (!connected.ok()) co_return connected;

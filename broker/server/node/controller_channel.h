@@ -61,6 +61,8 @@ class ControllerChannel : public metadata::QuorumListener {
   // failures (no leader, NOT_CONTROLLER or a lost connection) are retried until `timeout` has elapsed, so
   // the controller may execute the request more than once.
   //
+  // For the node's own requests, `attempt_timeout` grows while the controller is slow (lib/base/patience.h).
+  //
   // At least one attempt is made. If the controller hangs, an attempt ends after `attempt_timeout` or
   // controller.socket.timeout.ms, whichever is shorter. The call can therefore take longer than `timeout`. An
   // attempt that must connect first may wait up to `attempt_timeout` for the connection as well. A call to

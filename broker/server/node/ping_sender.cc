@@ -16,6 +16,9 @@ namespace {
 constexpr kafka::VersionRange kPingApiVersions{3, 3};
 // Together with kPingInterval, this must stay below SilenceTimer::kMinTimeout.
 constexpr absl::Duration kPingTimeout = absl::Milliseconds(800);
+// After a slow ping, the timeout grows by less than the voter's SilenceTimer does, so that it stays the shorter one.
+constexpr double kPingPatienceFactor = 1.5;
+constexpr absl::Duration kMaxPingTimeout = absl::Seconds(5);
 constexpr absl::Duration kPingConnectTimeout = absl::Seconds(5);
 constexpr Backoff kPingBackoff{absl::Milliseconds(50), absl::Seconds(2)};
 // A voter that does not accept pings is asked again now and then, because it may have been upgraded.
@@ -29,6 +32,7 @@ struct PingSender::Link {
   raft::VoterEndpoint endpoint;
   std::optional<kafka::client::NodeClient> client;
   int64_t failures = 0;  // The failures since the last acknowledged ping.
+  env::MonotonicTime acknowledged_at;
   bool suspected = false;
   LinkHistory history;
   env::StopSignal stop;
@@ -93,7 +97,8 @@ void PingSender::UpdateLinks() {
 env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
   const kafka::client::NodeClientOptions options{
       .connection = {options_.cluster_id, kPingConnectTimeout, kPingTimeout},
-      .negotiation = kafka::client::Negotiation::kNone};
+      .negotiation = kafka::client::Negotiation::kNone,
+      .patience = Patience(kPingPatienceFactor, kMaxPingTimeout)};
   DOHLE_CHECK(!link->client.has_value());
   link->client.emplace(env_.transport, *options_.executor, options,
                        env::Endpoint{link->endpoint.host, link->endpoint.port});
@@ -101,7 +106,7 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
   while (!link->stop.stopped()) {
     Status failure = co_await link->client->Connect();
     if (failure.ok()) failure = co_await SendPings(link);
-    link->client->Disconnect();
+    if (!link->client->connecting()) link->client->Disconnect();
     const bool rejected = absl::IsUnimplemented(failure) || absl::IsUnauthenticated(failure);
     rejections = rejected ? rejections + 1 : 0;
     const absl::Duration delay =
@@ -132,6 +137,8 @@ env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
       co_return MakeStatus(StatusCode::kUnimplemented, "the voter does not accept pings");
     acknowledged = true;
     link->failures = 0;
+    // The voter does not remember such an outage either, and so expects the next pings in the usual time.
+    if (now - std::exchange(link->acknowledged_at, now) > kMaxPingTimeout) link->client->ForgetDelays();
     SetSuspected(*link, false);
     const absl::Duration pause = UntilNextMultiple(kPingInterval);
     due = now + pause;

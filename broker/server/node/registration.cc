@@ -65,6 +65,11 @@ Status Refused(std::string_view what, int16_t code) {
   return MakeStatus(kind, "the controller refused the {}: {}", what, kafka::Name(error));
 }
 
+// Returns the pause before the next poll of a wait that has lasted for `waited`.
+absl::Duration PollInterval(absl::Duration shortest, absl::Duration waited) {
+  return std::clamp(waited / 4, shortest, kRegisterInterval);
+}
+
 bool IsControllerUnreachable(const Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
 }
@@ -180,7 +185,8 @@ env::Task<Status> Registration::RegisterOnce() {
 }
 
 env::Task<Status> Registration::Register() {
-  const env::MonotonicTime give_up = env_.clock.Now() + options_.registration_timeout;
+  const env::MonotonicTime began = env_.clock.Now();
+  const env::MonotonicTime give_up = began + options_.registration_timeout;
   env::MonotonicTime next_warning = env_.clock.Now();
   bool registered = false;
   while (!stopped_) {
@@ -199,7 +205,7 @@ env::Task<Status> Registration::Register() {
           co_await SendHeartbeat(/*want_shut_down=*/false, kRegisterTimeout);
       if (heartbeat_result.ok() && !heartbeat_result->fenced) co_return OkStatus();
       if (heartbeat_result.ok()) {
-        pause = kRetryInterval;
+        pause = PollInterval(kRetryInterval, env_.clock.Now() - began);
       } else {
         problem = heartbeat_result.status();
         registered = !absl::IsAborted(problem);
@@ -331,8 +337,8 @@ env::Task<void> Registration::Leave() {
   // created replicas are.
   co_await AssignDirectories(kMaxControlledShutdownTime);
   if (!options_.controlled_shutdown) co_return;
-  const env::MonotonicTime give_up = env_.clock.Now() + kMaxHandOverTime;
-  while (env_.clock.Now() < give_up) {
+  const env::MonotonicTime began = env_.clock.Now();
+  while (env_.clock.Now() < began + kMaxHandOverTime) {
     const StatusOr<HeartbeatResult> heartbeat_result =
         co_await SendHeartbeat(/*want_shut_down=*/true, kMaxControlledShutdownTime);
     if (!heartbeat_result.ok()) {
@@ -342,7 +348,8 @@ env::Task<void> Registration::Leave() {
       co_return;
     }
     if (heartbeat_result->should_shut_down) co_return;
-    co_await controller_.WaitForChange(kLeaveInterval);
+    // Each of these heartbeats makes the controller examine all partitions, which delays the shutdown that they ask about.
+    co_await controller_.WaitForChange(PollInterval(kLeaveInterval, env_.clock.Now() - began));
   }
   log::Warning("server",
                "Shutting down without the controller's approval, because the controlled shutdown timed out.");

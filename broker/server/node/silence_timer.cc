@@ -11,7 +11,6 @@ namespace {
 // missing, and rare before that, which keeps an idle node cheap.
 constexpr absl::Duration kSilenceCheckInterval = absl::Milliseconds(100);
 constexpr absl::Duration kMaxCheckLateness = absl::Milliseconds(200);
-constexpr absl::Duration kGapMemory = absl::Minutes(1);
 // A longer gap was an outage. It must not slow down the detection of the next one.
 constexpr absl::Duration kMaxRememberedGap = absl::Seconds(5);
 
@@ -19,21 +18,13 @@ constexpr absl::Duration kMaxRememberedGap = absl::Seconds(5);
 
 void SilenceTimer::OnPing(env::MonotonicTime now) {
   const absl::Duration gap = now - last_ping_;
-  const bool replaces = gap >= longest_gap_ || now >= gap_forgotten_at_;
-  if (replaces && gap <= kMaxRememberedGap) {
-    longest_gap_ = gap;
-    gap_forgotten_at_ = now + kGapMemory;
-  }
+  if (gap <= kMaxRememberedGap) patience_.Record(gap, now.since_origin());
   last_ping_ = silent_since_ = now;
-}
-
-absl::Duration SilenceTimer::Timeout(env::MonotonicTime now) const {
-  return now < gap_forgotten_at_ ? std::max(kMinTimeout, 2 * longest_gap_) : kMinTimeout;
 }
 
 std::optional<env::MonotonicTime> SilenceTimer::Check(env::MonotonicTime due, env::MonotonicTime now) {
   if (now - due > kMaxCheckLateness) silent_since_ = now;
-  const env::MonotonicTime deadline = silent_since_ + Timeout(now);
+  const env::MonotonicTime deadline = silent_since_ + patience_.Stretch(kMinTimeout, now.since_origin());
   if (now >= deadline) return std::nullopt;
   const env::MonotonicTime first_check = silent_since_ + (2 * kPingInterval + kSilenceCheckInterval);
   return std::min(deadline, std::max(first_check, now + kSilenceCheckInterval));

@@ -4,7 +4,7 @@
 //  - It counts only the time during which its own thread was responsive. If a check runs more than 200 ms late,
 //    pings may be waiting in the socket, and the silence is counted again from the start.
 //  - After a gap of up to five seconds between two pings, it tolerates twice that gap for a minute. A machine or a
-//    network that has just stalled is likely to stall again. A shorter gap within that minute is not remembered.
+//    network that has just stalled is likely to stall again.
 //
 // The class reads no clock, and it is not thread-safe.
 #pragma once
@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "lib/base/patience.h"
 #include "lib/env/clock.h"
 
 namespace dohle::server {
@@ -32,12 +33,9 @@ class SilenceTimer {
   bool IsOverdue(env::MonotonicTime now) const;
 
  private:
-  absl::Duration Timeout(env::MonotonicTime now) const;
-
   env::MonotonicTime last_ping_;
   env::MonotonicTime silent_since_;  // The last ping or the last late check, whichever is later.
-  absl::Duration longest_gap_;
-  env::MonotonicTime gap_forgotten_at_;
+  Patience patience_;
 };
 
 }  // namespace dohle::server

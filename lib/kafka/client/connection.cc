@@ -90,7 +90,8 @@ StatusOr<std::string> EncodeRequestFrame(const AnyRequest& request, int16_t vers
   return Flatten(message);
 }
 
-env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, int16_t version) {
+env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, int16_t version,
+                                                           std::optional<absl::Duration> timeout) {
   const int32_t correlation_id = state_->next_correlation_id;
   // The ID wraps to 0, as it does in Apache Kafka's client.
   state_->next_correlation_id = correlation_id == INT32_MAX ? 0 : correlation_id + 1;
@@ -102,7 +103,8 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   auto pending = std::make_shared<env::OneShot<State::Received>>();
   state->waiting.emplace(correlation_id, State::Waiter{request.key(), pending});
   DOHLE_CO_RETURN_IF_ERROR(Send(*std::move(frame)));
-  std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
+  std::optional<State::Received> received =
+      co_await pending->WaitFor(timeout.value_or(state->options.request_timeout));
   if (!received) {
     Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
                              env::ToString(state->stream->peer()));

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -81,8 +82,9 @@ class BrokerConnection {
   env::Task<StatusOr<DecodedResponse<Response>>> Call(Request request, int16_t version) {
     return AwaitResponse<Response>(CallRaw(AnyRequest(std::move(request)), version));
   }
-  // Does the same as Call(), but leaves the response undecoded.
-  env::Task<StatusOr<RawResponse>> CallRaw(AnyRequest request, int16_t version);
+  // Does the same as Call(), but leaves the response undecoded. `timeout` replaces the request timeout.
+  env::Task<StatusOr<RawResponse>> CallRaw(AnyRequest request, int16_t version,
+                                           std::optional<absl::Duration> timeout = std::nullopt);
 
   // Closes the connection. Requests in flight and all later requests fail with kUnavailable, unless an
   // earlier error has already closed the connection. Safe to call more than once.

@@ -8,6 +8,10 @@
 // A client has at most one connection, and a node responds to the requests of a connection in order. Each kind
 // of traffic therefore needs its own client, so that a slow request does not delay an urgent one.
 //
+// The timeouts grow while the node is alive but slow (lib/base/patience.h), because each timeout costs that node
+// another handshake. A caller still waits for a connection only for the configured time. The attempt then continues,
+// and the next call uses it.
+//
 // The class is not thread-safe, and must be used on its executor. A client may be destroyed while calls are
 // waiting, which then fail. After Close(), it may be destroyed on any thread.
 #pragma once
@@ -19,6 +23,7 @@
 #include <utility>
 
 #include "lib/base/backoff.h"
+#include "lib/base/patience.h"
 #include "lib/kafka/client/connection.h"
 
 namespace dohle::kafka::client {
@@ -41,6 +46,7 @@ struct NodeClientOptions {
   // The error code for a connection that the node accepted and that was then closed. With another code,
   // kUnavailable always means that the node could not be reached.
   StatusCode lost_connection_code = StatusCode::kUnavailable;
+  Patience patience = {};  // Sets how far the request timeout grows.
 };
 
 class NodeClient {
@@ -57,7 +63,7 @@ class NodeClient {
 
   // Connects if necessary. Concurrent callers share one attempt. If the result is OK, connected() is true.
   // Returns the errors of the transport unchanged, so env::IsRefused() applies to them, and kCancelled after
-  // Close(). Returns kDeadlineExceeded after `max_wait`, in which case the attempt continues.
+  // Close(). Returns kDeadlineExceeded after `max_wait` or the configured timeouts. The attempt may then continue.
   env::Task<Status> Connect(absl::Duration max_wait = absl::InfiniteDuration());
 
   // Sends `request` in the highest of `versions` that both sides support, and returns the response. Returns
@@ -75,6 +81,13 @@ class NodeClient {
   VersionRange SupportedFeature(std::string_view feature) const;
 
   bool connected() const;
+  // Returns whether a connection attempt is in progress, and whether it has got more time because the node is slow.
+  bool connecting() const;
+  bool connecting_patiently() const;
+  // Returns how long a caller with a timeout of its own should wait instead, given the node's recent responses.
+  absl::Duration Stretch(absl::Duration timeout) const;
+  // Returns to the configured timeout for requests.
+  void ForgetDelays();
   // Returns whether calls currently fail without a connection attempt.
   bool backing_off() const;
 
@@ -85,6 +98,7 @@ class NodeClient {
   void Close();
 
  private:
+  struct Delays;
   struct Session;
   void StartSession();
 
@@ -92,6 +106,7 @@ class NodeClient {
   env::Executor& executor_;
   const NodeClientOptions options_;
   std::optional<env::Endpoint> endpoint_;
+  const std::shared_ptr<Delays> delays_;
   std::shared_ptr<Session> session_;  // It is null before the first call and after Disconnect().
   bool closed_ = false;
 };

@@ -83,6 +83,27 @@ TEST_F(NodeClientTest, ReportsALostConnectionAtOnceAndReconnectsWithoutBackoff) 
   EXPECT_EQ(Heartbeat(), OkStatus());
 }
 
+TEST_F(NodeClientTest, ASlowNodeIsReachedWithFewConnectionsAndNoCallerWaitsLongerToConnect) {
+  Create({.connection = {.connect_timeout = absl::Seconds(1), .request_timeout = absl::Seconds(1)}});
+  broker_.delay = absl::Seconds(7);
+  int failures = 0;
+  for (env::MonotonicTime began = world_.now(); !Heartbeat().ok(); began = world_.now()) {
+    ASSERT_LT(++failures, 20);
+    EXPECT_LT(world_.now() - began, absl::Milliseconds(1100));
+  }
+  EXPECT_EQ(broker_.connections, 4);
+  broker_.delay = absl::ZeroDuration();
+  world_.RunFor(Patience::kMemory);
+  EXPECT_EQ(client_->Stretch(absl::Seconds(1)), absl::Seconds(1));
+}
+
+TEST_F(NodeClientTest, AnUnreachableNodeEarnsNoPatience) {
+  Create({.connection = {.connect_timeout = absl::Seconds(1)}});
+  world_.network().CutBothWays("client", "server");
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(absl::IsDeadlineExceeded(Heartbeat()));
+  EXPECT_FALSE(client_->connecting());
+}
+
 TEST_F(NodeClientTest, DestructionFailsACallThatWaitsForAnUnreachableNode) {
   Create({});
   world_.network().CutBothWays("client", "server");

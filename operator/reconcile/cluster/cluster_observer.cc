@@ -22,6 +22,8 @@ namespace {
 
 constexpr absl::Duration kObserveTimeoutWithMissingNodes = absl::Seconds(3);
 constexpr absl::Duration kBrokerListTimeout = absl::Milliseconds(1500);
+// An observation that has timed out continues, and it connects to every broker. Further ones would only slow it down.
+constexpr size_t kMaxAbandonedObservations = 3;
 constexpr absl::Duration kTransactionSearchInterval = absl::Seconds(10);
 // A search fails whenever a leader or a coordinator moves, so the previous result stays valid for this many failures.
 constexpr int kMaxFailedTransactionSearches = 5;
@@ -65,6 +67,21 @@ void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* ad
 
 bool IsUnanswered(const Status& status) {
   return (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status)) && !IsNoQuorumLeader(status);
+}
+
+absl::Duration Stretched(const Patience& patience, absl::Duration timeout) {
+  return patience.Stretch(timeout, env::Executor::Current()->clock().Now().since_origin());
+}
+
+// Runs `request`, and records its delay if it succeeds, even if the caller has stopped waiting after `timeout`.
+template <typename T>
+env::Task<StatusOr<T>> RecordDelay(env::Task<StatusOr<T>> request, std::shared_ptr<Patience> patience,
+                                   absl::Duration timeout) {
+  const env::Clock& clock = env::Executor::Current()->clock();
+  const env::MonotonicTime began = clock.Now();
+  StatusOr<T> result = co_await std::move(request);
+  if (result.ok()) patience->Record(std::min(clock.Now() - began, timeout), clock.Now().since_origin());
+  co_return result;
 }
 
 // Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
@@ -251,10 +268,23 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   const size_t attempts = addresses.size() + (looks_healthy && !addresses.empty() ? 2 : 0);
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
+  size_t abandoned = 0, last_resort = 0;
   for (size_t attempt = 0; attempt < attempts; ++attempt) {
-    const KafkaAddress& address = addresses[attempt < addresses.size() ? attempt : 0];
+    if (attempt < addresses.size() && abandoned >= kMaxAbandonedObservations) {
+      if (abandoned > kMaxAbandonedObservations) continue;
+      // The first brokers may have failed together, so one further broker that answers a cheap request gets a try.
+      const absl::Duration wait = Stretched(*history.broker_lists, kBrokerListTimeout);
+      auto probe =
+          RecordDelay(dependencies_.kafka.ServingBrokers(addresses[attempt]), history.broker_lists, wait);
+      const StatusOr<std::vector<NodeId>> serving = co_await env::WithTimeout(wait, std::move(probe));
+      if (IsUnanswered(serving.status())) continue;
+      last_resort = attempt;
+    }
+    const KafkaAddress& address = addresses[attempt < addresses.size() ? attempt : last_resort];
     absl::Duration timeout = kObserveTimeoutWithMissingNodes;
     if (looks_healthy && !unresponsive && attempt == 0) timeout += 2 * history.duration;
+    const absl::Duration patience = Stretched(*history.observations, kObserveTimeoutWithMissingNodes);
+    timeout = std::max(timeout, patience);
     if (attempt >= addresses.size()) {
       if (IsNoQuorumLeader(observation->observe_status)) break;
       timeout = absl::InfiniteDuration();
@@ -263,8 +293,10 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
     if (!quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
     const env::MonotonicTime start = context_.env.clock.Now();
-    env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
+    env::Task<StatusOr<Topology>> observe_task =
+        RecordDelay(dependencies_.kafka.Observe(address), history.observations, patience);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
+    if (absl::IsDeadlineExceeded(topology.status())) ++abandoned;
     // A broker that has no quorum leader explains more than another broker that does not respond.
     if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
       observation->observe_status = topology.status();
@@ -292,7 +324,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     }
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
     env::Task<StatusOr<std::vector<kafka::Loss>>> losses_task = dependencies_.kafka.DescribeLosses(address);
-    auto losses = co_await env::WithTimeout(kObserveTimeoutWithMissingNodes, std::move(losses_task));
+    auto losses = co_await env::WithTimeout(patience, std::move(losses_task));
     if (losses.ok() && !dependencies_.options.rules.show_losses) losses->clear();
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
@@ -348,8 +380,10 @@ env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {
   // Two brokers suffice to get past a frozen one.
   if (addresses.size() > 2) addresses.resize(2);
   for (const KafkaAddress& address : addresses) {
-    env::Task<StatusOr<std::vector<NodeId>>> request = dependencies_.kafka.ServingBrokers(address);
-    const auto serving = co_await env::WithTimeout(kBrokerListTimeout, std::move(request));
+    const std::shared_ptr<Patience> patience = history->second.broker_lists;
+    const absl::Duration timeout = Stretched(*patience, kBrokerListTimeout);
+    auto request = RecordDelay(dependencies_.kafka.ServingBrokers(address), patience, timeout);
+    const auto serving = co_await env::WithTimeout(timeout, std::move(request));
     history = histories_.find(cluster);
     if (history == histories_.end() || absl::IsUnimplemented(serving.status()) ||
         absl::IsCancelled(serving.status()))

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/patience.h"
 #include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/load_monitor.h"
@@ -90,6 +91,9 @@ class ClusterObserver {
     std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
     absl::Duration duration;      // The time that the last successful observation took.
     bool unresponsive = false;    // True if HaveBrokersChanged() has reached none of `addresses`.
+    // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
+    std::shared_ptr<Patience> observations = std::make_shared<Patience>();
+    std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
     std::vector<kafka::health::HangingTransaction> hanging_transactions;

@@ -47,7 +47,7 @@
 namespace dohle::reconcile {
 
 // The time for which a running broker must be fenced to count as hung. This comes on top of
-// the time that the controller needs to fence it, which is at most broker.session.timeout.ms.
+// the time that the controller needs to fence it, which is at most the length of its session.
 inline constexpr int64_t kHungMs = 15'000;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
