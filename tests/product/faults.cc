@@ -37,6 +37,7 @@ constexpr FaultRow kFaultRows[] = {
     {"freeze", Victim::kProcess},
     {"full-disk", Victim::kVolume, 100},
     {"slow-disk", Victim::kProcess},
+    {"starve", Victim::kHost},
     {"fail-disk", Victim::kVolume},
     {"isolate", Victim::kHost},
     {"cut", Victim::kHost},
@@ -131,6 +132,11 @@ StatusOr<Faults::Effect> Faults::Resolve(const Fault& fault) {
   }
   if (fault.kind == FaultKind::kSlowDisk) {
     DOHLE_ASSIGN_OR_RETURN(effect.delay, ParseTime(fault.argument.empty() ? "500ms" : fault.argument));
+  }
+  if (fault.kind == FaultKind::kStarve) {
+    DOHLE_ASSIGN_OR_RETURN(const absl::Duration step,
+                           ParseTime(fault.argument.empty() ? "1ms" : fault.argument));
+    effect.processor = std::make_shared<env::SimProcessor>(env::SimProcessor{step});
   }
   return effect;
 }
@@ -266,6 +272,11 @@ void Faults::Refresh(const Effect& effect) {
     case FaultKind::kSlowDisk:
       return effect.sandbox->host().SetBlockingDelay(
           absl::Microseconds(10), alike.empty() ? absl::Milliseconds(2) : alike.back()->delay);
+    case FaultKind::kStarve: {
+      Machines::Processors processors;
+      for (const Effect* starved : alike) processors[starved->fault.target] = starved->processor;
+      return machines_.SetProcessors(std::move(processors));
+    }
     case FaultKind::kFullDisk:
     case FaultKind::kFailDisk:
       for (const std::shared_ptr<Volume>& volume : effect.volumes) RefreshVolume(volume, kind);

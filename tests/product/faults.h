@@ -31,6 +31,7 @@ class Faults {
     std::vector<std::shared_ptr<Volume>> volumes;
     double share = 0;
     absl::Duration delay;
+    std::shared_ptr<env::SimProcessor> processor;
   };
 
   StatusOr<Effect> Resolve(const Fault& fault);

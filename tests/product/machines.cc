@@ -74,6 +74,18 @@ void Machines::SetState(Machine& machine, bool powered, bool kubelet_runs) {
   }
 }
 
+void Machines::SetProcessors(Processors processors) {
+  processors_ = std::move(processors);
+  for (Sandbox* sandbox : live_) AssignProcessor(*sandbox);
+}
+
+void Machines::AssignProcessor(Sandbox& sandbox) const {
+  sandbox.host().SetProcessor(nullptr);
+  for (const auto& [target, processor] : processors_) {
+    if (IsPartOf(sandbox.name().name, target)) sandbox.host().SetProcessor(processor);
+  }
+}
+
 std::string Machines::AssignAddress(Machine& machine, const k8s::Json& pod) {
   const auto known = std::ranges::find(live_, local::UidOf(pod), &Sandbox::uid);
   if (known != live_.end()) {
@@ -86,6 +98,7 @@ std::string Machines::AssignAddress(Machine& machine, const k8s::Json& pod) {
   env::SimNode& host = surroundings_.sim.AddNode(address, /*executors=*/number % 3 == 1 ? 2 : 1);
   sandboxes_.push_back(std::make_unique<Sandbox>(surroundings_, pod, *machine.node, host));
   live_.push_back(sandboxes_.back().get());
+  AssignProcessor(*live_.back());
   surroundings_.network.AddHost({address, k8s::NameOf(pod).name, machine.name});
   return address;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ struct Machine {
 class Machines {
  public:
   using OnVolumeLoss = std::function<void(const Volume& volume, bool by_fault)>;
+  using Processors =
+      std::map<std::string, std::shared_ptr<env::SimProcessor>>;  // The key names a Pod or a Cluster.
 
   explicit Machines(const Surroundings& surroundings);
   ~Machines();
@@ -40,6 +43,8 @@ class Machines {
   Machine* Find(std::string_view name);
   // Cuts or restores the power, and suspends or resumes the kubelet.
   void SetState(Machine& machine, bool powered, bool kubelet_runs);
+  // Replaces the slow processors of current and future Pods.
+  void SetProcessors(Processors processors);
 
   // Returns the sandboxes that have not been removed, oldest first.
   const std::vector<Sandbox*>& sandboxes() const { return live_; }
@@ -61,6 +66,7 @@ class Machines {
 
  private:
   void StartKubelet(Machine& machine);
+  void AssignProcessor(Sandbox& sandbox) const;
   std::string AssignAddress(Machine& machine, const k8s::Json& pod);
   Status Launch(const Machine& machine, const std::shared_ptr<env::SimProcessState>& process);
   std::shared_ptr<Volume> FindVolume(const std::string& name) const;
@@ -72,6 +78,7 @@ class Machines {
   std::vector<std::unique_ptr<Sandbox>> sandboxes_;
   std::vector<Sandbox*> live_;
   std::vector<Machine> machines_;
+  Processors processors_;
 };
 
 }  // namespace dohle::product

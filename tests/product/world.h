@@ -71,7 +71,10 @@ enum class FaultKind {
   kStopKubelet,  // stop-kubelet NODE: Suspends the kubelet, while its containers keep running.
   kFreeze,       // freeze POD: Suspends the process. The fault also ends when the process is killed.
   kFullDisk,  // full-disk VOLUME [PERCENT]: Fills the volume up to PERCENT, by default 100, of its current size.
-  kSlowDisk,   // slow-disk POD [DURATION]: Blocking operations take up to DURATION, by default 500ms.
+  kSlowDisk,  // slow-disk POD [DURATION]: Blocking operations take up to DURATION, by default 500ms.
+  // starve POD|CLUSTER [DURATION]: The Pods, also future ones, share one processor on which each piece of work takes
+  // DURATION, by default 1ms (see env::SimProcessor).
+  kStarve,
   kFailDisk,   // fail-disk VOLUME: Every operation fails with an I/O error.
   kIsolate,    // isolate HOST: Cuts the host off from all others. Only a NODE also loses its kubelet.
   kCut,        // cut HOST HOST: Cuts the network between two hosts.

@@ -47,6 +47,7 @@ void SimExecutor::RunOne(Xoshiro& random) {
     work = std::move(queue_.front());
     queue_.pop_front();
   }
+  if (processor_ != nullptr) processor_->free_at = scheduler_.now() + processor_->step;
   SetCurrent(this);
   work();
   work = nullptr;

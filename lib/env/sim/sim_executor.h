@@ -1,6 +1,7 @@
 // SimExecutor is an executor of a simulated node. It has no thread, and SimScheduler runs its work.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 
 #include "lib/env/executor.h"
@@ -23,10 +24,12 @@ class SimExecutor : public Executor {
 
   // A frozen executor keeps its work and its timers, but runs none of them.
   void SetFrozen(bool frozen);
+  // See SimNode::SetProcessor().
+  void SetProcessor(SimProcessor* processor) { processor_ = processor; }
 
   // Returns the time of the next piece of work. The time is in the past if work was posted, and Max() if
   // there is no work.
-  MonotonicTime due() const { return due_; }
+  MonotonicTime due() const { return processor_ == nullptr ? due_ : std::max(due_, processor_->free_at); }
   // Runs either the next posted function or the next due timer. If both exist, `random` chooses.
   void RunOne(Xoshiro& random);
 
@@ -42,6 +45,7 @@ class SimExecutor : public Executor {
   std::deque<absl::AnyInvocable<void()>> queue_;
   TimerQueue timers_;
   MonotonicTime due_ = MonotonicTime::Max();
+  SimProcessor* processor_ = nullptr;
   bool frozen_ = false;
   bool dead_ = false;
 };

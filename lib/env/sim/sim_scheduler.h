@@ -16,6 +16,15 @@ namespace dohle::env {
 
 class SimExecutor;
 
+// A slow processor that several nodes can share. It runs one piece of work at a time, so further work delays all of them.
+struct SimProcessor {
+  // A function on a blocking pool, such as a step of a TLS handshake, costs this many times as much as `step`.
+  static constexpr int kStepsPerBlockingWork = 20;
+
+  absl::Duration step;  // The time that an executor needs for one piece of work.
+  MonotonicTime free_at = {};
+};
+
 class SimScheduler {
  public:
   explicit SimScheduler(uint64_t seed) : random_(seed) {}

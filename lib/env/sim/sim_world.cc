@@ -1,5 +1,6 @@
 #include "lib/env/sim/sim_world.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -40,15 +41,22 @@ class SimRandom : public Random {
 // Each submitted function runs after its own random delay, so the seed decides their order.
 class SimBlockingPool : public BlockingPool {
  public:
-  SimBlockingPool(SimScheduler& scheduler, const absl::Duration& min_delay, const absl::Duration& max_delay)
-      : scheduler_(scheduler), min_delay_(min_delay), max_delay_(max_delay) {}
+  SimBlockingPool(SimScheduler& scheduler, const absl::Duration& min_delay, const absl::Duration& max_delay,
+                  const std::shared_ptr<SimProcessor>& processor)
+      : scheduler_(scheduler), min_delay_(min_delay), max_delay_(max_delay), processor_(processor) {}
   ~SimBlockingPool() override { Kill(); }
 
   void Submit(absl::AnyInvocable<void()> work) override {
     if (!*alive_) return;
     const int64_t delay_ns = scheduler_.random().Between(absl::ToInt64Nanoseconds(min_delay_),
                                                          absl::ToInt64Nanoseconds(max_delay_));
-    scheduler_.After(absl::Nanoseconds(delay_ns), [alive = alive_, work = std::move(work)]() mutable {
+    absl::Duration delay = absl::Nanoseconds(delay_ns);
+    if (processor_ != nullptr) {
+      processor_->free_at = std::max(processor_->free_at, scheduler_.now()) +
+                            SimProcessor::kStepsPerBlockingWork * processor_->step;
+      delay += processor_->free_at - scheduler_.now();
+    }
+    scheduler_.After(delay, [alive = alive_, work = std::move(work)]() mutable {
       if (*alive) work();
     });
   }
@@ -58,6 +66,7 @@ class SimBlockingPool : public BlockingPool {
   SimScheduler& scheduler_;
   const absl::Duration& min_delay_;
   const absl::Duration& max_delay_;
+  const std::shared_ptr<SimProcessor>& processor_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
@@ -69,9 +78,10 @@ struct SimNode::NodeIncarnation {
         random(seed),
         file_system(node.disk_, clock),
         transport(node.network_, node.name_),
-        pool(node.scheduler_, node.min_blocking_delay_, node.max_blocking_delay_) {
+        pool(node.scheduler_, node.min_blocking_delay_, node.max_blocking_delay_, node.processor_) {
     for (int i = 0; i < node.executors_; ++i) {
       executors.push_back(std::make_unique<SimExecutor>(node.scheduler_, clock));
+      executors.back()->SetProcessor(node.processor_.get());
       env.executors.push_back(executors.back().get());
     }
     env.background_executor = env.executors.back();
@@ -134,6 +144,12 @@ void SimNode::Restart() {
 void SimNode::SetFrozen(bool frozen) {
   DOHLE_CHECK(running());
   for (const auto& executor : incarnation_->executors) executor->SetFrozen(frozen);
+}
+
+void SimNode::SetProcessor(std::shared_ptr<SimProcessor> processor) {
+  processor_ = std::move(processor);
+  if (!running()) return;
+  for (const auto& executor : incarnation_->executors) executor->SetProcessor(processor_.get());
 }
 
 void SimNode::SetBlockingDelay(absl::Duration min_delay, absl::Duration max_delay) {

@@ -53,6 +53,9 @@ class SimNode {
   // Suspends or resumes the executors of the current incarnation, as SIGSTOP and SIGCONT do. The kernel still
   // accepts connections and data. The node must be running.
   void SetFrozen(bool frozen);
+  // Makes the work of this and of later incarnations take time on `processor`. If that is null, as by default, work
+  // takes no time.
+  void SetProcessor(std::shared_ptr<SimProcessor> processor);
 
   SimDisk& disk() { return disk_; }
   // Sets the range of the time that work on the blocking pool takes, for example to simulate a slow disk.
@@ -73,6 +76,7 @@ class SimNode {
   absl::Duration min_blocking_delay_ = absl::Microseconds(10);
   absl::Duration max_blocking_delay_ = absl::Milliseconds(2);
   WallClock wall_clock_;
+  std::shared_ptr<SimProcessor> processor_;
   std::unique_ptr<NodeIncarnation> incarnation_;
   // Earlier incarnations are kept, because other objects may still refer to their executors.
   std::vector<std::unique_ptr<NodeIncarnation>> past_incarnations_;

@@ -34,6 +34,7 @@ k8s::Json Summarize(const Inspection& inspection) {
   k8s::Json out;
   out["clusterId"] = inspection.cluster.cluster_id;
   out["moves"] = inspection.moves.size();
+  out["quorumEpoch"] = inspection.quorum.leader_epoch;
   out["voterCount"] = inspection.quorum.voters.size();
   out["dedicatedVoters"] = out["fenced"] = out["underReplicated"] = 0;
   for (const kafka::client::QuorumReplica& voter : inspection.quorum.voters)

@@ -313,7 +313,7 @@ bool Generator::DrawFault(int variant) {
                                         "stop-kubelet " + pod + lasting,
                                         "freeze " + pod + lasting,
                                         "full-disk " + pod + lasting,
-                                        "slow-disk " + pod + lasting,
+                                        (variant / 64 % 2 == 0 ? "slow-disk " : "starve ") + pod + lasting,
                                         "fail-disk " + pod + lasting,
                                         "isolate " + pod + lasting,
                                         "isolate operator" + lasting,

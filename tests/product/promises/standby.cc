@@ -431,7 +431,7 @@ void Standby::AddFaultPeriods() {
     const Period disturbed{period.from_ms, recovered == recoveries_ms_.end() ? kNever : *recovered};
     history_.standby.disturbances.push_back({disturbed.from_ms, disturbed.until_ms});
     if ((EndangersVolumes(fault.kind) && fault.kind != kFullDisk) || fault.kind == kCut ||
-        fault.kind == kLossy || fault.kind == kSlowDisk)
+        fault.kind == kLossy || fault.kind == kSlowDisk || fault.kind == kStarve)
       history_.setbacks.push_back(period);
   }
   for (const Disturbance& disturbance : source_.disturbances)
