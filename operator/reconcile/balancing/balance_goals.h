@@ -43,6 +43,9 @@ struct BalanceGoals {
   // in new ways, and planning it from scratch would copy more data than finishing it. The moves are ignored
   // if `load` is false.
   PendingMoves pending;
+  // If true, and at least kMinFollowedMoves of `pending` are still possible, the planner seeks no further moves for
+  // load. That search is nearly all of its work in a large cluster. The hard goals still apply.
+  bool follow_pending = false;
   // If true, only replication factors are changed, and all other goals are ignored.
   bool only_factors = false;
   // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as
@@ -59,6 +62,9 @@ struct BalanceGoals {
   double negligible_bytes = 1 << 30;
   double negligible_bytes_per_second = 8 << 10;
 };
+
+// A plan with fewer remaining moves is completed in every pass, so that it ends with a balanced cluster.
+inline constexpr size_t kMinFollowedMoves = 1000;
 
 // A load that is outside the tolerance is brought within this fraction of the tolerance, so that a small
 // change of the load does not cause further moves.

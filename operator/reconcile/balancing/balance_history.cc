@@ -18,6 +18,8 @@ void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals
     if (info.adding.empty()) continue;
     Add(topology, info, info.adding);
   }
+  if (settled() || pending_.empty() || now_ms - searched_ms_ >= kBalanceSearchIntervalMs)
+    searched_ms_ = now_ms;
 }
 
 void BalanceHistory::RecordStarted(const Topology& topology, const ReassignPartitions& moves) {

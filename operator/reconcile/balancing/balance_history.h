@@ -20,6 +20,8 @@ inline constexpr int64_t kBalanceHistoryRetentionMs = 3'600'000;
 // A balance has settled when nothing has been copied for this long. The gaps between its waves are much
 // shorter.
 inline constexpr int64_t kBalanceSettledMs = 30'000;
+// A long balance reacts to changed loads after at most this time.
+inline constexpr int64_t kBalanceSearchIntervalMs = 300'000;
 
 class BalanceHistory {
  public:
@@ -35,6 +37,9 @@ class BalanceHistory {
   const MovedReplicas& moved() const { return moved_; }
   // Returns the value for BalanceGoals::moves_settled as of the last call to Observe().
   bool settled() const { return seen_ms_ - active_ms_ >= kBalanceSettledMs; }
+  // Returns the value for BalanceGoals::follow_pending as of that call. It is true while the moves make progress,
+  // except once in every kBalanceSearchIntervalMs.
+  bool follows_pending() const { return searched_ms_ != seen_ms_; }
 
  private:
   void Add(const Topology& topology, const PartitionInfo& info, const Replicas& added);
@@ -42,8 +47,9 @@ class BalanceHistory {
   std::vector<NodeId> brokers_, drained_;
   MovedReplicas moved_;
   PendingMoves pending_;
-  int64_t seen_ms_ = 0;    // The time of the last call to Observe().
-  int64_t active_ms_ = 0;  // The time when a copy was last started or seen.
+  int64_t seen_ms_ = 0;      // The time of the last call to Observe().
+  int64_t active_ms_ = 0;    // The time when a copy was last started or seen.
+  int64_t searched_ms_ = 0;  // The time when follows_pending() was last false.
 };
 
 }  // namespace dohle::reconcile

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/hard_goals.h"
@@ -96,31 +97,39 @@ std::string BalanceLoadOrWait(const Topology& topology, const BalanceGoals& goal
 
 // Returns the target replicas for `move` of partition `p`. They are empty if the partition has changed since
 // the move was planned, or if one of its brokers can no longer take the replica.
-BrokerList AssignmentOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement) {
+BrokerList AssignmentOfPendingMove(const PendingMove& move, uint32_t p, const Placement& placement,
+                                   const absl::flat_hash_map<NodeId, BrokerIndex>& usable) {
   const PlacedPartition& partition = placement.partition(p);
   const auto id_of = [&](BrokerIndex b) { return placement.brokers()[b].id; };
   if (move.to.size() != move.from.size() || !std::ranges::equal(partition.assignment, move.from, {}, id_of))
     return {};
   BrokerList assignment;
   for (const NodeId id : move.to) {
-    const auto broker = std::ranges::find(placement.usable(), id, id_of);
-    if (broker == placement.usable().end()) return {};
-    if (!placement.Holds(p, *broker) && !placement.Fits(*broker, partition.bytes)) return {};
-    assignment.push_back(*broker);
+    const auto broker = usable.find(id);
+    if (broker == usable.end()) return {};
+    if (!placement.Holds(p, broker->second) && !placement.Fits(broker->second, partition.bytes)) return {};
+    assignment.push_back(broker->second);
   }
   return assignment;
 }
 
-void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
-  if (goals.pending.empty() || !goals.load || !LoadWaitReason(topology, placement).empty()) return;
+// Returns the number of pending moves that are still possible.
+size_t ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Placement& placement) {
+  if (goals.pending.empty() || !goals.load || !LoadWaitReason(topology, placement).empty()) return 0;
+  absl::flat_hash_map<NodeId, BrokerIndex> usable;
+  for (const BrokerIndex b : placement.usable()) usable[placement.brokers()[b].id] = b;
+  size_t resumed = 0;
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
     const PartitionInfo& info = topology.partitions[p];
     const auto move = goals.pending.find({topology.topics[info.topic].name, info.index});
     if (move == goals.pending.end() || info.leader == kNoNode) continue;
-    const BrokerList assignment = AssignmentOfPendingMove(move->second, p, placement);
-    if (!assignment.empty()) placement.SetAssignment(p, assignment, move->second.reason);
+    const BrokerList assignment = AssignmentOfPendingMove(move->second, p, placement, usable);
+    if (assignment.empty()) continue;
+    placement.SetAssignment(p, assignment, move->second.reason);
+    ++resumed;
   }
   placement.CommitMoves();
+  return resumed;
 }
 
 BalanceMove MoveOf(const Topology& topology, const Placement& placement, uint32_t p) {
@@ -143,6 +152,22 @@ bool WantsElection(const Topology& topology, const Placement& placement, uint32_
   return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id);
 }
 
+// A large plan is sorted in each pass, so the keys are computed only once and the moves are copied only once.
+void SortMoves(std::vector<BalanceMove>& moves) {
+  std::vector<std::tuple<int, MoveReason, int64_t, size_t>> keys;
+  keys.reserve(moves.size());
+  for (const BalanceMove& move : moves)
+    keys.emplace_back(move.cancels                  ? 0
+                      : SameSet(move.from, move.to) ? 2
+                                                    : 1,
+                      move.reason, move.bytes, keys.size());
+  std::ranges::sort(keys);
+  std::vector<BalanceMove> sorted;
+  sorted.reserve(moves.size());
+  for (const auto& key : keys) sorted.push_back(std::move(moves[std::get<size_t>(key)]));
+  moves = std::move(sorted);
+}
+
 // Converts the differences between a placement and the topology into moves.
 void FillPlan(const Topology& topology, const Placement& placement, BalancePlan& plan) {
   for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
@@ -158,10 +183,7 @@ void FillPlan(const Topology& topology, const Placement& placement, BalancePlan&
     plan.bytes += move.bytes;
     plan.moves.push_back(std::move(move));
   }
-  const auto order = [](const BalanceMove& move) {
-    return std::tuple(move.cancels ? 0 : SameSet(move.from, move.to) ? 2 : 1, move.reason, move.bytes);
-  };
-  std::ranges::stable_sort(plan.moves, {}, order);
+  SortMoves(plan.moves);
 }
 
 bool HasDuplicate(const Replicas& replicas) {
@@ -209,13 +231,14 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
   Placement placement(topology, goals);
   BalancePlan plan;
   plan.before = placement.Spreads();
-  ResumePendingMoves(topology, goals, placement);
+  const size_t resumed = ResumePendingMoves(topology, goals, placement);
+  const bool searches = !goals.follow_pending || resumed < kMinFollowedMoves;
   // Plan again on top of the result until nothing changes, so that executing the plan leaves nothing to do.
   for (int round = 0; round < kMaxPlanningRounds; ++round) {
     const int64_t before = placement.changes();
     plan.blocks.clear();
     SatisfyHardGoals(topology, goals, placement, plan.blocks);
-    plan.load_wait_reason = BalanceLoadOrWait(topology, goals, placement);
+    if (searches) plan.load_wait_reason = BalanceLoadOrWait(topology, goals, placement);
     if (placement.changes() == before) break;
     placement.CommitMoves();
   }
@@ -228,6 +251,7 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
 
 PendingMoves PendingMovesOf(const Topology& topology, const BalancePlan& plan) {
   PendingMoves pending;
+  pending.reserve(plan.moves.size());
   for (const BalanceMove& move : plan.moves) {
     const PartitionInfo& info = topology.partitions[move.partition];
     pending[{topology.topics[info.topic].name, info.index}] = {move.from, move.to, move.reason};

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/balancing/balance_history.h"
 #include "operator/reconcile/balancing/placement.h"
 #include "operator/reconcile/balancing/testing/test_topology.h"
 #include "operator/reconcile/common/testing/test_plan_cases.h"
@@ -61,6 +62,50 @@ TEST(BalancePlanTest, TailsOfTieredPartitionsCauseNoMoves) {
   EXPECT_FALSE(MakeBalancePlan(topology, {}).moves.empty());
   for (PartitionInfo& partition : topology.partitions) partition.tail_bytes = partition.bytes;
   EXPECT_TRUE(MakeBalancePlan(topology, {}).moves.empty());
+}
+
+// Returns a cluster in which each of the first `filled` brokers has 600 small partitions.
+Topology GrownCluster(int32_t filled, int32_t brokers) {
+  Topology topology = OnePartitionCluster(brokers, {NodeId(0)});
+  topology.partitions.clear();
+  for (int32_t i = 0; i < 600 * filled; ++i) {
+    const NodeId id(i % filled);
+    topology.partitions.push_back({.index = i, .leader = id, .replicas = {id}, .in_sync = {id}});
+  }
+  return topology;
+}
+
+TEST(BalancePlanTest, FollowsManyPendingMovesButCompletesFewAndKeepsTheHardGoals) {
+  const Topology topology = GrownCluster(4, 10);
+  BalancePlan first = MakeBalancePlan(topology, {});
+  ASSERT_GT(first.moves.size(), kMinFollowedMoves + 100);
+  first.moves.resize(kMinFollowedMoves);
+  BalanceGoals goals{.pending = PendingMovesOf(topology, first), .follow_pending = true};
+  EXPECT_EQ(MakeBalancePlan(topology, goals).moves.size(), kMinFollowedMoves);
+
+  goals.replication_factors["t"] = 2;
+  EXPECT_EQ(MakeBalancePlan(topology, goals).moves.size(), topology.partitions.size());
+  goals.replication_factors.clear();
+
+  goals.pending.erase(goals.pending.begin());
+  EXPECT_GT(MakeBalancePlan(topology, goals).moves.size(), kMinFollowedMoves + 100);
+}
+
+TEST(BalancePlanTest, HistoryAsksForASearchPeriodicallyAndWhenTheMovesStall) {
+  Topology topology = OnePartitionCluster(2, {NodeId(0), NodeId(1)});
+  topology.partitions[0].adding = {NodeId(1)};
+  BalanceHistory history;
+  const auto follows_at = [&](int64_t now_ms) {
+    history.Observe(topology, {}, now_ms);
+    return history.follows_pending();
+  };
+  EXPECT_FALSE(follows_at(1000));
+  history.set_pending(PendingMovesOf(topology, {.moves = {BalanceMove()}}));
+  EXPECT_TRUE(follows_at(2000));
+  EXPECT_FALSE(follows_at(1000 + kBalanceSearchIntervalMs));
+  EXPECT_TRUE(follows_at(2000 + kBalanceSearchIntervalMs));
+  topology.partitions[0].adding.clear();
+  EXPECT_FALSE(follows_at(2000 + kBalanceSearchIntervalMs + kBalanceSettledMs));
 }
 
 TEST(BalancePlanTest, TemporaryDrainUsesFreeBrokerDespiteUnregisteredReplica) {

@@ -194,7 +194,12 @@ struct Approved {
   std::optional<BalancePlan> deferred;    // The full plan, if its moves for load wait for a window.
 };
 
-Approved Approve(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
+BalancePlan PlanWithoutLoad(const Topology& topology, BalanceGoals goals) {
+  goals.load = false;
+  return MakeBalancePlan(topology, goals);
+}
+
+Approved Approve(const ClusterResource& cluster, const Topology& topology, const BalanceGoals& goals,
                  api::BalanceStatus* status) {
   Approved approved;
   approved.plan = MakeBalancePlan(topology, goals);
@@ -212,8 +217,7 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
   }
   if (loads && !is_approved) {
     approved.unapproved = std::move(approved.plan);
-    goals.load = false;
-    approved.plan = MakeBalancePlan(topology, goals);
+    approved.plan = PlanWithoutLoad(topology, goals);
     DOHLE_CHECK(!MovesForLoad(approved.plan));
   }
   return approved;
@@ -221,10 +225,9 @@ Approved Approve(const ClusterResource& cluster, const Topology& topology, Balan
 
 // Takes the moves for load out of `approved` while the maintenance window is closed. Copies that have already
 // started continue, because a plan treats them as complete.
-Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved approved) {
+Approved DeferUntilWindow(const Topology& topology, const BalanceGoals& goals, Approved approved) {
   if (goals.window_blocker.empty() || !MovesForLoad(approved.plan)) return approved;
-  goals.load = false;
-  return {.plan = MakeBalancePlan(topology, goals), .deferred = std::move(approved.plan)};
+  return {.plan = PlanWithoutLoad(topology, goals), .deferred = std::move(approved.plan)};
 }
 
 // The messages have no figures, because each change would rewrite the status.
@@ -319,7 +322,7 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
                                             : ThrottleListedReplicas(topology, {}, {});
   }
   std::set<std::string> copied;
-  if (copies) copied = CopiedTopics(TopologyAfterStart(topology, plan, wave));
+  if (copies) copied = CopiedTopicsAfterStart(topology, plan, wave);
   if (copies) copied.merge(other_copied_topics);
   return ThrottleTopics(topology, copied);
 }

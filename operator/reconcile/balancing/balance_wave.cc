@@ -149,6 +149,24 @@ class Wave {
 
 }  // namespace
 
+std::set<std::string> CopiedTopicsAfterStart(const Topology& topology, const BalancePlan& plan,
+                                             const BalanceWave& wave) {
+  std::set<std::string> copied;
+  std::vector<bool> started(topology.partitions.size());
+  for (const size_t i : wave.started) {
+    const BalanceMove& move = plan.moves[i];
+    const PartitionInfo& partition = topology.partitions[move.partition];
+    started[move.partition] = true;
+    if (!ReplicasExcept(move.to, ReplicasExcept(partition.replicas, partition.adding)).empty())
+      copied.insert(topology.topics[partition.topic].name);
+  }
+  for (size_t p = 0; p < topology.partitions.size(); ++p) {
+    const PartitionInfo& partition = topology.partitions[p];
+    if (!started[p] && !partition.adding.empty()) copied.insert(topology.topics[partition.topic].name);
+  }
+  return copied;
+}
+
 Topology TopologyAfterStart(Topology topology, const BalancePlan& plan, const BalanceWave& wave) {
   for (const size_t i : wave.started) {
     const BalanceMove& move = plan.moves[i];

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,10 @@ struct BalanceWave {
 // plan, if the leader, the new brokers and their disks have capacity. A partition without a leader is not
 // copied.
 BalanceWave NextWave(const Topology& topology, const BalancePlan& plan, const MoveLimits& limits);
+
+// Returns the topics that are being copied in TopologyAfterStart(), without the cost of a copy of the topology.
+std::set<std::string> CopiedTopicsAfterStart(const Topology& topology, const BalancePlan& plan,
+                                             const BalanceWave& wave);
 
 // Returns the topology as it would be right after `wave` has started, before any copy has finished.
 Topology TopologyAfterStart(Topology topology, const BalancePlan& plan, const BalanceWave& wave);

@@ -84,14 +84,20 @@ BalanceSteps Balancer::PlanWithHistory(const BalancerInput& input, BalanceGoals 
   const auto staying = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size() -
                                             membership.unschedulable.size());
   goals.replication_factors = InternalReplicationFactors(input.cluster.spec, topology, staying);
-  history_.Observe(topology, goals, input.now_ms);
-  goals.moved = history_.moved();
-  goals.moves_settled = history_.settled();
-  goals.pending = history_.pending();
-  BalanceSteps planned = PlanBalance(input.cluster, topology, std::move(goals), throttle);
-  if (planned.pending) history_.set_pending(*std::move(planned.pending));
+  return ContinueBalance(input.cluster, topology, std::move(goals), throttle, input.now_ms, history_);
+}
+
+BalanceSteps ContinueBalance(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
+                             const ThrottleState& throttle, int64_t now_ms, BalanceHistory& history) {
+  history.Observe(topology, goals, now_ms);
+  goals.moved = history.moved();
+  goals.moves_settled = history.settled();
+  goals.pending = history.pending();
+  goals.follow_pending = history.follows_pending();
+  BalanceSteps planned = PlanBalance(cluster, topology, std::move(goals), throttle);
+  if (planned.pending) history.set_pending(*std::move(planned.pending));
   for (const PlannedStep& step : planned.steps) {
-    if (const auto* moves = step.request<ReassignPartitions>()) history_.RecordStarted(topology, *moves);
+    if (const auto* moves = step.request<ReassignPartitions>()) history.RecordStarted(topology, *moves);
   }
   return planned;
 }

@@ -34,6 +34,10 @@ struct BalancerInput {
   std::string window_blocker;                     // See BalanceGoals::window_blocker.
 };
 
+// Calls PlanBalance() with the parts of the goals that come from `history`, and records the result there.
+BalanceSteps ContinueBalance(const ClusterResource& cluster, const Topology& topology, BalanceGoals goals,
+                             const ThrottleState& throttle, int64_t now_ms, BalanceHistory& history);
+
 class Balancer {
  public:
   // Plans the moves of replicas and leaders, and the throttle. It assumes that the returned moves will start.

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "lib/backup/client.h"
 #include "lib/base/parse_number.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
@@ -119,30 +120,32 @@ env::Task<StatusOr<client::QuorumDescription>> DescribeLedQuorum(client::Cluster
   co_return quorum;
 }
 
-// Returns the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
+// Records the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
 // can still report an earlier cluster-wide default.
-env::Task<std::optional<int64_t>> OwnThrottleOf(client::ClusterClient& cluster, NodeId broker) {
+env::Task<void> AddOwnThrottle(client::ClusterClient& cluster, NodeId broker, Topology* topology) {
   std::vector<std::string> keys = {std::string(kLeaderThrottle), std::string(kFollowerThrottle)};
   client::ClusterAdmin admin(cluster);
   const auto values = co_await admin.DescribeBrokerValues(broker, std::move(keys), /*only_own=*/true);
   std::optional<int64_t> lowest;
-  if (!values.ok()) co_return lowest;
+  if (!values.ok()) co_return;
   for (const auto& [key, value] : *values) {
     const std::optional<int64_t> rate = ParseNumber<int64_t>(value);
     if (rate && (!lowest || *rate < *lowest)) lowest = rate;
   }
-  co_return lowest;
+  if (lowest) topology->broker_throttles[broker] = *lowest;
 }
 
 // Sets Topology::broker_throttles. A broker that does not respond is asked again in the next observation.
 env::Task<void> AddBrokerThrottles(client::ClusterClient& cluster, Topology* topology) {
   if (!HasThrottle(*topology) && std::ranges::none_of(topology->partitions, &PartitionInfo::reassigned))
     co_return;
+  std::vector<NodeId> serving;
   for (const BrokerInfo& broker : topology->brokers) {
-    if (broker.fenced || broker.silent) continue;
-    const std::optional<int64_t> rate = co_await OwnThrottleOf(cluster, broker.id);
-    if (rate) topology->broker_throttles[broker.id] = *rate;
+    if (!broker.fenced && !broker.silent) serving.push_back(broker.id);
   }
+  constexpr size_t kConcurrentRequests = 32;
+  const auto add = [&](size_t i) { return AddOwnThrottle(cluster, serving[i], topology); };
+  co_await env::ForEachBounded(serving.size(), kConcurrentRequests, add);
 }
 
 }  // namespace

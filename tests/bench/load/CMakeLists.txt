@@ -8,4 +8,4 @@ dohle_program(dohle-image-load ON_REQUEST SRCS image_load.cc DEPS broker_control
 
 dohle_test(bench_test SRCS bare_leader_test.cc bench_test.cc DEPS bench_load)
 
-dohle_program(dohle-balance-bench ON_REQUEST SRCS balance_bench.cc DEPS reconcile_balancing reconcile_rolling)
+dohle_program(dohle-balance-bench ON_REQUEST SRCS balance_bench.cc DEPS reconcile_balancer reconcile_rolling)

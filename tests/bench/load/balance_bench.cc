@@ -1,6 +1,7 @@
 // Measures the time and memory that a balancing plan needs, by default for 100 brokers and 100,000
 // partitions. Prints one line of JSON for each case. resident_mib is the peak memory of the process so far,
-// which includes the topology. The case "roll" plans a wave of a rolling restart instead, and runs only on request.
+// which includes the topology. Two cases run only on request: "roll" plans a wave of a rolling restart, and "batches"
+// plans the first batches of "out-by-a-tenth" as the operator does.
 //
 //   dohle-balance-bench [PARTITIONS [BROKERS [CASE]]]
 
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "operator/reconcile/balancing/balance_plan.h"
+#include "operator/reconcile/balancing/balancer.h"
 #include "operator/reconcile/rolling/wave.h"
 
 namespace dohle::reconcile {
@@ -109,9 +111,51 @@ void MeasureRoll(Topology topology) {
              wave.waves_after + 1);
 }
 
+// Completes the moves that `steps` start, and returns their number.
+size_t CompleteMoves(const BalanceSteps& steps, Topology& topology) {
+  size_t count = 0;
+  for (const PlannedStep& step : steps.steps) {
+    const auto* reassign = step.request<ReassignPartitions>();
+    if (reassign == nullptr) continue;
+    for (const ReassignPartitions::Move& move : reassign->moves) {
+      const int topic = std::stoi(move.topic.substr(move.topic.find('-') + 1));
+      PartitionInfo& partition =
+          topology.partitions[static_cast<size_t>(topic * kPartitionsPerTopic + move.partition)];
+      partition.in_sync = partition.replicas = move.replicas;
+      partition.leader = partition.replicas[0];
+      ++count;
+    }
+  }
+  return count;
+}
+
+// Prints the cost of the first batch, and the mean cost and size of the following ones.
+void MeasureBatches(Topology topology) {
+  constexpr int kLaterBatches = 5;
+  const ClusterResource cluster{};
+  const ThrottleState throttle{.operator_rate = 100'000'000};
+  topology.throttled_topics.emplace();
+  BalanceHistory history;
+  double first_s = 0, later_s = 0;
+  size_t later_moves = 0;
+  for (int batch = 0; batch <= kLaterBatches; ++batch) {
+    const double cpu = CpuSeconds(Usage());
+    const size_t moves =
+        CompleteMoves(ContinueBalance(cluster, topology, {}, throttle, 1000 * batch, history), topology);
+    (batch == 0 ? first_s : later_s) += CpuSeconds(Usage()) - cpu;
+    if (batch > 0) later_moves += moves;
+  }
+  fmt::print(
+      "{{\"case\": \"batches\", \"cpu_s\": {:.3f}, \"next_cpu_s\": {:.3f}, \"next_moves\": {}, "
+      "\"resident_mib\": {:.0f}}}\n",
+      first_s, later_s / kLaterBatches, later_moves / kLaterBatches,
+      static_cast<double>(Usage().ru_maxrss) / 1024);
+}
+
 void Run(const Size& size, const std::string& only) {
   if (only == "roll") return MeasureRoll(Make(size, size.brokers, false, false));
   const int tenth = std::max(1, size.brokers / 10);
+  if (only == "batches") return MeasureBatches(Make(size, size.brokers - tenth, false, true));
   const auto wanted = [&](const char* name) { return only.empty() || only == name; };
   if (wanted("balanced")) Measure("balanced", Make(size, size.brokers, false, false), {});
   if (wanted("out-by-a-tenth")) Measure("out-by-a-tenth", Make(size, size.brokers - tenth, false, true), {});
