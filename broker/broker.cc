@@ -261,7 +261,8 @@ Status Broker::Parts::OpenStorage() {
       ToMetadataLogOptions(config(), controller_listeners.AdvertisedEndpoints());
   options.file_system = &env.file_system;
   options.clock = &env.clock;
-  options.blocking_pool = &env.blocking_pool;
+  // Cold reads and the syncs of topics can occupy all shared threads, which must not delay a vote or a commit.
+  options.blocking_pool = &env.blocking_pool.Dedicated("metadata", 4);
   options.executor = env.executors.front();
   options.transport = &security.controller_env().transport;
   options.random = &env.random;

@@ -10,7 +10,7 @@ dohle_library(broker_replica
        partition/leader_state.cc partition/local_log.cc partition/log_flusher.cc partition/log_reader.cc
        partition/partition.cc partition/partition_registry.cc partition/rejected_producers.cc
        partition/replica_follower.cc partition/replica_role.cc partition/restored_log.cc
-       partition/copy_source.cc partition/key_gate.cc partition/verification_guards.cc
+       partition/copy_source.cc partition/disk_pacer.cc partition/key_gate.cc partition/verification_guards.cc
        repair/replica_rebuilder.cc
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
        repair/peer_survey.cc
@@ -25,7 +25,7 @@ dohle_test(broker_replica_test
        fetcher/replica_fetchers_test.cc fetcher/replication_quota_test.cc fetcher/truncation_property_test.cc
        isr/fetch_waiter_test.cc isr/isr_scenario_test.cc isr/replication_property_test.cc
        isr/replication_test.cc
-       partition/catch_up_sync_test.cc
+       partition/catch_up_sync_test.cc partition/disk_pacer_test.cc
        partition/damage_tracker_test.cc partition/duplicate_test.cc partition/errors_test.cc
        partition/fetched_batches_test.cc partition/first_batch_tracker_test.cc
        partition/future_replica_test.cc partition/local_log_test.cc partition/log_flusher_test.cc

@@ -10,12 +10,15 @@ using storage::LogCleaner;
 // Each step claims its disk space in advance, so it must be small compared with the reserve.
 constexpr uint64_t kMaxCleaningStepBytes = 1 << 20;
 
-// Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the throttle in between.
-env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleaner, IoThrottle& throttle,
+// Repeats `step` on an I/O thread until the cleaner has completed it, and waits for the disk and the throttle in
+// between.
+env::Task<Status> RunThrottled(const LocalLog& local, const LogCleaner& cleaner, IoThrottle& throttle,
                                absl::FunctionRef<Status()> step) {
+  PacedWriter writer(local.pacer());
   do {
-    Status stepped = co_await env::RunBlocking<Status>(pool, step);
+    Status stepped = co_await env::RunBlocking<Status>(local.pool(), step);
     if (!stepped.ok()) co_return stepped;
+    co_await writer.Pace(cleaner.output());
     const bool continues = co_await throttle.Consume(cleaner.step_bytes());
     if (!continues) co_return MakeStatus(StatusCode::kCancelled, "the compaction was stopped");
   } while (!cleaner.step_complete());
@@ -97,9 +100,9 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
     DOHLE_RETURN_IF_ERROR(local.ClaimSpace(storage::SpaceUse::kCompaction, bytes));
     return round->CleanGroup(stop, bytes);
   };
-  done = co_await RunThrottled(local.pool(), *round, throttle, map);
+  done = co_await RunThrottled(local, *round, throttle, map);
   while (done.ok() && !round->done()) {
-    done = co_await RunThrottled(local.pool(), *round, throttle, clean);
+    done = co_await RunThrottled(local, *round, throttle, clean);
     if (!done.ok()) break;
     env::LaneGuard installing = co_await local.EnterLane();
     DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));

@@ -33,10 +33,26 @@ DirectorySummary DescribeOfflineDirectory(env::FileSystem& file_system, const st
 }  // namespace
 
 LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions,
-                               int threads)
+                               int threads, uint64_t max_dirty_bytes)
     : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {
-  for (const auto& directory : logs_.directories())
+  for (const auto& directory : logs_.directories()) {
     reserves_.try_emplace(directory->id(), env_.file_system, directory->path());
+    const auto on_failure = [this, id = directory->id()](Status failure) {
+      ++storage_errors_;
+      env::Spawn(*env_.executors.front(), TakeOffline(id, std::move(failure)));
+    };
+    pacers_[directory->id()] = std::make_shared<DiskPacer>(directory->path(), PacingLimits(max_dirty_bytes),
+                                                           env_.blocking_pool, env_.clock, on_failure);
+  }
+}
+
+LogDirectories::~LogDirectories() {
+  for (const auto& [id, pacer] : pacers_) pacer->Stop();
+}
+
+std::shared_ptr<DiskPacer> LogDirectories::PacerOf(const DirectoryId& directory) {
+  const auto pacer = pacers_.find(directory);
+  return pacer == pacers_.end() ? nullptr : pacer->second;
 }
 
 bool LogDirectories::IsOffline(const DirectoryId& directory) const {
@@ -264,6 +280,8 @@ void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_
 }
 
 env::Task<Status> LogDirectories::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {
+  // The syncs below also fail if a write-back in progress does.
+  for (const auto& [id, pacer] : pacers_) pacer->Stop();
   std::vector<storage::PartitionCheckpoint> checkpoints;
   std::vector<ClosingLog> logs;
   for (const auto& partition : partitions_.All()) {

@@ -33,8 +33,10 @@ struct OfflineDirectories {
 class LogDirectories : public StorageListener {
  public:
   // `env`, `logs` and `partitions` must outlive this object. `threads` I/O threads close the logs at
-  // shutdown.
-  LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads);
+  // shutdown. `max_dirty_bytes` is dohle.log.max.dirty.bytes.
+  LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads,
+                 uint64_t max_dirty_bytes = PacingLimits::kDefaultDirtyBytes);
+  ~LogDirectories() override;
 
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }
@@ -81,8 +83,9 @@ class LogDirectories : public StorageListener {
   bool IsFilling() const;
   // Returns the estimate of the free space in the directory of a partition. It is thread-safe.
   const storage::DiskReserve& reserve(const DirectoryId& directory) const { return reserves_.at(directory); }
-  // Implements StorageListener.
+  // These two methods implement StorageListener.
   Status ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) override;
+  std::shared_ptr<DiskPacer> PacerOf(const DirectoryId& directory) override;
 
   // Implements StorageListener. It takes all partitions in `directory` offline asynchronously.
   void DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
@@ -103,8 +106,9 @@ class LogDirectories : public StorageListener {
   storage::LogRegistry& logs_;
   const PartitionRegistry& partitions_;
   const int threads_;
-  std::map<DirectoryId, storage::DiskReserve> reserves_;  // Only the constructor adds entries.
-  env::Lane lane_;                                        // The lane guards `logs_` and `removals_`.
+  std::map<DirectoryId, storage::DiskReserve> reserves_;      // Only the constructor adds entries.
+  std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;  // It has the keys of `reserves_`.
+  env::Lane lane_;                                            // The lane guards `logs_` and `removals_`.
   std::multimap<int64_t, std::string> removals_;
   std::atomic<uint64_t> checkpoint_turns_{0};
   std::atomic<uint64_t> storage_errors_{0};

@@ -116,7 +116,8 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   std::vector<std::string> deleted = log.TakeDeletedFiles();
   // Thousands of partitions can roll in one pass, and each keeps its written files open until a sync.
   const bool changed = log.segment_count() != old_segments || log.local_start_offset() != old_start;
-  auto plan = changed ? partition.flusher().PlanSyncOfOpenFiles() : std::nullopt;
+  std::optional<storage::FlushPlan> plan;
+  if (changed) plan = co_await partition.flusher().PlanSyncOfOpenFiles();
   in_lane.Leave();
   if (plan) co_await partition.flusher().SyncOpenFiles(*std::move(plan), now_ms);
   if (maintained.ok()) co_return deleted;
@@ -200,7 +201,7 @@ env::Task<void> LogMaintenance::CloseIdleFiles() {
     if (local.has_log()) local.log().CloseIdleFiles();
     // The background flush visits only logs with new records, but a roll or a truncation writes files too.
     if (!local.usable() || local.log().unflushed_bytes() > 0) continue;
-    auto plan = partition->flusher().PlanSyncOfOpenFiles();
+    auto plan = co_await partition->flusher().PlanSyncOfOpenFiles();
     in_lane.Leave();
     if (plan) co_await partition->flusher().SyncOpenFiles(*std::move(plan), now_ms);
   }

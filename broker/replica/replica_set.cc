@@ -121,7 +121,7 @@ ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogReg
       env_(env),
       partitions_(partitions),
       log_config_of_(std::move(log_config_of)),
-      directories_(env, logs, partitions, options_.recovery_threads()) {}
+      directories_(env, logs, partitions, options_.recovery_threads(), options_.max_dirty_bytes) {}
 
 env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const bool first = default_config_ == nullptr;

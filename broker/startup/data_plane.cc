@@ -48,6 +48,7 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   options.fetchers_per_leader = [this] {
     return components_.live_config.Current()->config.num_replica_fetchers;
   };
+  options.max_dirty_bytes = static_cast<uint64_t>(config_.dohle_log_max_dirty_bytes);
   options.incarnation_id = incarnation_id;
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};

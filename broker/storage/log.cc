@@ -14,6 +14,21 @@
 #include "lib/env/limited_log.h"
 
 namespace dohle::storage {
+namespace {
+
+Status AppendWouldBlock() { return UnavailableError("the append must run on an I/O thread"); }
+
+// Returns true if one of the batches is an abort marker, which is also written to the transaction index.
+bool HasAbortMarker(const ParsedBatches& batches) {
+  std::string_view rest = batches.bytes;
+  for (const BatchHeader& header : batches.headers) {
+    if (const auto marker = MarkerOf(header, rest); marker && marker->abort) return true;
+    rest.remove_prefix(static_cast<size_t>(header.size()));
+  }
+  return false;
+}
+
+}  // namespace
 
 Log::Log(LogState state, const LogOpenOptions& options)
     : directory_(std::move(state.directory)),
@@ -120,6 +135,12 @@ Status Log::ForgetRestoredProducers() {
                                                                          : OkStatus();
 }
 
+Status Log::PrepareAppend(LeaderEpoch epoch, bool may_block) {
+  if (truncation_unfinished_) DOHLE_RETURN_IF_ERROR(may_block ? FinishTruncation() : AppendWouldBlock());
+  if (!FollowsRestore(epoch)) return OkStatus();
+  return may_block ? ForgetRestoredProducers() : AppendWouldBlock();
+}
+
 std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const {
   std::string_view rest = batches.bytes;
   for (const BatchHeader& header : batches.headers) {
@@ -137,7 +158,8 @@ std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, Ap
 }
 
 StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, LeaderEpoch leader_epoch,
-                                   int64_t now_ms, std::optional<bool> has_keys, bool only_duplicates) {
+                                   int64_t now_ms, std::optional<bool> has_keys, bool only_duplicates,
+                                   bool may_block) {
   DOHLE_ASSIGN_OR_RETURN(ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty() || batches.bytes.size() != bytes.size())
     return InvalidArgumentError("the records for {} end with an incomplete batch", ToString(partition()));
@@ -148,8 +170,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
                                           config_->segment_bytes, ToString(partition()));
     return result;
   }
-  DOHLE_RETURN_IF_ERROR(FinishTruncation());
-  if (FollowsRestore(leader_epoch)) DOHLE_RETURN_IF_ERROR(ForgetRestoredProducers());
+  DOHLE_RETURN_IF_ERROR(PrepareAppend(leader_epoch, may_block));
   if (std::optional<AppendResult> done = CheckProducers(batches, origin)) return *std::move(done);
   if (only_duplicates) return AppendResult{.rejection = kafka::ErrorCode::kInvalidRecord};
 
@@ -157,25 +178,26 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
   if (config_->timestamp_type == TimestampType::kLogAppendTime && origin != AppendOrigin::kRaftLeader)
     append_time_ms = now_ms;
   DOHLE_RETURN_IF_ERROR(batches.AssignOffsets(bytes, log_end_offset(), leader_epoch, append_time_ms));
-  DOHLE_ASSIGN_OR_RETURN(AppendResult result, Write(batches, now_ms, has_keys));
+  DOHLE_ASSIGN_OR_RETURN(AppendResult result, Write(batches, now_ms, has_keys, may_block));
   result.log_append_time_ms = append_time_ms.value_or(-1);
   return result;
 }
 
-StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_t now_ms) {
+StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_t now_ms, bool may_block) {
   DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty()) return AppendResult{{.log_start_offset = log_start_offset()}};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
-  DOHLE_RETURN_IF_ERROR(FinishTruncation());
-  if (FollowsRestore(batches.headers.front().leader_epoch)) DOHLE_RETURN_IF_ERROR(ForgetRestoredProducers());
-  return Write(batches, now_ms, std::nullopt);
+  DOHLE_RETURN_IF_ERROR(PrepareAppend(batches.headers.front().leader_epoch, may_block));
+  return Write(batches, now_ms, std::nullopt, may_block);
 }
 
-StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms,
-                                  std::optional<bool> has_keys) {
+StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys,
+                                  bool may_block) {
   DOHLE_CHECK(!truncation_unfinished_ && batches.headers.front().base_offset >= log_end_offset());
+  if (!may_block && (segments_.active().AppendMayBlock(batches.headers.size()) || HasAbortMarker(batches)))
+    return AppendWouldBlock();
   DOHLE_RETURN_IF_ERROR(CreateFiles());
-  DOHLE_RETURN_IF_ERROR(RollIfNeeded(batches, now_ms));
+  DOHLE_RETURN_IF_ERROR(RollIfNeeded(batches, now_ms, may_block));
   Segment& active = segments_.active();
   DOHLE_RETURN_IF_ERROR(active.Append(batches, config_->index_interval_bytes));
   offsets_.OnAppend(batches.headers.back().next_offset(), batches.bytes.size());
@@ -221,7 +243,7 @@ bool Log::ApplyBatches(const ParsedBatches& batches) {
   return must_flush;
 }
 
-Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {
+Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms, bool may_block) {
   Segment& active = segments_.active();
   int64_t max_timestamp = -1;
   for (const BatchHeader& header : batches.headers)
@@ -235,6 +257,7 @@ Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {
                          active.ShouldRoll(limits, batches.bytes.size(), batches.headers.back().last_offset(),
                                            max_timestamp, now_ms));
   if (!roll) return OkStatus();
+  if (!may_block) return AppendWouldBlock();
   // The new segment starts at the log end even if the batches of a compacted leader skip offsets, because
   // recovery treats a gap between segments as data loss. The exception is a gap that is too large for the
   // 32-bit relative offsets of one segment.
@@ -358,6 +381,11 @@ StatusOr<FlushPlan> Log::PlanFlush(FlushBy by) {
   // A sync of the file system reports the write-back errors of closed files as well.
   if (by == FlushBy::kFileSystem) plan.files.clear();
   return plan;
+}
+
+bool Log::PlanFlushMayBlock() const {
+  return truncation_unfinished_ || epochs_.needs_flush() || snapshots_.snapshot_due() ||
+         !segments_.is_active(segments_.FirstToFlush(recovery_point())) || !segments_.active().is_open();
 }
 
 void Log::MarkFlushed(const FlushPlan& plan, int64_t now_ms) {

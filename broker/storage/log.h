@@ -13,7 +13,8 @@
 //
 // A Log is not thread-safe. It belongs to the lane of its partition, so it may be used from any thread, but
 // by one caller at a time. All methods are synchronous:
-// - Append() writes to the page cache.
+// - Append() writes to the page cache. If `may_block` is false, it returns kUnavailable instead of opening, creating
+//   or reading a file, and the caller repeats the call on an I/O thread.
 // - Read() reads only batch headers and index pages. If `may_block` is false, it returns kUnavailable instead
 //   of waiting for the disk, and the caller repeats the call on an I/O thread.
 // - A flush consists of PlanFlush(), FlushPlan::Execute() and MarkFlushed(), so that the lane is free during
@@ -80,11 +81,12 @@ class Log {
   // `only_duplicates`, a new batch is rejected with kInvalidRecord.
   StatusOr<AppendResult> Append(std::span<char> batches, AppendOrigin origin, LeaderEpoch leader_epoch,
                                 int64_t now_ms, std::optional<bool> has_keys = std::nullopt,
-                                bool only_duplicates = false);
+                                bool only_duplicates = false, bool may_block = true);
   // Appends batches on a follower, exactly as the leader stored them. An incomplete last batch is ignored.
   // Returns kInvalidArgument if a batch overlaps earlier offsets, and kDataLoss if a batch is corrupt. In
   // both cases, nothing is written.
-  StatusOr<AppendResult> AppendReplicated(std::span<const char> batches, int64_t now_ms);
+  StatusOr<AppendResult> AppendReplicated(std::span<const char> batches, int64_t now_ms,
+                                          bool may_block = true);
 
   // Locates the batches to return for a fetch. Returns kOutOfRange if the offset is outside
   // [log_start_offset, log_end_offset]. Below the local start offset, the result is only a RemoteReadPlan.
@@ -167,6 +169,10 @@ class Log {
   enum class FlushBy : uint8_t { kFiles, kFileSystem };
   // Starts a flush up to the current log end. If nothing needs to be flushed, the plan contains no files.
   StatusOr<FlushPlan> PlanFlush(FlushBy by = FlushBy::kFiles);
+  // These methods return true if PlanFlush() could create a file or write to a closed segment, and if MarkFlushed()
+  // could remove a file. The caller then runs them on an I/O thread.
+  bool PlanFlushMayBlock() const;
+  bool MarkFlushedMayBlock() const { return snapshots_.HasStrays(segments_); }
   // Completes a flush after a successful sync. It advances the recovery point, unless the log was truncated
   // after the plan was made.
   void MarkFlushed(const FlushPlan& plan, int64_t now_ms);
@@ -199,6 +205,7 @@ class Log {
   // Raises the log start offset, for DeleteRecords or to follow the leader. The next ApplyRetention() deletes
   // the segments below it. Returns kOutOfRange if `offset` is beyond the log end. The caller is responsible
   // for checking it against the high watermark. The local start offset rises too if it is below `offset`.
+  // It blocks if it raises the offset.
   Status AdvanceLogStartOffset(Offset offset);
   // Deletes old segments according to retention.ms, retention.bytes and the log start offset, and forgets
   // expired producers. It never deletes records at or above `high_watermark`. Returns the number of deleted
@@ -307,11 +314,14 @@ class Log {
   bool FollowsRestore(LeaderEpoch epoch) const;
   // Forgets the producers of those records, also in the files that describe the log end. It may block.
   Status ForgetRestoredProducers();
+  // Finishes a truncation, and forgets restored producers before the first batch with `epoch`.
+  Status PrepareAppend(LeaderEpoch epoch, bool may_block);
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
-  StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys);
+  StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys,
+                               bool may_block);
   // Returns true if one of the batches must be durable, or aborts a transaction that has records in this log.
   bool ApplyBatches(const ParsedBatches& batches);
-  Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
+  Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms, bool may_block);
   // Starts a new active segment. `dropping` is true if the caller deletes the old active segment next.
   Status RollAt(Offset base_offset, int64_t now_ms, bool dropping = false);
   // Deletes all segments except for the first `kept_segments`, and lowers the log end offset after each one.

@@ -53,6 +53,7 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
   DOHLE_CHECK(*start < end);
   const uint64_t available = end - *start;
   uint64_t length = std::min(available, options.max_bytes);
+  if (!options.may_block && !segment.is_open()) return UnavailableError("the segment is not open");
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, segment.FileToRead());
   if (length < available) {
     if (first_batch_bytes == 0) {
@@ -64,6 +65,7 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
       length = options.min_one_batch ? std::min(first_batch_bytes, available) : length;
       result.first_batch_incomplete = length < first_batch_bytes;
     } else if (length >= kMinTrimmedBytes) {
+      if (!options.may_block && !segment.index().loaded()) return UnavailableError("the index is not loaded");
       DOHLE_RETURN_IF_ERROR(segment.EnsureIndexesLoaded());
       DOHLE_ASSIGN_OR_RETURN(const OffsetPosition boundary,
                              segment.index().LookupPosition(*start + length, options.may_block));

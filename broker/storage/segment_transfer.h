@@ -30,6 +30,8 @@ class SegmentImport {
   // Appends the next bytes, which may end within a batch. It ignores the batches that the log already has.
   // Returns kDataLoss if a batch is corrupt, is out of order, or contradicts the leader epochs of the log.
   Status Append(std::string_view bytes);
+  // Returns the segment that is being written, or null.
+  Segment* output() const { return segment_.get(); }
   // Returns true if no further batch is needed.
   bool complete() const { return next_offset_ >= rules_.end_offset; }
   // Completes and syncs the files. `aborted` lists the aborted transactions that overlap the segment.

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "lib/env/one_shot.h"
@@ -20,6 +21,10 @@ class BlockingPool {
   // Runs `work` on one of the pool's threads. Submitted functions may run in any order. This method is
   // thread-safe.
   virtual void Submit(absl::AnyInvocable<void()> work) = 0;
+  // Returns the pool called `name`, whose work never waits for a thread of another pool. The first call creates it
+  // with a limit of `max_threads`. This pool owns and stops it. This method is thread-safe. A simulated pool has
+  // no limit, so it returns itself.
+  virtual BlockingPool& Dedicated(const std::string& /*name*/, int /*max_threads*/) { return *this; }
 };
 
 // Runs `work` on `pool` and returns its result. The caller resumes on its own executor.

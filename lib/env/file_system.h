@@ -52,6 +52,11 @@ class File {
   virtual StatusOr<uint64_t> Size() const = 0;
   // Flushes the file to the device (fdatasync). This call blocks, so use it only on I/O threads.
   virtual Status Sync() = 0;
+  // Sends the dirty pages of a byte range to the device (sync_file_range), and with `wait` also waits until the
+  // device has taken them. That makes nothing durable. After a failure, every Sync() of this object fails too,
+  // because the kernel reports the error only once. It does nothing where the system lacks the call. It blocks
+  // even without `wait`, so use it only on I/O threads.
+  virtual Status WriteBack(uint64_t /*position*/, uint64_t /*length*/, bool /*wait*/) { return OkStatus(); }
 
   Status WriteAt(uint64_t position, std::string_view data) { return WriteAt(position, {&data, 1}); }
 };

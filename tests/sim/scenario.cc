@@ -120,6 +120,8 @@ class Run {
 // Chooses the remaining cluster options from the seed.
 ClusterOptions Run::Drawn(ClusterOptions options) {
   options.flush_every_message = flush_every_message_;
+  // With this limit, the few records of a simulation are written back, and their writers must pause.
+  if (world_.random().Chance(0.3)) options.properties.emplace("dohle.log.max.dirty.bytes", "8192");
   if (options.nodes < 2) return options;
   options.dynamic_quorum = world_.random().Chance(0.5);
   options.small_fetches = world_.random().Chance(0.3);

@@ -10,6 +10,7 @@
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/control_record.h"
 
 namespace dohle::archive {
@@ -333,6 +334,7 @@ struct PartitionRefill {
       const replica::FetchPosition position = co_await follower.Position();
       if (position.fetch_offset <= reached) co_return absl::AbortedError("The log accepts no further batch.");
       reached = position.fetch_offset;
+      if (position.pause > absl::ZeroDuration()) co_await env::Sleep(position.pause);
     }
     ++progress.appends;
     co_return OkStatus();

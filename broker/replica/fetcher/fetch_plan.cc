@@ -294,6 +294,13 @@ void FetchPlan::DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch
   if (entry != nullptr && entry->state == kReady) SetDelayed(key, *entry, until_ms);
 }
 
+void FetchPlan::DelayLagging(int64_t until_ms) {
+  for (const auto& [key, entry] : entries_) {
+    if (entry.position.fetch_offset < entry.leader_high_watermark)
+      DelayUntil(key, entry.position.leader_epoch, until_ms);
+  }
+}
+
 void FetchPlan::Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch) {
   Entry* entry = Find(key, leader_epoch);
   if (entry != nullptr) SetState(key, *entry, kFailed);

@@ -118,8 +118,10 @@ class FetchPlan {
   void MoveTo(const TopicIdPartition& key, const FetchPosition& position, Offset leader_high_watermark);
   // Delays the partition after a temporary failure, with exponential backoff.
   void Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms);
-  // Delays a ready partition until `until_ms` to enforce a quota. This does not count as a failure.
+  // Delays a ready partition until `until_ms` for a quota or a busy disk. This does not count as a failure.
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
+  // Calls DelayUntil() for all partitions with a positive lag. None of them can be in the ISR.
+  void DelayLagging(int64_t until_ms);
   // Makes all delayed partitions ready, because the quota that delayed them has changed.
   void EndDelays() { WakeDelayed(INT64_MAX); }
   // Holds a ready partition whose log should be reset or synced although the leader has reported no error.

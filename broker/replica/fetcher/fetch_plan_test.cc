@@ -313,6 +313,16 @@ TEST_F(FetchPlanTest, QuotaDelayDoesNotCountAsFailure) {
   EXPECT_EQ(Fetch(), "7:0@100 ");
 }
 
+TEST_F(FetchPlanTest, ABusyDiskDelaysOnlyLaggingPartitions) {
+  for (int32_t i = 0; i < 3; ++i) plan_.Follow(PlanKey(i), At(100));
+  plan_.MoveTo(PlanKey(0), At(100), Offset(100));
+  plan_.MoveTo(PlanKey(1), At(100), Offset(101));
+  plan_.DelayLagging(now_ms_ + 300);
+  EXPECT_EQ(Fetch(), "7:0@100 7:2@100 ");
+  now_ms_ += 300;
+  EXPECT_EQ(Fetch(), "7:1@100 ");
+}
+
 TEST_F(FetchPlanTest, AChangedQuotaEndsTheDelay) {
   plan_.Follow(PlanKey(0), At(100));
   plan_.DelayUntil(PlanKey(0), LeaderEpoch(3), now_ms_ + 1'000'000);

@@ -82,6 +82,8 @@ env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& r
       }
     }
   }
+  // The partitions that catch up pause together, because hundreds of them could otherwise take turns and outrun the disk.
+  if (lagging_paused_until_ms_ > 0) plan_.DelayLagging(std::exchange(lagging_paused_until_ms_, 0));
 }
 
 env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch leader_epoch,
@@ -121,8 +123,16 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   if (plan_.Position(key)->fetch_offset < high_watermark && position.fetch_offset >= high_watermark)
     late_copies_[partition->name()] = partition;
   plan_.MoveTo(key, position, high_watermark);
+  // The fetcher still serves the other partitions while this one waits for its quota or for the disk.
+  int64_t until_ms = 0;
   if (context_.quota != nullptr && context_.quota->IsThrottled(partition->name()))
-    Throttle(key, records.size());
+    until_ms = Throttle(key, records.size());
+  if (position.pause > absl::ZeroDuration()) {
+    const int64_t paused_until_ms = NowMs() + absl::ToInt64Milliseconds(position.pause);
+    until_ms = std::max(until_ms, paused_until_ms);
+    if (plan_.lag(key) > 0) lagging_paused_until_ms_ = std::max(lagging_paused_until_ms_, paused_until_ms);
+  }
+  if (until_ms > 0) plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, until_ms);
   HoldIfUnsynced(key, position);
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
   // replicas are in sync, although the log keeps growing. The response must also be far from full.
@@ -192,15 +202,14 @@ int32_t FollowedPartitions::MaxResponseBytes() const {
       std::clamp<int64_t>(share, context_.options.replica_fetch_max_bytes, INT32_MAX));
 }
 
-void FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) {
+int64_t FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) {
   const bool caught_up = plan_.lag(key) == 0;
   // The regular traffic of a replica that has caught up is not charged, so that full copies get the whole
   // rate.
-  if (caught_up && !copies_) return;
+  if (caught_up && !copies_) return 0;
   const int64_t now_ms = NowMs();
   const int64_t free_at_ms = context_.quota->Record(bytes, now_ms);
-  if (free_at_ms <= now_ms || caught_up) return;
-  plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, free_at_ms);
+  return free_at_ms <= now_ms || caught_up ? 0 : free_at_ms;
 }
 
 env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> truncations,

@@ -128,7 +128,8 @@ class FollowedPartitions {
   void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);
   // Syncs the log of `partition`, and stores the result.
   env::Task<void> Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result);
-  void Throttle(const TopicIdPartition& key, size_t bytes);
+  // Charges `bytes` to the quota. Returns the time until which the partition must wait, or 0 if it need not.
+  int64_t Throttle(const TopicIdPartition& key, size_t bytes);
   // Writes the checkpoints of `directory` if a truncated log needs that (see
   // ReplicaFollower::pending_checkpoint_token()).
   env::Task<Status> WritePendingCheckpoints(DirectoryId directory);
@@ -149,6 +150,7 @@ class FollowedPartitions {
   std::vector<PendingTruncation> pending_starts_;
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.
   int64_t bytes_ = 0;
+  int64_t lagging_paused_until_ms_ = 0;  // The appends of the current response have asked for this pause.
   bool stopped_ = false;
 };
 

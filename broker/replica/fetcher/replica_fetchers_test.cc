@@ -209,7 +209,9 @@ TEST_F(ReplicaFetchersTest, OutOfRange) {
     for (int i = 0; i < c.ours; ++i) AppendTo(*logs_[partition], LeaderEpoch(0), 1, 'x');
     Follow({partition}, 1);
     EXPECT_TRUE(CatchesUp(partition));
-    EXPECT_EQ(logs_[partition]->log_start_offset(), Offset(c.leaders_start));
+    // An I/O thread raises the log start offset after the append.
+    const auto has_start = [&] { return logs_[partition]->log_start_offset() == Offset(c.leaders_start); };
+    EXPECT_TRUE(world_.RunUntil(has_start, absl::Milliseconds(10)));
   }
 }
 

@@ -28,6 +28,7 @@ void FutureReplica::ReportFutureLogFailure(const Status& failure) {
 std::unique_ptr<FutureLog> FutureReplica::TakeFuture() {
   DOHLE_CHECK(!copying_ && waiters_.empty());
   announced_.store(nullptr);
+  writer_.MoveTo(nullptr);
   active_.store(false, std::memory_order_relaxed);
   return std::move(future_);
 }
@@ -37,6 +38,7 @@ env::Task<std::unique_ptr<FutureLog>> FutureReplica::Begin(std::unique_ptr<Futur
   DOHLE_CHECK(active() == (future_ != nullptr));
   if (!local_.usable() || active() || future->directory_id() == local_.directory_id()) co_return future;
   future_ = std::move(future);
+  if (listener_ != nullptr) writer_.MoveTo(listener_->PacerOf(future_->directory_id()));
   // The controller must not learn about a destination before the copy has caught up.
   DOHLE_CHECK(announced_.load() == nullptr);
   active_.store(true, std::memory_order_relaxed);
@@ -78,6 +80,7 @@ env::Task<MoveStep> FutureReplica::CopyChunk(int64_t now_ms) {
   if (listener_ != nullptr && chunk->records.length > 0)
     copied.future = listener_->ClaimSpace(step.to, storage::SpaceUse::kNewRecords, chunk->records.length);
   if (copied.ok()) copied = co_await OnIoThread(local_.pool(), [&] { return future.Copy(*chunk, now_ms); });
+  co_await writer_.Pace(&future.log().segments().active());
 
   env::LaneGuard in_lane_again = co_await local_.EnterLane();
   DOHLE_CHECK(copying_ && future_.get() == &future);

@@ -77,7 +77,8 @@ class FutureReplica {
   std::atomic<bool> active_{false};                            // True if `future_` is set.
   std::atomic<std::shared_ptr<const DirectoryId>> announced_;  // It is null until Announce().
   std::unique_ptr<storage::FutureLog> future_;
-  bool copying_ = false;  // True while an I/O thread writes to `future_` outside the lane.
+  bool copying_ = false;         // True while an I/O thread writes to `future_` outside the lane.
+  PacedWriter writer_{nullptr};  // It paces those writes.
   // The calls of Cancel() that wait for that write.
   std::vector<std::shared_ptr<env::OneShot<bool>>> waiters_;
 };

@@ -47,9 +47,27 @@ storage::PartitionCheckpoint LocalLog::Checkpoint() const {
           cleaned_to(), TopicId(),      log_->Inventory(),      compacting};
 }
 
+env::Task<StatusOr<storage::AppendResult>> LocalLog::AppendOnIoThread(
+    absl::FunctionRef<StatusOr<storage::AppendResult>(bool)> append) {
+  return env::RunBlocking<StatusOr<storage::AppendResult>>(append_pool(), [this, append] {
+    const env::MonotonicTime began = writer_.BeginAppend();
+    StatusOr<storage::AppendResult> appended = append(/*may_block=*/true);
+    writer_.EndAppend(began);
+    return appended;
+  });
+}
+
+env::Task<Status> LocalLog::AdvanceLogStartOffset(Offset offset) {
+  Status advanced;
+  if (offset > log().log_start_offset())
+    advanced = co_await OnIoThread(append_pool(), [&] { return log_->AdvanceLogStartOffset(offset); });
+  MarkChanged();
+  co_return advanced;
+}
+
 env::Task<Status> LocalLog::CreateFiles() {
   DOHLE_CHECK(usable());
-  Status created = co_await OnIoThread(pool_, [this] { return log_->CreateFiles(); });
+  Status created = co_await OnIoThread(append_pool(), [this] { return log_->CreateFiles(); });
   if (!created.ok()) ReportFailure("creation of the log", created);
   co_return created;
 }
@@ -83,6 +101,7 @@ void LocalLog::OnFlush(int64_t now_ms) {
   DOHLE_CHECK(usable());
   unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
   unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
+  writer_.OnFlush();
 }
 
 void LocalLog::OnRetention() {
@@ -151,6 +170,7 @@ env::Task<storage::FutureLog::Outcome> LocalLog::ReplaceWith(storage::FutureLog&
   // `future` now holds the old log. A shorter new log would assign its last offsets a second time.
   DOHLE_CHECK(log_->log_end_offset() == future.log().log_end_offset());
   directory_id_ = std::make_shared<const DirectoryId>(future.directory_id());
+  writer_.MoveTo(pacer());
   MarkChanged();
   OnTruncation();
   OnFlush(now_ms);

@@ -14,7 +14,9 @@
 #include <optional>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "broker/replica/partition/damage_tracker.h"
+#include "broker/replica/partition/disk_pacer.h"
 #include "broker/replica/partition/errors.h"
 #include "broker/replica/partition/io_thread.h"
 #include "broker/replica/partition/uncommitted_appends.h"
@@ -41,6 +43,8 @@ class StorageListener {
   virtual Status ClaimSpace(const DirectoryId& /*directory*/, storage::SpaceUse, uint64_t /*bytes*/) {
     return OkStatus();
   }
+  // Returns the pacer of `directory`, or null if its writes are not paced. It is also called outside the lane.
+  virtual std::shared_ptr<DiskPacer> PacerOf(const DirectoryId& /*directory*/) { return nullptr; }
 };
 
 class LocalLog {
@@ -85,6 +89,10 @@ class LocalLog {
   Status ClaimSpace(storage::SpaceUse use, uint64_t bytes) const {
     return listener_ == nullptr ? OkStatus() : listener_->ClaimSpace(directory_id(), use, bytes);
   }
+  // Returns the pacer for a PacedWriter that writes next to the log. It may be null.
+  std::shared_ptr<DiskPacer> pacer() const {
+    return listener_ == nullptr ? nullptr : listener_->PacerOf(directory_id());
+  }
 
   // The remaining methods must be called in the lane.
 
@@ -124,6 +132,31 @@ class LocalLog {
   // Returns the listeners of the consumers that wait for the high watermark.
   FetchListeners& consumers() { return consumers_; }
 
+  // An append takes a bool `may_block`, as storage::Log::Append() does. TryAppend() runs it on the event loop if its
+  // `bytes` are few and the disk is calm. If that returns kUnavailable, the caller awaits AppendOnIoThread().
+  template <typename Append>
+  StatusOr<storage::AppendResult> TryAppend(size_t bytes, const Append& append) {
+    const env::MonotonicTime began = writer_.BeginAppend();
+    if (bytes > kQuicklyWrittenBytes || syncs_much_ || writer_.IsDiskBusy(began))
+      return absl::UnavailableError("");
+    StatusOr<storage::AppendResult> appended = append(/*may_block=*/false);
+    writer_.EndAppend(began);
+    return appended;
+  }
+  env::Task<StatusOr<storage::AppendResult>> AppendOnIoThread(
+      absl::FunctionRef<StatusOr<storage::AppendResult>(bool)> append);
+  // Returns the threads for short file operations that hold the lane, and so delay the partition's requests.
+  env::BlockingPool& append_pool() const { return writer_.pacer() ? writer_.append_pool() : pool_; }
+  // Returns true if even a write to an open file could wait for the disk.
+  bool IsDiskBusy() const { return writer_.IsDiskBusy(writer_.BeginAppend()); }
+  // Records that a flush of `bytes` is in progress. Zero means that it has ended.
+  void set_syncing_bytes(uint64_t bytes) { syncs_much_ = bytes > kQuicklyWrittenBytes; }
+  // Calls PacedWriter::OnAppend() for the log. It must follow every append.
+  absl::Duration PaceAppend(WritePriority priority) {
+    return writer_.OnAppend(&log().segments().active(), priority);
+  }
+  // Runs storage::Log::AdvanceLogStartOffset() on an I/O thread, and calls MarkChanged().
+  env::Task<Status> AdvanceLogStartOffset(Offset offset);
   // Creates the files of a new log on an I/O thread, and reports a failure.
   env::Task<Status> CreateFiles();
   // Raises the high watermark to `offset`, but not beyond the log end, and adds the waiting consumers to
@@ -185,6 +218,8 @@ class LocalLog {
   UncommittedAppends uncommitted_;
   FetchListeners consumers_;
   DamageTracker damage_;
+  PacedWriter writer_{pacer()};
+  bool syncs_much_ = false;
 };
 
 }  // namespace dohle::replica

@@ -2,13 +2,20 @@
 
 namespace dohle::replica {
 
-StatusOr<storage::FlushPlan> LogFlusher::Plan(storage::Log::FlushBy by) {
+env::Task<StatusOr<storage::FlushPlan>> LogFlusher::Plan(storage::Log::FlushBy by) {
   DOHLE_CHECK(local_.usable());
   DOHLE_CHECK(!flushing_ && waiters_.empty());
-  StatusOr<storage::FlushPlan> plan = local_.log().PlanFlush(by);
+  const auto make_plan = [this, &by] { return local_.log().PlanFlush(by); };
+  StatusOr<storage::FlushPlan> plan;
+  if (local_.log().PlanFlushMayBlock() || local_.IsDiskBusy()) {
+    plan = co_await OnIoThread(local_.append_pool(), make_plan);
+  } else {
+    plan = make_plan();
+  }
   if (!plan.ok()) local_.ReportFailure("flush", plan.status());
   flushing_ = plan.ok();
-  return plan;
+  if (flushing_) local_.set_syncing_bytes(plan->bytes);
+  co_return plan;
 }
 
 std::shared_ptr<env::OneShot<bool>> LogFlusher::JoinFlush() {
@@ -28,7 +35,7 @@ env::Task<Status> LogFlusher::FlushTo(Offset offset, int64_t now_ms) {
       co_await other_flush->WaitForever();
       continue;
     }
-    DOHLE_CO_ASSIGN_OR_RETURN(storage::FlushPlan plan, Plan(storage::Log::FlushBy::kFiles));
+    DOHLE_CO_ASSIGN_OR_RETURN(storage::FlushPlan plan, co_await Plan(storage::Log::FlushBy::kFiles));
     in_lane.Leave();
     auto execute = [this, &plan] { return times_.Measure([&plan] { return plan.Execute(); }); };
     Status flushed = co_await OnIoThread(local_.pool(), execute);
@@ -48,7 +55,7 @@ env::Task<Status> LogFlusher::Flush(int64_t now_ms) {
 env::Task<std::optional<storage::FlushPlan>> LogFlusher::BeginFlush(DirectoryId directory) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!local_.usable() || flushing_ || directory != local_.directory_id()) co_return std::nullopt;
-  StatusOr<storage::FlushPlan> plan = Plan(storage::Log::FlushBy::kFileSystem);
+  StatusOr<storage::FlushPlan> plan = co_await Plan(storage::Log::FlushBy::kFileSystem);
   if (!plan.ok()) co_return std::nullopt;
   co_return *std::move(plan);
 }
@@ -58,11 +65,17 @@ env::Task<void> LogFlusher::EndFlush(storage::FlushPlan plan, Status synced, int
   env::LaneGuard in_lane = co_await local_.EnterLane();
   DOHLE_CHECK(flushing_);
   flushing_ = false;
+  local_.set_syncing_bytes(0);
   const auto waiters = std::exchange(waiters_, {});
   if (!synced.ok()) {
     local_.ReportFailure("flush", synced);
   } else if (local_.usable()) {
-    local_.log().MarkFlushed(plan, now_ms);
+    const auto mark = [&] { local_.log().MarkFlushed(plan, now_ms); };
+    if (local_.log().MarkFlushedMayBlock()) {
+      co_await OnIoThread(local_.append_pool(), mark);
+    } else {
+      mark();
+    }
     local_.OnFlush(now_ms);
     // The flush may also cover records from before this broker became the leader, which no append reports as
     // durable.
@@ -72,10 +85,10 @@ env::Task<void> LogFlusher::EndFlush(storage::FlushPlan plan, Status synced, int
   for (const auto& waiter : waiters) waiter->Set(true);
 }
 
-std::optional<storage::FlushPlan> LogFlusher::PlanSyncOfOpenFiles() {
-  if (flushing_ || !local_.log().has_unsynced_files()) return std::nullopt;
-  StatusOr<storage::FlushPlan> plan = Plan(storage::Log::FlushBy::kFiles);
-  return plan.ok() ? std::optional(*std::move(plan)) : std::nullopt;
+env::Task<std::optional<storage::FlushPlan>> LogFlusher::PlanSyncOfOpenFiles() {
+  if (flushing_ || !local_.log().has_unsynced_files()) co_return std::nullopt;
+  StatusOr<storage::FlushPlan> plan = co_await Plan(storage::Log::FlushBy::kFiles);
+  co_return plan.ok() ? std::optional(*std::move(plan)) : std::nullopt;
 }
 
 env::Task<void> LogFlusher::SyncOpenFiles(storage::FlushPlan plan, int64_t now_ms) {

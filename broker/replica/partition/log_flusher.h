@@ -1,7 +1,7 @@
 // Flushes the log of one partition. At most one flush is in progress, and concurrent callers share it (group
 // commit). The lane is free during the sync. A completed flush lets a leader advance its high watermark.
 //
-// Methods that return a Task enter the partition's lane, and the others must be called in it. Failures are
+// The methods enter the partition's lane unless they state otherwise. Failures are
 // reported to the LocalLog. `now_ms` is the wall time.
 #pragma once
 
@@ -28,15 +28,16 @@ class LogFlusher {
   env::Task<void> EndFlush(storage::FlushPlan plan, Status synced, int64_t now_ms);
 
   // Starts a flush if the log keeps written files open for one and no flush is in progress. The log must be
-  // usable. The caller must leave the lane and pass the plan to SyncOpenFiles().
-  std::optional<storage::FlushPlan> PlanSyncOfOpenFiles();
+  // usable. The caller must be in the lane. It then leaves the lane and passes the plan to SyncOpenFiles().
+  env::Task<std::optional<storage::FlushPlan>> PlanSyncOfOpenFiles();
   env::Task<void> SyncOpenFiles(storage::FlushPlan plan, int64_t now_ms);
   // Returns an event that is set when the flush in progress ends, or null if there is no such flush. The
-  // caller must leave the lane before it waits.
+  // caller must be in the lane, and must leave it before it waits.
   std::shared_ptr<env::OneShot<bool>> JoinFlush();
 
  private:
-  StatusOr<storage::FlushPlan> Plan(storage::Log::FlushBy by);
+  // Starts a flush. It runs in the lane.
+  env::Task<StatusOr<storage::FlushPlan>> Plan(storage::Log::FlushBy by);
 
   LocalLog& local_;
   ReplicaRole& role_;

@@ -2,6 +2,7 @@
 
 #include "broker/replica/partition/archive_leader.h"
 #include "lib/base/log.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/control_record.h"
 
 namespace dohle::replica {
@@ -143,8 +144,13 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;
-  auto appended = created.ok() ? AppendToLog(batches, options, marker, verdict.refuse)
-                               : StatusOr<storage::AppendResult>(created);
+  const auto append = [&](bool may_block) {
+    return AppendToLog(batches, options, marker, verdict.refuse, may_block);
+  };
+  auto appended =
+      created.ok() ? local_.TryAppend(batches.size(), append) : StatusOr<storage::AppendResult>(created);
+  if (created.ok() && absl::IsUnavailable(appended.status()))
+    appended = co_await local_.AppendOnIoThread(append);
   LeaderState::Proposal handover;
   if (!appended.ok()) {
     // CreateFiles() reports its own failure.
@@ -165,7 +171,10 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   result.stale_producer = verdict.refresh;
   Notifications notifications;
   OnAppend(result, options.now_ms, notifications);
+  const absl::Duration pause = local_.PaceAppend(WritePriority::kLeader);
   LeaveAndNotify(in_lane, std::move(notifications));
+  // The connection reads no further request meanwhile, which also slows down a producer with acks=0.
+  if (pause > absl::ZeroDuration()) co_await env::Sleep(pause);
   if (!result.flush_due) co_return result;
 
   DOHLE_CO_RETURN_IF_ERROR(co_await flusher_.FlushTo(result.last_offset + 1, options.now_ms));
@@ -205,7 +214,7 @@ LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
 
 StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, const AppendOptions& options,
                                                        const kafka::TransactionMarker* marker,
-                                                       bool only_duplicates) {
+                                                       bool only_duplicates, bool may_block) {
   storage::Log& log = local_.log();
   const ReplicationRules& rules = role_.context().rules;
   auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
@@ -217,7 +226,7 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
       from_client ? storage::SpaceUse::kNewRecords : storage::SpaceUse::kCoordination, batches.size()));
   const auto append = [&] {
     return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms, options.has_keys,
-                      only_duplicates);
+                      only_duplicates, may_block);
   };
   if (marker != nullptr) {
     // The open transaction is the producer's next one, so the marker is a late duplicate.
@@ -347,8 +356,7 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
     co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
                          target.value(), local_.high_watermark().value(), ToString(name()));
   }
-  DOHLE_CO_RETURN_IF_ERROR(local_.log().AdvanceLogStartOffset(target));
-  local_.MarkChanged();
+  DOHLE_CO_RETURN_IF_ERROR(co_await local_.AdvanceLogStartOffset(target));
   DOHLE_CHECK(local_.log().log_start_offset() >= target);
   LeaderState* leader = role_.leader_state();
   if (leader == nullptr) co_return local_.log().log_start_offset();

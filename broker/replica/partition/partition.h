@@ -285,7 +285,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
                                               const kafka::TransactionMarker* marker);
   // Applies the rules of transactions, and appends to the log if they allow it. It runs in the lane.
   StatusOr<storage::AppendResult> AppendToLog(std::span<char> batches, const AppendOptions& options,
-                                              const kafka::TransactionMarker* marker, bool only_duplicates);
+                                              const kafka::TransactionMarker* marker, bool only_duplicates,
+                                              bool may_block);
   // These methods keep `key_gate_` up to date, and consult it. They run in the lane.
   void ConfigureKeyGate(const std::shared_ptr<const storage::LogConfig>& config);
   KeyGate::Verdict JudgeKeys(const AppendOptions& options);

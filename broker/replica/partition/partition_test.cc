@@ -160,15 +160,18 @@ TEST_F(PartitionTest, LeadershipMakesNothingReadableBeforeItIsOnTheDisk) {
   storage::LogConfig synced;
   synced.flush_messages = 1;
   const auto flushing = Open(std::move(synced));
+  // The first append opens the files, for which it needs an I/O thread.
+  ASSERT_TRUE(Run(AppendOne(flushing)));
   std::promise<void> disk_works;
   std::shared_future<void> works = disk_works.get_future().share();
   for (int i = 0; i < 2; ++i) posix_.env().blocking_pool.Submit([works] { works.wait(); });
   auto appended = Begin(AppendOne(flushing), 0);
   auto appended_too = Begin(AppendOne(flushing), 1);
-  while (Run(flushing->Summarize()).log_end_offset < Offset(2)) std::this_thread::yield();
+  while (Run(flushing->Summarize()).log_end_offset < Offset(3)) std::this_thread::yield();
   auto waiter =
       std::make_shared<FetchWaiter>(static_cast<int64_t>(2 * storage::testing::SimpleBatch(1, 1000).size()));
   FetchOptions options;
+  options.offset = Offset(1);
   options.max_bytes = 1 << 20;
   EXPECT_EQ(Run(flushing->Fetch(options, waiter)).records.length, 0U);
   Leadership leadership;
@@ -178,7 +181,7 @@ TEST_F(PartitionTest, LeadershipMakesNothingReadableBeforeItIsOnTheDisk) {
   leadership.in_sync_replicas = {NodeId(1)};
   EXPECT_TRUE(Run(flushing->SetLeadership(std::move(leadership))).ok());
   EXPECT_FALSE(waiter->woken());
-  EXPECT_EQ(Run(flushing->Summarize()).high_watermark, Offset(0));
+  EXPECT_EQ(Run(flushing->Summarize()).high_watermark, Offset(1));
   disk_works.set_value();
   EXPECT_TRUE(appended.get() && appended_too.get());
   EXPECT_TRUE(waiter->woken());
@@ -249,7 +252,8 @@ TEST(PartitionFlushTest, DoesNotWaitForFlushOfTruncatedRecords) {
   world.RunFor(absl::Seconds(1));
   node.SetBlockingDelay(absl::Milliseconds(100), absl::Milliseconds(100));
   env::Spawn(executor, append(*partition, bytes, &flushed));
-  world.RunFor(absl::Milliseconds(50));
+  // The append and the plan take one delay each, so the sync is then in progress.
+  world.RunFor(absl::Milliseconds(250));
   env::Spawn(executor, follow(*partition, 1));
   env::Spawn(executor, truncate(*partition));
   world.RunFor(absl::Seconds(10));

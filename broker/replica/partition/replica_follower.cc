@@ -93,7 +93,8 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
                           .log_start_offset = delays_removal ? kLogStartBeforeRebuild : start,
                           .being_added = Contains(leadership.adding_replicas, role_.node_id()),
                           .may_skip = may_skip,
-                          .must_sync = must_sync};
+                          .must_sync = must_sync,
+                          .pause = pause_};
 }
 
 env::Task<Status> ReplicaFollower::SyncCopiedRecords(LeaderEpoch leader_epoch, int64_t now_ms) {
@@ -152,6 +153,7 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   storage::Log& log = local_.log();
   const Offset old_end = log.log_end_offset();
   catch_up_.OnResponse(leader_epoch, leader_high_watermark);
+  pause_ = absl::ZeroDuration();
   const auto selected =
       SelectBatchesToAppend(batches, {log.log_end_offset(), leader_epoch, local_.GapsExpected()});
   StatusOr<storage::AppendResult> appended = storage::AppendResult();
@@ -168,14 +170,15 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     appended = admitted;
   } else if (!selected->empty()) {
     if (!log.has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await local_.CreateFiles());
-    auto append = [&] { return log.AppendReplicated(*selected, now_ms); };
+    const auto append = [&](bool may_block) { return log.AppendReplicated(*selected, now_ms, may_block); };
     if (Status claimed = ClaimSpaceForFetched(local_, *selected); !claimed.ok()) {
       appended = std::move(claimed);
-    } else if (selected->size() <= kQuicklyWrittenBytes) {
-      appended = append();
     } else {
-      appended = co_await OnIoThread(local_.pool(), append);
+      appended = local_.TryAppend(selected->size(), append);
+      if (absl::IsUnavailable(appended.status())) appended = co_await local_.AppendOnIoThread(append);
     }
+    const bool in_sync = Contains(role_.leadership().in_sync_replicas, role_.node_id());
+    pause_ = local_.PaceAppend(in_sync ? WritePriority::kInSyncFollower : WritePriority::kBackground);
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
@@ -191,10 +194,8 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   const bool flush_due = appended.ok() && (appended->flush_due || storage::SafeEndOffset(log) < end);
   Notifications notifications;
   local_.AdvanceHighWatermark(leader_high_watermark, notifications);
-  if (leader_log_start_offset > log.log_start_offset() && leader_log_start_offset <= end) {
-    DOHLE_CO_RETURN_IF_ERROR(log.AdvanceLogStartOffset(leader_log_start_offset));
-    local_.MarkChanged();
-  }
+  if (leader_log_start_offset > log.log_start_offset() && leader_log_start_offset <= end)
+    DOHLE_CO_RETURN_IF_ERROR(co_await local_.AdvanceLogStartOffset(leader_log_start_offset));
   LeaveAndNotify(in_lane, std::move(notifications));
   if (flush_due) co_return co_await flusher_.FlushTo(end, now_ms);
   co_return appended.status();

@@ -27,6 +27,8 @@ struct FetchPosition {
   bool may_skip = false;
   // True if the fetcher must call ReplicaFollower::SyncCopiedRecords() before it fetches from this position.
   bool must_sync = false;
+  // The time for which the caller of the last Append() must not append again, because the disk is behind.
+  absl::Duration pause;
 };
 
 class ReplicaFollower {
@@ -105,6 +107,7 @@ class ReplicaFollower {
   LogFlusher& flusher_;
   FutureReplica& future_replica_;
   CopySource copy_source_;
+  absl::Duration pause_;  // It becomes FetchPosition::pause.
   // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
   // the high watermark can be outdated or damaged.
   Offset unconfirmed_end_;

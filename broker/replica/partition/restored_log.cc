@@ -1,5 +1,7 @@
 #include "broker/replica/partition/restored_log.h"
 
+#include "lib/env/sleep.h"
+
 namespace dohle::replica {
 
 Status RestoredLog::CheckRole() const {
@@ -57,7 +59,8 @@ env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_off
   env::LaneGuard in_lane = co_await local.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckRole());
   storage::Log& log = local.log();
-  auto append = [&]() -> StatusOr<storage::AppendResult> {
+  const auto append = [&](bool may_block) -> StatusOr<storage::AppendResult> {
+    if (!may_block && !(log.config().mirrored() && log.has_files())) return absl::UnavailableError("");
     DOHLE_RETURN_IF_ERROR(log.CreateFiles());
     // While uploads can make room, a tiered topic leaves the last space to the producers of other topics.
     const Offset stable = log.segments().at(log.segments().IndexOf(local.LastStableOffset())).base_offset();
@@ -65,31 +68,29 @@ env::Task<Status> RestoredLog::Append(std::string_view batches, Offset start_off
     const bool has_backlog = uploads && std::max(log.archived_end(), log.local_start_offset()) < stable;
     if (!use) use = has_backlog ? storage::SpaceUse::kRecall : storage::SpaceUse::kNewRecords;
     const Status claimed = batches.empty() ? OkStatus() : local.ClaimSpace(*use, batches.size());
-    if (claimed.ok()) return log.AppendReplicated(batches, now_ms);
+    if (claimed.ok()) return log.AppendReplicated(batches, now_ms, may_block);
+    if (!may_block) return absl::UnavailableError("");
     // Only a higher log start offset can free the space of a mirror.
     if (log.config().mirrored())
       DOHLE_RETURN_IF_ERROR(log.AdvanceLogStartOffset(std::min(start_offset, local.high_watermark())));
     if (uploads && !has_backlog) DOHLE_RETURN_IF_ERROR(log.MaybeRoll(now_ms, /*force=*/true));
     return claimed;
   };
-  StatusOr<storage::AppendResult> appended;
-  if (log.config().mirrored() && log.has_files() && batches.size() <= kQuicklyWrittenBytes) {
-    appended = append();
-  } else {
-    appended = co_await OnIoThread(local.pool(), append);
-  }
+  StatusOr<storage::AppendResult> appended = local.TryAppend(batches.size(), append);
+  if (absl::IsUnavailable(appended.status())) appended = co_await local.AppendOnIoThread(append);
   if (!appended.ok()) {
     if (!absl::IsResourceExhausted(appended.status())) local.ReportFailure("restore", appended.status());
     co_return appended.status();
   }
   const Offset end = log.log_end_offset();
-  Status started = log.AdvanceLogStartOffset(start_offset);
-  local.MarkChanged();
+  Status started = co_await local.AdvanceLogStartOffset(start_offset);
+  const absl::Duration pause = local.PaceAppend(WritePriority::kBackground);
   local.OnAppend(appended->bytes, now_ms);
   Notifications notifications;
   if (LeaderState* leader = partition_.role().leader_state()) leader->OnAppend(*appended, notifications);
   if (appended->bytes > 0 && !appended->flush_due) partition_.role().UpdateDurableEnd(end, notifications);
   LeaveAndNotify(in_lane, std::move(notifications));
+  if (pause > absl::ZeroDuration()) co_await env::Sleep(pause);
   if (!started.ok() || !appended->flush_due) co_return started;
   co_return co_await partition_.flusher().FlushTo(end, now_ms);
 }

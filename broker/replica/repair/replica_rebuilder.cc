@@ -206,9 +206,11 @@ env::Task<Status> ReplicaRebuilder::ReplaceSegment(Partition& partition, Pass& p
   };
   Status status = co_await partition.Inspect(start);
   if (copy == nullptr) co_return status;
+  PacedWriter writer(partition.local_log().pacer());
   while (status.ok() && !copy->done()) {
     status = co_await OnIoThread(env_.blocking_pool, [&copy] { return copy->Step(kRebuildStepBytes); });
     if (status.ok() && copy->needed_offset()) status = co_await Download(partition, pass, reader, *copy);
+    if (status.ok()) co_await writer.Pace(copy->output());
   }
   auto install = [&](const ReplicaAccess& replica) -> Status {
     // The partition must see a device failure, so that it takes the log directory offline.

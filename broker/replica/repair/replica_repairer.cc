@@ -442,10 +442,12 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   };
   Status status = co_await attempt.partition.Inspect(start);
   auto step = [&attempt] { return attempt.repair->Step(kCopyStepBytes); };
+  PacedWriter writer(attempt.partition.local_log().pacer());
   while (status.ok() && !attempt.repair->done()) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     status = co_await OnIoThread(env_.blocking_pool, step);
     if (status.ok() && attempt.repair->needed_offset()) status = co_await FillHole(attempt);
+    if (status.ok()) co_await writer.Pace(attempt.repair->output());
   }
   co_return status;
 }

@@ -15,6 +15,7 @@ bool LeadsIn(const Partition& partition, LeaderEpoch leader_epoch) {
 // Fills and seals `segment` outside the lane.
 env::Task<Status> DownloadInto(storage::SegmentImport& segment, const LocalLog& local,
                                RecalledSegment& recalled) {
+  PacedWriter writer(local.pacer());
   while (!segment.complete()) {
     const StatusOr<std::string> bytes = co_await recalled.read();
     // A failure of the store must not be taken for one of the local disk, so its payloads are removed.
@@ -23,6 +24,7 @@ env::Task<Status> DownloadInto(storage::SegmentImport& segment, const LocalLog& 
     DOHLE_CO_RETURN_IF_ERROR(local.ClaimSpace(storage::SpaceUse::kRecall, bytes->size()));
     const Status appended = co_await OnIoThread(local.pool(), [&] { return segment.Append(*bytes); });
     if (!appended.ok()) co_return appended;
+    co_await writer.Pace(segment.output());
   }
   auto seal = [&] {
     return segment.Seal(std::move(recalled.aborted), std::move(recalled.producer_snapshot));

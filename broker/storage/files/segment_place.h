@@ -93,6 +93,7 @@ class SegmentFile {
     DOHLE_CHECK(file_ != nullptr && !read_only_);
     unsynced_ = true;
   }
+  bool is_open() const { return file_ != nullptr; }
   bool unsynced() const { return unsynced_; }
   // Returns the descriptor if it has unsynced writes, and null otherwise. The caller becomes responsible for
   // syncing it.

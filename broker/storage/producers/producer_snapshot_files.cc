@@ -109,6 +109,11 @@ Status ProducerSnapshotFiles::LoadLatest(Offset start, Offset end, ProducerState
   return OkStatus();
 }
 
+bool ProducerSnapshotFiles::HasStrays(const SegmentList& segments) const {
+  return std::ranges::any_of(
+      offsets_, [&, last = latest()](Offset offset) { return offset != last && !segments.HasBase(offset); });
+}
+
 Status ProducerSnapshotFiles::RemoveStrays(const SegmentList& segments) {
   return RemoveIf(
       [&, last = latest()](Offset offset) { return offset != last && !segments.HasBase(offset); });

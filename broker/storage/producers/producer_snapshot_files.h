@@ -43,6 +43,8 @@ class ProducerSnapshotFiles {
   void set_digest(const SnapshotDigest& digest) { digest_ = digest; }
   // Deletes every snapshot that is neither the latest nor at the base offset of a segment.
   Status RemoveStrays(const SegmentList& segments);
+  // Returns true if RemoveStrays() would delete a snapshot.
+  bool HasStrays(const SegmentList& segments) const;
   Status RemoveBelow(Offset offset) {
     return RemoveIf([offset](Offset own) { return own < offset; });
   }

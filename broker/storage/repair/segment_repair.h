@@ -48,6 +48,9 @@ class SegmentRepair {
   // Offer() return kFailedPrecondition if the repair would remove records from before Kafka 0.11.
   Status Step(uint64_t max_bytes);
 
+  // Returns the copy that is being written, or null.
+  Segment* output() const { return copy_.get(); }
+
   // Returns the offset that must be fetched from another replica before the next Step(), if there is one.
   std::optional<Offset> needed_offset() const;
 

@@ -72,6 +72,7 @@ StatusOr<std::string_view> IndexFile::Entries(const SegmentPlace& place, uint64_
                                               char* buffer) {
   DOHLE_CHECK(n > 0 && i + n <= count());
   if (i >= written_) return std::string_view(pending_).substr((i - written_) * entry_size_, n * entry_size_);
+  if (!place.may_block && !file_.is_open()) return UnavailableError("{} is not open", place.Path(suffix_));
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, file_.OpenForReading(place, suffix_));
   const uint64_t position = i * entry_size_;
   const size_t wanted = std::min(n, written_ - i) * entry_size_;

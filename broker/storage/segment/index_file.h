@@ -43,6 +43,10 @@ class IndexFile {
   uint64_t count() const { return written_ + pending_.size() / entry_size_; }
   // Returns true if so many entries are buffered that the caller should call Write().
   bool write_due() const { return pending_.size() >= kWriteBytes; }
+  // Returns true if Write() would be due after `entries` further entries, and would have to open the file.
+  bool MustOpenAfter(uint64_t entries) const {
+    return !file_.is_open() && pending_.size() + entries * entry_size_ >= kWriteBytes;
+  }
   // Writes the buffered entries to the file. On failure, they remain buffered.
   Status Write(const SegmentPlace& place);
   // Discards buffered entries until the index has `count` entries. `count` must include all written entries.

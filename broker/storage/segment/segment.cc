@@ -104,6 +104,7 @@ Status Segment::Append(const ParsedBatches& batches, int32_t index_interval_byte
     if (index_.write_due()) (void)index_.Write();
     if (size_ == 0) first_batch_crc_ = kafka::RecordBatchView(batches.bytes).crc();
     size_ += batches.bytes.size();
+    appended_bytes_ += batches.bytes.size();
     return done;
   }
   // The offsets of the failed append will be assigned again, so its bytes must not stay in the file.
@@ -275,6 +276,8 @@ StatusOr<bool> Segment::ShouldRoll(const RollLimits& limits, uint64_t bytes, Off
 
 StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_block) {
   if (size_ == 0) return std::nullopt;
+  if (!may_block && (!is_open() || !index_.loaded()))
+    return UnavailableError("{} is not open", place_.Path(kLogSuffix));
   DOHLE_RETURN_IF_ERROR(EnsureIndexesLoaded());
   DOHLE_ASSIGN_OR_RETURN(OffsetPosition start, index_.LookupOffset(offset, may_block));
   DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<env::File> file, FileToRead());

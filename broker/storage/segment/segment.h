@@ -4,6 +4,7 @@
 // and closed by CloseFiles(). A file that was written stays open until it is synced or handed to a flush.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -56,6 +57,13 @@ class Segment {
   // Appends and indexes `batches`, which must not be empty. On failure, the segment is unchanged. Any partial
   // write is removed from the file, at the latest before the next append.
   Status Append(const ParsedBatches& batches, int32_t index_interval_bytes);
+  // Returns true if ShouldRoll() or the append of `batches` batches could do more than write to open files.
+  bool AppendMayBlock(size_t batches) const {
+    return !is_open() || has_partial_write_ || index_.AddMayBlock(batches) ||
+           (size_ > 0 && !index_.first_timestamp_ms());
+  }
+  // Returns how many bytes at the end of the log file were appended since the previous call.
+  uint64_t TakeAppendedBytes() { return std::min(std::exchange(appended_bytes_, 0), size_); }
   // The topic's limits for one segment.
   struct RollLimits {
     int64_t segment_ms;  // The jitter is already subtracted.
@@ -69,7 +77,7 @@ class Segment {
 
   // Returns the batch that contains `offset`, or else the first batch after it. Returns nothing if all
   // batches end below `offset`. It rebuilds the indexes if they turn out to be wrong. If `may_block` is
-  // false, it returns kUnavailable when the headers or index entries are not cached.
+  // false, it returns kUnavailable when a file is closed, or the headers or index entries are not cached.
   StatusOr<std::optional<BatchPosition>> Find(Offset offset, bool may_block = true);
   // Returns the position at which the batches below `offset` end. Unlike Find(), it also works if the batch
   // at `offset` is damaged.
@@ -143,6 +151,7 @@ class Segment {
   // FileToRead() also works on a read-only file system.
   StatusOr<std::shared_ptr<env::File>> file();
   StatusOr<std::shared_ptr<env::File>> FileToRead();
+  bool is_open() const { return file_.is_open(); }
   // Lookups in the result require EnsureIndexesLoaded().
   SegmentIndex& index() { return index_; }
   void CloseFiles();
@@ -175,6 +184,7 @@ class Segment {
   bool max_timestamp_verified_ = false;
   uint64_t size_ = 0;
   uint64_t opened_size_ = 0;
+  uint64_t appended_bytes_ = 0;
   int64_t created_ms_;
   bool maybe_transaction_index_ = true;
   // True if the file still contains bytes of a failed append beyond `size_`.

@@ -61,6 +61,11 @@ class SegmentIndex {
   // Indexes consecutive batches that start at byte `position`, with an entry after every `interval_bytes`.
   // The entries are only buffered. On failure, none of the batches is indexed. max_timestamp() must be set.
   Status Add(std::span<const BatchHeader> headers, uint64_t position, int32_t interval_bytes);
+  // Returns true if adding `batches` batches, and the Write() that may then be due, could open or read a file.
+  bool AddMayBlock(size_t batches) const {
+    return !loaded() || !max_timestamp() || offsets_.MustOpenAfter(batches) ||
+           times_.MustOpenAfter(batches) || (!progress_.indexed_timestamp_ms && times_.count() > 0);
+  }
   // Makes the next batch get an entry. Readers can reach a batch behind damage only through an entry.
   void ForceNextEntry() { progress_.bytes_since_entry = uint64_t{INT32_MAX} + 1; }
   // Indexes all batches in the first `size` bytes of the log file, including those behind damage. It must

@@ -168,6 +168,20 @@ TEST(PosixEnv, PoolUsesSeveralThreads) {
   both.get_future().wait();
 }
 
+TEST(PosixEnv, ADedicatedPoolRunsWhileAnotherIsBlocked) {
+  std::promise<void> first;
+  std::promise<void> both;
+  PosixEnv posix(Small(1));
+  BlockingPool& pool = posix.env().blocking_pool;
+  EXPECT_EQ(&pool.Dedicated("a", 1), &pool.Dedicated("a", 1));
+  pool.Dedicated("a", 1).Submit([&] {
+    first.get_future().wait();
+    both.set_value();
+  });
+  pool.Dedicated("b", 1).Submit([&] { first.set_value(); });
+  both.get_future().wait();
+}
+
 TEST(PosixEnv, StopDestroysSuspendedCoroutines) {
   auto owned = std::make_shared<int>(1);
   {

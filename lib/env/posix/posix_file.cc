@@ -1,5 +1,6 @@
 #include "lib/env/posix/posix_file.h"
 
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -119,7 +120,28 @@ StatusOr<uint64_t> PosixFile::Size() const {
 
 Status PosixFile::Sync() {
   if (::fdatasync(fd_.get()) != 0) return ErrnoStatus(errno, "sync", path_);
-  return OkStatus();
+  const std::lock_guard<std::mutex> lock(write_back_mutex_);
+  return write_back_errno_ == 0 ? OkStatus() : ErrnoStatus(write_back_errno_, "write back", path_);
+}
+
+Status PosixFile::WriteBack(uint64_t position, uint64_t length, bool wait) {
+  if (length == 0) return OkStatus();  // The system call would write the rest of the file.
+  const unsigned flags =
+      wait ? SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER
+           : SYNC_FILE_RANGE_WRITE;
+  // Only a call that waits takes the file's pending error.
+  std::unique_lock<std::mutex> lock(write_back_mutex_, std::defer_lock);
+  if (wait) lock.lock();
+  const auto write = [&] {
+    return ::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(length), flags);
+  };
+  if (TEMP_FAILURE_RETRY(write()) == 0) return OkStatus();
+  const int error = errno;
+  // A sandbox may refuse the call. The pages then stay dirty until the next sync.
+  if (error == ENOSYS || error == EPERM || error == EOPNOTSUPP) return OkStatus();
+  if (!wait) lock.lock();
+  write_back_errno_ = error;
+  return ErrnoStatus(error, "write back", path_);
 }
 
 }  // namespace dohle::env

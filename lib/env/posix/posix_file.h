@@ -1,6 +1,7 @@
 // PosixFile implements env::File on a file descriptor. PosixConnection uses the descriptor for sendfile.
 #pragma once
 
+#include <mutex>
 #include <string>
 
 #include "lib/env/file_system.h"
@@ -20,12 +21,16 @@ class PosixFile : public File {
   Status Truncate(uint64_t size) override;
   StatusOr<uint64_t> Size() const override;
   Status Sync() override;
+  Status WriteBack(uint64_t position, uint64_t length, bool wait) override;
 
   int fd() const { return fd_.get(); }
 
  private:
   UniqueFd fd_;
   std::string path_;
+  // WriteBack() holds the mutex during its system call, so that Sync() cannot miss an error that the call has taken.
+  std::mutex write_back_mutex_;
+  int write_back_errno_ = 0;
 };
 
 }  // namespace dohle::env

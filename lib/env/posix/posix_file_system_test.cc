@@ -38,6 +38,17 @@ class PosixFileSystemTest : public testing::Test {
   std::string root_;
 };
 
+TEST_F(PosixFileSystemTest, ASyncFailsAfterAFailedWriteBack) {
+  const std::unique_ptr<File> file = MustOpen("a", OpenMode::kCreate);
+  ASSERT_TRUE(file->WriteAt(0, std::string(8192, 'x')).ok());
+  EXPECT_TRUE(file->WriteBack(0, 4096, /*wait=*/false).ok());
+  EXPECT_TRUE(file->WriteBack(0, 1 << 20, /*wait=*/true).ok());
+  EXPECT_TRUE(file->Sync().ok());
+  // The kernel refuses this position, which is the only error that a test can cause without a faulty device.
+  if (file->WriteBack(UINT64_MAX, 1, /*wait=*/true).ok()) GTEST_SKIP() << "The system lacks sync_file_range.";
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(file->Sync().ok());
+}
+
 // Returns whether the file system can read from the page cache without waiting. Some, such as overlayfs,
 // cannot.
 bool SupportsReadsWithoutWaiting(const std::string& path) {

@@ -35,6 +35,14 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
   }
 }
 
+BlockingPool& ThreadPool::Dedicated(const std::string& name, int max_threads) {
+  const std::lock_guard<std::mutex> lock(pool_state_->mutex);
+  if (pool_state_->stopping) return *this;
+  std::unique_ptr<ThreadPool>& pool = dedicated_[name];
+  if (pool == nullptr) pool = std::make_unique<ThreadPool>(max_threads);
+  return *pool;
+}
+
 bool ThreadPool::StartThread() {
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
@@ -98,6 +106,8 @@ void ThreadPool::Stop() {
   const std::vector<pthread_t> ended = std::exchange(pool_state_->ended, {});
   lock.unlock();
   for (const pthread_t thread : ended) pthread_join(thread, nullptr);
+  // The map no longer changes, because `stopping` is set.
+  for (const auto& [name, pool] : dedicated_) pool->Stop();
 }
 
 void ThreadPool::Abandon() {

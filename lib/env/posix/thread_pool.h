@@ -6,8 +6,10 @@
 
 #include <condition_variable>
 #include <deque>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -21,10 +23,11 @@ class ThreadPool : public BlockingPool {
   ~ThreadPool() override { Stop(); }
 
   void Submit(absl::AnyInvocable<void()> work) override;
+  BlockingPool& Dedicated(const std::string& name, int max_threads) override;
   // Discards queued work and waits for running work to finish. Later submissions are discarded. Must not be
   // called on one of the pool's threads. Safe to call more than once.
   void Stop();
-  // Works like Stop(), but does not wait. Running work continues even after the pool is destroyed, so it must
+  // Works like Stop(), but waits only for the dedicated pools. Running work continues even after the pool is destroyed, so it must
   // not access objects that are destroyed together with the pool.
   void Abandon();
 
@@ -49,6 +52,7 @@ class ThreadPool : public BlockingPool {
 
   const int max_threads_;
   const std::shared_ptr<PoolState> pool_state_ = std::make_shared<PoolState>();
+  std::map<std::string, std::unique_ptr<ThreadPool>> dedicated_;  // The mutex guards it.
 };
 
 }  // namespace dohle::env

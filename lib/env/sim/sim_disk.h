@@ -39,7 +39,8 @@ enum class DiskFaultKind {
 // which it was opened, even after a rename.
 //
 // With DiskOp::kAny, a fault also makes reads fail, unless its kind is kReadOnly or kMisdirected.
-// DiskOp::kRead includes ModifiedTimeMs() and Space(). No fault affects Exists() or File::Size().
+// DiskOp::kRead includes ModifiedTimeMs() and Space(), and DiskOp::kSync includes File::WriteBack().
+// No fault affects Exists() or File::Size().
 struct DiskFault {
   std::string pattern = "*";
   DiskOp op = DiskOp::kAny;

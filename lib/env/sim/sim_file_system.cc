@@ -66,8 +66,16 @@ class SimFile : public File {
   }
   Status Sync() override {
     DOHLE_RETURN_IF_ERROR(Allowed(*incarnation_, DiskOp::kSync, path_));
+    DOHLE_RETURN_IF_ERROR(write_back_failure_);
     inode_->Sync();
     return OkStatus();
+  }
+  // The data may stay in the device's cache, so a power failure still treats it like any unsynced write.
+  Status WriteBack(uint64_t, uint64_t, bool wait) override {
+    Status written = wait ? Allowed(*incarnation_, DiskOp::kSync, path_) : OkStatus();
+    write_back_failure_.Update(written);
+    incarnation_->write_back_failure.Update(written);
+    return written;
   }
 
  private:
@@ -80,6 +88,7 @@ class SimFile : public File {
   const std::shared_ptr<SimInode> inode_;
   const std::string path_;
   const bool writable_;
+  Status write_back_failure_;
 };
 
 class SimFileLock : public FileLock {
@@ -99,6 +108,7 @@ class SimFileSystemSyncer : public FileSystemSyncer {
       : incarnation_(std::move(incarnation)), path_(std::move(path)) {}
   Status Sync() override {
     DOHLE_RETURN_IF_ERROR(Allowed(*incarnation_, DiskOp::kSync, path_));
+    DOHLE_RETURN_IF_ERROR(incarnation_->write_back_failure);
     incarnation_->disk.SyncAll();
     return OkStatus();
   }

@@ -19,10 +19,12 @@ class SimFileSystem : public FileSystem {
     const Clock& clock;
     bool alive = true;
     std::set<std::string> locks;
+    Status
+        write_back_failure;  // The first failure of File::WriteBack(), which every FileSystemSyncer reports.
   };
 
   SimFileSystem(SimDisk& disk, const Clock& clock)
-      : incarnation_(std::make_shared<NodeIncarnation>(NodeIncarnation{disk, clock, true, {}})) {}
+      : incarnation_(std::make_shared<NodeIncarnation>(NodeIncarnation{disk, clock, true, {}, {}})) {}
   ~SimFileSystem() override { Kill(); }
   void Kill() { incarnation_->alive = false; }
 

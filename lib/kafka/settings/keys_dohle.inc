@@ -59,6 +59,9 @@ DOHLE_SETTING(dohle_event_loops, kInt, "0", kLow, kReadOnly, Between("0", "1024"
  "and the loops share threads while the load is light.")
 DOHLE_SETTING(dohle_io_threads, kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPlain,
  "The number of threads for syncs, uncached reads and recovery. Use 0 to let the broker choose.")
+DOHLE_SETTING(dohle_log_max_dirty_bytes, kLong, "134217728", kLow, kReadOnly, AtLeast("2048"), kHonoured, kPlain,
+ "The amount of records in a log directory that may wait for the disk before their writers are slowed down. "
+ "One partition may use an eighth of it.")
 DOHLE_SETTING(dohle_object_storage_url, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
  "The bucket and the prefix for tiered topics, as an s3://, gs://, azure:// or file:// URL. All nodes need it.")
 DOHLE_SETTING(dohle_object_storage_endpoint, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,

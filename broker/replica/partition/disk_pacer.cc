@@ -1,0 +1,257 @@
+#include "broker/replica/partition/disk_pacer.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "lib/env/sleep.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr uint64_t kMaxTurnBytes = 1 << 20;
+constexpr int kAppendThreads = 4;
+// At its limit, a writer may append one step in this time, which is about 1 GB/s.
+constexpr double kSecondsPerStep = 64e-6;
+// Each tenth of the limit beyond it halves that rate.
+constexpr double kHalvingsPerLimit = 10;
+constexpr double kMinPauseSeconds = 0.001;  // The timers of an event loop are no finer.
+constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
+// Each of many leaders can send a full response in this time, so a shorter one would not limit their sum.
+constexpr absl::Duration kMaxBackgroundPause = absl::Seconds(10);
+constexpr uint64_t kTurnsPerBackgroundTurn = 4;
+// After an append that took this long, the appends of the directory leave the event loops for a while.
+constexpr absl::Duration kSlowAppend = absl::Milliseconds(20);
+constexpr absl::Duration kSlowDiskPeriod = absl::Seconds(1);
+
+double RatioOf(uint64_t part, uint64_t whole) {
+  return static_cast<double>(part) / static_cast<double>(whole);
+}
+
+}  // namespace
+
+PacingLimits::PacingLimits(uint64_t dirty_bytes)
+    : directory_bytes(dirty_bytes),
+      writer_bytes(dirty_bytes / 8),
+      window_bytes(dirty_bytes / 32),
+      turn_bytes(std::min(dirty_bytes / 128, kMaxTurnBytes)),
+      step_bytes(turn_bytes / 16) {
+  DOHLE_CHECK(step_bytes > 0);
+}
+
+absl::Duration PacingLimits::Pause(uint64_t bytes, uint64_t own_bytes, uint64_t all_bytes, size_t writers,
+                                   absl::Duration longest) const {
+  double load = RatioOf(own_bytes, writer_bytes);
+  // The writers below this share have at most half of the directory's limit together, so they need not pause.
+  if (own_bytes >= directory_bytes / 2 / std::max<size_t>(writers, 1))
+    load = std::max(load, RatioOf(all_bytes, directory_bytes));
+  if (load < 1) return absl::ZeroDuration();
+  const double seconds = RatioOf(bytes, step_bytes) * kSecondsPerStep *
+                         std::exp2(std::min(kHalvingsPerLimit * (load - 1), 64.0));
+  return seconds < kMinPauseSeconds ? absl::ZeroDuration() : std::min(absl::Seconds(seconds), longest);
+}
+
+struct DiskPacer::Account {
+  uint64_t backlog_bytes() const { return queued_bytes + in_flight_bytes; }
+  uint64_t weight() const { return priority == WritePriority::kInSyncFollower ? 2 : 1; }
+
+  std::vector<Range> queued;
+  uint64_t queued_bytes = 0;
+  uint64_t in_flight_bytes = 0;
+  WritePriority priority = WritePriority::kBackground;
+  bool has_turn = false;  // True while the account is among the turns of its queue.
+  // True after a flush or the end of its writer, because nothing else may remove the rest of its backlog.
+  bool drains = false;
+  // True while the account has a turn or bytes in flight. The file system then locks parts of its file.
+  std::atomic<bool> active{false};
+};
+
+DiskPacer::DiskPacer(const std::string& path, PacingLimits limits, env::BlockingPool& pool,
+                     const env::Clock& clock, OnFailure on_failure)
+    : limits_(limits),
+      clock_(clock),
+      light_pool_(pool.Dedicated("light appends to " + path, kAppendThreads)),
+      heavy_pool_(pool.Dedicated("heavy appends to " + path, kAppendThreads)),
+      pump_pool_(pool.Dedicated("write-back of " + path, 1)),
+      on_failure_(std::move(on_failure)) {}
+
+void DiskPacer::Stop() {
+  const MutexLock lock(mutex_);
+  stopped_ = true;
+}
+
+uint64_t DiskPacer::backlog_bytes() const {
+  const MutexLock lock(mutex_);
+  return foreground_.backlog_bytes + background_.backlog_bytes;
+}
+
+DiskPacer::Queue& DiskPacer::QueueOf(const Account& account) {
+  return account.priority == WritePriority::kBackground ? background_ : foreground_;
+}
+
+// Small ranges are expensive for a disk, so they wait for a flush unless very many writers have one.
+bool DiskPacer::IsDue(const Account& account) {
+  return account.queued_bytes >= limits_.turn_bytes ||
+         (account.queued_bytes > 0 && QueueOf(account).backlog_bytes >= limits_.directory_bytes / 4 * 3);
+}
+
+void DiskPacer::SetPriority(const std::shared_ptr<Account>& account, WritePriority priority) {
+  Queue& from = QueueOf(*account);
+  account->priority = priority;
+  Queue& to = QueueOf(*account);
+  if (&from == &to) return;
+  DOHLE_CHECK(from.backlog_bytes >= account->backlog_bytes());
+  from.backlog_bytes -= account->backlog_bytes();
+  to.backlog_bytes += account->backlog_bytes();
+  if (!account->has_turn) return;
+  std::erase(from.turns, account);
+  to.turns.push_back(account);
+}
+
+absl::Duration DiskPacer::Add(const std::shared_ptr<Account>& account, Range range, uint64_t bytes,
+                              WritePriority priority) {
+  DOHLE_CHECK(range.length > 0);
+  MutexLock lock(mutex_);
+  if (stopped_) return absl::ZeroDuration();
+  SetPriority(account, priority);
+  Queue& queue = QueueOf(*account);
+  account->drains = false;
+  account->queued_bytes += range.length;
+  queue.backlog_bytes += range.length;
+  Range* last = account->queued.empty() ? nullptr : &account->queued.back();
+  if (last != nullptr && last->position + last->length == range.position &&
+      !last->file.owner_before(range.file) && !range.file.owner_before(last->file)) {
+    last->length += range.length;
+  } else {
+    account->queued.push_back(std::move(range));
+  }
+  if (!IsDue(*account)) return absl::ZeroDuration();
+  if (!std::exchange(account->has_turn, true)) queue.turns.push_back(account);
+  account->active = true;
+  if (account->backlog_bytes() > limits_.window_bytes || queue.backlog_bytes > limits_.directory_bytes)
+    saturated_ = true;
+  const absl::Duration pause = limits_.Pause(
+      bytes, account->backlog_bytes() / account->weight(), queue.backlog_bytes / account->weight(),
+      queue.turns.size(), &queue == &background_ ? kMaxBackgroundPause : kMaxForegroundPause);
+  const bool starts = !std::exchange(pumping_, true);
+  lock.Unlock();
+  if (starts) pump_pool_.Submit([self = shared_from_this()] { self->Pump(); });
+  return pause;
+}
+
+void DiskPacer::Forget(Account& account) {
+  const MutexLock lock(mutex_);
+  account.drains = account.has_turn;
+  if (account.has_turn) return;
+  DOHLE_CHECK(QueueOf(account).backlog_bytes >= account.queued_bytes);
+  QueueOf(account).backlog_bytes -= std::exchange(account.queued_bytes, 0);
+  account.queued.clear();
+}
+
+std::optional<DiskPacer::InFlight> DiskPacer::TakeTurn() {
+  const MutexLock lock(mutex_);
+  if (in_flight_bytes_ >= limits_.window_bytes) return std::nullopt;
+  const bool background_is_next = taken_turns_ % kTurnsPerBackgroundTurn == 0 && !background_.turns.empty();
+  auto& turns = background_is_next || foreground_.turns.empty() ? background_.turns : foreground_.turns;
+  if (turns.empty()) return std::nullopt;
+  ++taken_turns_;
+  const std::shared_ptr<Account> account = std::move(turns.front());
+  turns.pop_front();
+  DOHLE_CHECK(account->has_turn && !account->queued.empty());
+  Range& first = account->queued.front();
+  Range taken{first.file, first.position, std::min(first.length, limits_.turn_bytes * account->weight())};
+  first.position += taken.length;
+  first.length -= taken.length;
+  if (first.length == 0) account->queued.erase(account->queued.begin());
+  account->queued_bytes -= taken.length;
+  account->in_flight_bytes += taken.length;
+  in_flight_bytes_ += taken.length;
+  account->has_turn = IsDue(*account) || (account->drains && account->queued_bytes > 0);
+  if (account->has_turn) turns.push_back(account);
+  return InFlight{account, std::move(taken)};
+}
+
+void DiskPacer::WriteBack(const Range& range, bool wait) {
+  const std::shared_ptr<env::File> file = range.file.lock();
+  const Status written = file == nullptr ? OkStatus() : file->WriteBack(range.position, range.length, wait);
+  if (written.ok()) return;
+  // As after a failed sync, the kernel may have dropped the pages.
+  const MutexLock lock(mutex_);
+  if (!stopped_) on_failure_(env::MarkDeviceFailure(DataLossError("{}", Message(written))));
+}
+
+void DiskPacer::Pump() {
+  while (std::optional<InFlight> next = TakeTurn()) {
+    WriteBack(next->range, /*wait=*/false);
+    window_.push_back(*std::move(next));
+  }
+  DOHLE_CHECK(!window_.empty());
+  const InFlight oldest = std::move(window_.front());
+  window_.pop_front();
+  WriteBack(oldest.range, /*wait=*/true);
+
+  MutexLock lock(mutex_);
+  Account& account = *oldest.account;
+  DOHLE_CHECK(pumping_ && account.in_flight_bytes >= oldest.range.length);
+  account.in_flight_bytes -= oldest.range.length;
+  in_flight_bytes_ -= oldest.range.length;
+  QueueOf(account).backlog_bytes -= oldest.range.length;
+  account.active = account.has_turn || account.in_flight_bytes > 0;
+  pumping_ = !stopped_ && (in_flight_bytes_ > 0 || !foreground_.turns.empty() || !background_.turns.empty());
+  if (!pumping_) {
+    saturated_ = false;
+    return;
+  }
+  lock.Unlock();
+  // Each range is a job of its own, so that the pool can stop, and so that a simulated disk takes time for it.
+  pump_pool_.Submit([self = shared_from_this()] { self->Pump(); });
+}
+
+env::BlockingPool& PacedWriter::append_pool() const {
+  DOHLE_CHECK(pacer_ != nullptr);
+  const bool heavy = account_ != nullptr && account_->active.load(std::memory_order_relaxed);
+  return heavy ? pacer_->heavy_pool_ : pacer_->light_pool_;
+}
+
+void PacedWriter::MoveTo(std::shared_ptr<DiskPacer> pacer) {
+  if (account_ != nullptr) pacer_->Forget(*std::exchange(account_, nullptr));
+  pacer_ = std::move(pacer);
+}
+
+absl::Duration PacedWriter::OnAppend(storage::Segment* segment, WritePriority priority) {
+  if (segment == nullptr || pacer_ == nullptr) return absl::ZeroDuration();
+  const uint64_t bytes = segment->TakeAppendedBytes();
+  // The last step stays dirty until it is complete, because an append to a page in write-back may have to wait.
+  const uint64_t step = pacer_->limits_.step_bytes;
+  const uint64_t end = segment->size() / step * step;
+  if (segment->size() - bytes >= end || !segment->is_open()) return absl::ZeroDuration();
+  const uint64_t position = (segment->size() - bytes) / step * step;
+  // This is the descriptor that the next flush syncs, so that flush also fails if the write-back does.
+  const StatusOr<std::shared_ptr<env::File>> file = segment->FileToRead();
+  DOHLE_CHECK(file.ok());
+  if (account_ == nullptr) account_ = std::make_shared<DiskPacer::Account>();
+  return pacer_->Add(account_, {*file, position, end - position}, bytes, priority);
+}
+
+env::Task<void> PacedWriter::Pace(storage::Segment* segment) {
+  const absl::Duration pause = OnAppend(segment, WritePriority::kBackground);
+  if (pause > absl::ZeroDuration()) co_await env::Sleep(pause);
+}
+
+void PacedWriter::OnFlush() {
+  if (account_ != nullptr) pacer_->Forget(*account_);
+}
+
+bool PacedWriter::IsDiskBusy(env::MonotonicTime now) const {
+  if (pacer_ == nullptr) return false;
+  return pacer_->saturated_.load(std::memory_order_relaxed) ||
+         now < pacer_->slow_until_.load(std::memory_order_relaxed) ||
+         (account_ != nullptr && account_->active.load(std::memory_order_relaxed));
+}
+
+void PacedWriter::EndAppend(env::MonotonicTime began) const {
+  if (pacer_ == nullptr) return;
+  const env::MonotonicTime now = pacer_->clock_.Now();
+  if (now - began >= kSlowAppend) pacer_->slow_until_ = now + kSlowDiskPeriod;
+}
+
+}  // namespace dohle::replica
