@@ -70,7 +70,6 @@ def pytest_addoption(parser):
     group.addoption(
         "--soak-seconds",
         type=int,
-        default=3600,
         metavar="N",
-        help="how long the soak test runs its load and faults (default: 3600)",
+        help="how long each soak test runs (default: 3600 with faults, and 7200 for the steady load)",
     )

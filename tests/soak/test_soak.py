@@ -70,7 +70,7 @@ def quarter_medians(values):
 
 
 def test_soak_keeps_memory_flat(testbed, pytestconfig):
-    seconds = pytestconfig.getoption("soak_seconds")
+    seconds = pytestconfig.getoption("soak_seconds") or 3600
     settings = {"log.retention.check.interval.ms": "10000", "log.segment.delete.delay.ms": "1000"}
     with (
         ChaosGround(testbed, "soak", combined(), small_disks=False, **settings) as ground,

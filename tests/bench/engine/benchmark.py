@@ -17,6 +17,7 @@ SECTIONS = (
     "security",
     "transactions",
     "cold-read",
+    "busy-client",
     "command-line",
     "curves",
     "footprint",

@@ -4,10 +4,12 @@ Each runs in its own directory on free loopback ports. The variables DOHLE_BROKE
 executables than those in build/bin.
 """
 
+import contextlib
 import functools
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 
@@ -15,7 +17,7 @@ from bench.engine import machine
 from harness import certificates
 from harness.broker import CLUSTER_ID, free_port
 from harness.packages import ROOT
-from harness.process import Failure, die_with_parent, run
+from harness.process import Child, Failure, die_with_parent, run
 
 LOAD = pathlib.Path(os.environ.get("DOHLE_LOAD") or ROOT / "build/bin/dohle-load")
 START_DEADLINE_S = 180
@@ -31,6 +33,24 @@ def load(mode, port, **flags):
     """Runs the load generator and returns its results. Raises Failure if it fails."""
     output = run(load_command(mode, port, **flags), timeout_s=LOAD_DEADLINE_S)[1]
     return json.loads(output) if output.strip() else {}
+
+
+@contextlib.contextmanager
+def background_load(mode, directory, **flags):
+    """Runs the load generator while the context is active, unless a limit in `flags` ends it earlier.
+
+    Yields a dictionary that receives the results at the end. Raises Failure if the load fails.
+    """
+    result = {}
+    child = Child(load_command(mode, **{"seconds": LOAD_DEADLINE_S, **flags}), directory / f"{mode}.log")
+    try:
+        yield result
+        child.process.send_signal(signal.SIGINT)
+        if child.finish() != 0:
+            raise Failure(f"The load '{mode}' failed:\n{child.log_tail()}")
+        result.update(json.loads(child.lines[-1]))
+    finally:
+        child.kill()
 
 
 def tls_settings(directory):

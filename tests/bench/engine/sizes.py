@@ -19,6 +19,7 @@ class Sizes:
         self.window_s = seconds or (1 if quick else 2)  # The window of a load on a single node.
         self.cluster_window_s = seconds or (2 if quick else 8)
         self.backup_window_s = seconds or (5 if quick else 20)
+        self.busy_window_s = seconds or (5 if quick else 30)  # It is long enough to fill the page cache.
         self.window_bytes = GB // 4 if quick else 3 * GB // 2
         # The longest warm-ups of Apache Kafka. The first load on a new node or cluster needs the most time.
         self.first_warmup_s = 4 if quick else 600

@@ -31,6 +31,8 @@ modes
             [--values FILE --codec none]      takes the values from the lines of FILE, and counts uncompressed bytes
             [--keys-of N --records 150]       sends keys that belong into the first of N partitions
   single    --topic T  --record-bytes 100 --acks 1          one record a request
+  keys      --topic T  --record-bytes 100                   batches for partition 0, with a new key in each record
+  versions                                                  ApiVersions requests
   transact  --topic T  --record-bytes 100     each of --connections producers commits one record to each of
                                               its own --partitions partitions
   fetch     --topic T  --max-bytes 1048576                  from the start, again and again
@@ -143,6 +145,20 @@ int Produce(const Flags& flags, const std::string& mode) {
   load.CountAs(static_cast<int64_t>(uncompressed_bytes));
   if (flags.Integer("spread", 0) != 0) load.Spread();
   PrintJson(mode, plan, Drive(plan, load));
+  return 0;
+}
+
+int Keys(const Flags& flags) {
+  const Plan plan = PlanOf(flags);
+  UniqueKeysLoad load(flags.Text("topic"), flags.Integer("record-bytes", 100), plan.connections);
+  PrintJson("keys", plan, Drive(plan, load));
+  return 0;
+}
+
+int Versions(const Flags& flags) {
+  const Plan plan = PlanOf(flags);
+  ApiVersionsLoad load(plan.connections);
+  PrintJson("versions", plan, Drive(plan, load));
   return 0;
 }
 
@@ -275,6 +291,8 @@ int Main(int argc, char** argv) {
   const std::string mode = argc > 1 ? argv[1] : "";
   const Flags flags(argc, argv);
   if (mode == "produce" || mode == "single") return Produce(flags, mode);
+  if (mode == "keys") return Keys(flags);
+  if (mode == "versions") return Versions(flags);
   if (mode == "transact") return Transact(flags);
   if (mode == "fetch") return Fetch(flags);
   if (mode == "handshakes") return Handshakes(flags);

@@ -186,12 +186,12 @@ std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_m
   return Batch(records, bytes, now_ms);
 }
 
-std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms) {
+std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms, int64_t first_key) {
   constexpr int kKeyBytes = 16;
   const std::string value(static_cast<size_t>(std::max(0, record_bytes - kKeyBytes)), 'v');
   std::string bytes;
   int written = 0;
-  for (int64_t customer = 1'000'000; written < records; ++customer) {
+  for (int64_t customer = 1'000'000 + first_key; written < records; ++customer) {
     const std::string key = "customer-" + std::to_string(customer);
     if (kafka::KeyHash(kafka::Partitioner::kMurmur2, key) % static_cast<uint32_t>(partitions) == 0)
       bytes += Record(value, written++, key);
@@ -304,6 +304,14 @@ Request MetadataRequest(std::string_view topic) {
   }
   w.I8(0);
   w.I8(0);
+  w.NoTags();
+  return Request{.bytes = End(w)};
+}
+
+Request ApiVersionsRequest() {
+  Writer w = Begin(18, 3);
+  w.CompactString(kClientId);
+  w.CompactString("1");
   w.NoTags();
   return Request{.bytes = End(w)};
 }

@@ -91,8 +91,9 @@ std::string RecordBatch(int records, int value_bytes, int64_t now_ms);
 // Returns such a batch with as many records as fit into `batch_bytes`, but with at least one.
 std::string RecordBatchOfSize(size_t batch_bytes, int value_bytes, int64_t now_ms);
 // Returns a batch whose records have different keys of 16 bytes, which count towards `record_bytes`. The Java client
-// would put all of them into the first of `partitions` partitions.
-std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms);
+// would put all of them into the first of `partitions` partitions. The keys are numbered from `first_key` on.
+std::string KeyedBatch(int records, int record_bytes, int32_t partitions, int64_t now_ms,
+                       int64_t first_key = 0);
 // Returns a batch with one record for each of `values`, compressed with `codec`.
 std::string CompressedBatch(std::span<const std::string> values, kafka::Codec codec, int64_t now_ms);
 // Returns whether `batch` has a complete header whose CRC matches its content.
@@ -122,6 +123,8 @@ Request CreateTopicRequest(std::string_view topic, int32_t partitions);
 Request DeleteTopicRequest(std::string_view topic);
 // Returns a Metadata v12 request for one topic, or for no topic if `topic` is empty.
 Request MetadataRequest(std::string_view topic);
+// Returns an ApiVersions v3 request.
+Request ApiVersionsRequest();
 
 // Returns a FindCoordinator v3 request for a transactional id.
 Request FindTransactionCoordinatorRequest(std::string_view transactional_id);

@@ -42,6 +42,26 @@ int64_t ProduceLoad::OnAnswer(size_t, std::string_view frame) {
   return -1;
 }
 
+UniqueKeysLoad::UniqueKeysLoad(std::string topic, int record_bytes, size_t connections)
+    : ProduceLoad(topic, 1, 1, KeyedBatch(kRecords, record_bytes, 1, 0), 0),
+      topic_(std::move(topic)),
+      record_bytes_(record_bytes),
+      sent_(connections) {}
+
+std::string& UniqueKeysLoad::Next(size_t connection) {
+  const std::string batch = KeyedBatch(kRecords, record_bytes_, 1, WallMs(), next_key_);
+  next_key_ += kRecords;
+  return sent_[connection] = ProduceRequest(topic_, 0, 1, batch).bytes;
+}
+
+int64_t ApiVersionsLoad::OnAnswer(size_t, std::string_view frame) {
+  Reader response(frame);
+  response.I32();
+  if (const int16_t error = response.I16(); error != 0)
+    Die(fmt::format("ApiVersions is answered with error {}", error));
+  return static_cast<int64_t>(frame.size());
+}
+
 FetchLoad::FetchLoad(const std::string& topic, int32_t partitions, int32_t max_bytes, size_t connections) {
   for (size_t i = 0; i < connections; ++i) {
     requests_.push_back(FetchRequest(topic, static_cast<int32_t>(i) % partitions, 0, max_bytes));

@@ -32,6 +32,33 @@ class ProduceLoad : public Workload {
   bool spread_ = false;
 };
 
+// Produces batches to partition 0 in which no key occurs twice, so that compaction must copy them all.
+class UniqueKeysLoad : public ProduceLoad {
+ public:
+  UniqueKeysLoad(std::string topic, int record_bytes, size_t connections);
+
+  std::string& Next(size_t connection) override;
+
+ private:
+  static constexpr int kRecords = 64;
+  std::string topic_;
+  int record_bytes_;
+  int64_t next_key_ = 0;
+  std::vector<std::string> sent_;  // The latest request of each connection.
+};
+
+// Sends ApiVersions, which a server answers without its disk.
+class ApiVersionsLoad : public Workload {
+ public:
+  explicit ApiVersionsLoad(size_t connections) : requests_(connections, ApiVersionsRequest()) {}
+
+  std::string& Next(size_t connection) override { return requests_[connection].bytes; }
+  int64_t OnAnswer(size_t connection, std::string_view frame) override;
+
+ private:
+  std::vector<Request> requests_;
+};
+
 // Reads partitions from start to end repeatedly. Connection i reads partition i modulo `partitions`.
 class FetchLoad : public Workload {
  public:

@@ -1,30 +1,12 @@
 """Measures how much a consumer that reads old records from the disk slows down the producers."""
 
-import json
-import signal
-
 from bench.engine import machine
 from bench.engine.benchmark import NODE, Benchmark, Row
-from bench.engine.servers import LOAD_DEADLINE_S, load, load_command
+from bench.engine.servers import background_load, load
 from bench.engine.sizes import GB
-from harness.process import Child, Failure
+from harness.process import Failure
 
 REQUESTS_PER_S = 2000
-
-
-def _produce_during(trial, flags, action):
-    """Produces until action() returns, and returns the results of both."""
-    producer = Child(
-        load_command("produce", **flags, seconds=LOAD_DEADLINE_S), trial.directory / "producer.log"
-    )
-    try:
-        other = action()
-        producer.process.send_signal(signal.SIGINT)
-        if producer.finish() != 0:
-            raise Failure(f"The producer failed:\n{producer.log_tail()}")
-        return json.loads(producer.lines[-1]), other
-    finally:
-        producer.kill()
 
 
 def _measure(trial):
@@ -57,7 +39,8 @@ def _measure(trial):
         )
         alone = load("produce", seconds=trial.sizes.cluster_window_s, **flags)
         before = machine.disk_read_bytes(node.pid)
-        disturbed, reader = _produce_during(trial, flags, lambda: load("fetch", **one_partition))
+        with background_load("produce", trial.directory, **flags) as disturbed:
+            reader = load("fetch", **one_partition)
         from_disk = machine.disk_read_bytes(node.pid) - before
     if from_disk < 0.9 * size:
         raise Failure(
