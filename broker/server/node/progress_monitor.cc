@@ -12,6 +12,8 @@ namespace {
 
 constexpr int kDiskProbePauseSeconds = 5;
 constexpr int kDiskHangSeconds = 30;
+// A write only needs the page cache. If even that blocks, then so do the appends on the I/O threads.
+constexpr int kWriteHangSeconds = 9;
 
 }  // namespace
 
@@ -20,8 +22,11 @@ struct ProgressMonitor::Probe {
   // The age of the running probe. It is negative during the pause before the next probe. It counts the ticks of
   // the monitor, so that a suspension of the whole process does not look like a hanging disk.
   std::atomic<int> seconds{-kDiskProbePauseSeconds};
+  // The age at which the probe hangs. It is lower while the probe writes.
+  std::atomic<int> limit_seconds{kDiskHangSeconds};
+  std::atomic<bool> reported{false};  // True if the hang has been logged.
 
-  bool hangs() const { return seconds >= kDiskHangSeconds; }
+  bool hangs() const { return seconds >= limit_seconds; }
 };
 
 ProgressMonitor::ProgressMonitor(env::Env& env, const std::set<std::string>& directories) : env_(env) {
@@ -50,7 +55,7 @@ env::Task<void> ProgressMonitor::Run(std::shared_ptr<env::StopSignal> stop, IsOf
 void ProgressMonitor::Tick(const std::shared_ptr<Probe>& probe) {
   const int seconds = ++probe->seconds;
   DOHLE_CHECK(seconds > -kDiskProbePauseSeconds);
-  if (seconds == kDiskHangSeconds) {
+  if (probe->hangs() && !probe->reported.exchange(true)) {
     log::Error("server",
                "A write to {} has not finished for {} seconds. This node is not ready, and leaves its "
                "partitions to other brokers until the disk responds. Check the volume.",
@@ -58,8 +63,12 @@ void ProgressMonitor::Tick(const std::shared_ptr<Probe>& probe) {
   }
   if (seconds != 0) return;
   env_.blocking_pool.Submit([probe, file_system = &env_.file_system] {
-    storage::WaitForDisk(*file_system, probe->directory);
-    if (probe->seconds.exchange(-kDiskProbePauseSeconds) >= kDiskHangSeconds)
+    probe->limit_seconds = std::min(probe->seconds + kWriteHangSeconds, kDiskHangSeconds);
+    const auto end_write = [&probe] { probe->limit_seconds = kDiskHangSeconds; };
+    storage::WaitForDisk(*file_system, probe->directory, end_write);
+    probe->seconds = -kDiskProbePauseSeconds;
+    end_write();
+    if (probe->reported.exchange(false))
       log::Info("server", "The disk of {} responds again.", probe->directory);
   });
 }

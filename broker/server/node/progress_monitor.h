@@ -2,7 +2,7 @@
 // disk. A node that makes no progress is not ready, and its broker asks the controller to fence it.
 //
 // The monitor writes and syncs a small file in each directory every five seconds. A directory hangs while one
-// such probe has been running for 30 seconds. A probe that fails has not hung, and its error is ignored.
+// such probe has been running for 30 seconds, or its write for 9. A probe that fails has not hung, and its error is ignored.
 //
 // The class is thread-safe.
 #pragma once

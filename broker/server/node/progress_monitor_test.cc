@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/env/sim/sim_file_system.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::server {
@@ -34,6 +35,36 @@ TEST_F(ProgressMonitorTest, ReportsAHangingDiskUntilItResponds) {
   EXPECT_EQ(Message(monitor_.Check()), "the disk of /data does not respond");
   world_.RunFor(absl::Seconds(31));
   EXPECT_TRUE(monitor_.Check().ok());
+}
+
+TEST_F(ProgressMonitorTest, ABlockedWriteHangsSoonerThanASync) {
+  // The time passes inside the call, as it does for a thread that is blocked.
+  struct FrozenFileSystem : env::SimFileSystem {
+    using env::SimFileSystem::SimFileSystem;
+    StatusOr<std::unique_ptr<env::File>> Open(const std::string& path, env::OpenMode mode) override {
+      while_blocked();
+      return env::SimFileSystem::Open(path, mode);
+    }
+    std::function<void()> while_blocked;
+  } files(node_.disk(), node_.env().clock);
+  struct ManualPool : env::BlockingPool {
+    void Submit(absl::AnyInvocable<void()> work) override { submitted = std::move(work); }
+    absl::AnyInvocable<void()> submitted;
+  } pool;
+  env::Env& real = node_.env();
+  env::Env frozen{real.clock, real.random, files, real.transport, pool, real.executors};
+  ProgressMonitor monitor(frozen, {"/data"});
+  monitor.Start([](const std::string&) { return false; });
+  ASSERT_TRUE(world_.RunUntil([&] { return pool.submitted != nullptr; }));
+  files.while_blocked = [&] {
+    world_.RunFor(absl::Seconds(8));
+    EXPECT_FALSE(monitor.DiskHangs());
+    world_.RunFor(absl::Seconds(2));
+    EXPECT_TRUE(monitor.DiskHangs());
+  };
+  pool.submitted();
+  EXPECT_FALSE(monitor.DiskHangs());
+  node_.Crash(env::SimNode::CrashKind::kProcess);
 }
 
 TEST_F(ProgressMonitorTest, IgnoresAnOfflineDirectory) {

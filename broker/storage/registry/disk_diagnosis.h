@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::storage {
@@ -32,13 +33,16 @@ inline bool IsWriteProtected(env::FileSystem& file_system, const std::string& di
 }
 
 // Returns when the disk of `directory` has completed or refused a write and a sync. The file is removed before
-// it is written, so that a process that is killed while the disk hangs leaves nothing behind.
-inline void WaitForDisk(env::FileSystem& file_system, const std::string& directory) {
+// it is written, so that a process that is killed while the disk hangs leaves nothing behind. `before_sync` is called
+// between the write and the sync.
+inline void WaitForDisk(env::FileSystem& file_system, const std::string& directory,
+                        absl::FunctionRef<void()> before_sync) {
   const std::string probe = env::JoinPath(directory, ".write-probe");
   const auto file = file_system.Open(probe, env::OpenMode::kCreate);
   if (!file.ok()) return;
   static_cast<void>(file_system.Remove(probe));
   static_cast<void>((*file)->WriteAt(0, std::string_view("probe")));
+  before_sync();
   static_cast<void>((*file)->Sync());
 }
 
