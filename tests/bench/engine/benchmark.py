@@ -44,6 +44,9 @@ class Row:
     the bare loop's value, and `limit` in the row's unit. With `higher_is_better`, they are lower limits. All
     must be met, or only one of them if `either` is set. Only the output of a run shows them. The
     documentation does not.
+
+    The pages omit noisy rows, so a title must not refer to the previous row.
+    `steady` states that timeouts determine the value, so that one sample is enough (see spread.py).
     """
 
     title: str
@@ -54,6 +57,7 @@ class Row:
     limit: float | None = None
     either: bool = False
     higher_is_better: bool = False
+    steady: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,7 +67,8 @@ class Benchmark:
     `measure` receives a Trial for one of `servers`, and returns a list of results. A result is a dictionary
     of numbers. With `rounds`, `measure` is called several times, and the servers take turns if they share
     nodes. `uses` names a shared server. If it is None, no other server runs during the measurement. A `slow`
-    benchmark runs only on request.
+    benchmark runs only on request. The runner calls `measure` again while a figure is too noisy. If the
+    benchmark `leaves_load` on the shared nodes, each of those repetitions gets new ones.
 
     A benchmark with an `axis` is a curve. `axis` names the varied parameter, and each result has its value
     under the key "x".
@@ -78,3 +83,4 @@ class Benchmark:
     rounds: bool = False
     slow: bool = False
     axis: str | None = None
+    leaves_load: bool = False

@@ -70,10 +70,22 @@ class Results:
 
     def median(self, benchmark, kind, key, x=None):
         """Returns the median of a value, or None if it was not measured. `x` selects a point of a curve."""
-        values = [
-            result[key] for result in self.of(benchmark, kind) if key in result and result.get("x") == x
-        ]
+        values = self.samples(benchmark, key, x).get(kind)
         return statistics.median(values) if values else None
+
+    def samples(self, benchmark, key, x=None):
+        """Returns {kind: values} for the servers that have the value. `x` selects a point of a curve."""
+        return {
+            kind: values
+            for kind in self._measurements.get(benchmark, {})
+            if (values := [r[key] for r in self.of(benchmark, kind) if key in r and r.get("x") == x])
+        }
+
+    def remove(self, benchmark, kind, key, x=None):
+        """Removes all samples of a value."""
+        for result in self.of(benchmark, kind):
+            if result.get("x") == x:
+                result.pop(key, None)
 
     def points(self, benchmark):
         """Returns the values of "x" that a curve has, in the order of their measurement."""

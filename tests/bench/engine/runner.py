@@ -1,8 +1,10 @@
 """Decides the order of the measurements, and runs them."""
 
+import itertools
 import time
 import traceback
 
+from bench.engine import spread
 from bench.engine.benchmark import CLUSTER, NODE, TLS_NODE
 from bench.engine.trial import Trial, new_directory
 from harness.process import Failure
@@ -51,22 +53,35 @@ def schedule(benchmarks, kinds, sizes):
     return [(benchmark, kind) for benchmark, kind in steps if applies(benchmark, kind)]
 
 
-def run(steps, results, path, sizes, shared, say):
-    """Runs the steps whose measurement is not complete in `results`, and saves `results` to `path` after
-    each.
+def repetitions(steps, results, sizes):
+    """Returns those of the distinct `steps` that have a noisy figure with fewer samples than the limit."""
+    return [
+        (benchmark, kind)
+        for benchmark, kind in steps
+        if any(
+            kind in figure.wanted and len(figure.samples[kind]) < sizes.max_samples
+            for figure in spread.figures(results, benchmark)
+        )
+    ]
 
-    A failure is recorded, and ends only the measurement of that benchmark on that server.
+
+def run(steps, results, path, sizes, shared, say):
+    """Runs the steps whose measurement is not complete in `results`, and repeats those with noisy figures.
+
+    It saves `results` to `path` after each step. A failure is recorded, and ends only the measurement of that
+    benchmark on that server.
     """
-    steps = [(b, kind) for b, kind in steps if not results.is_complete(b.name, kind, rounds_of(b, sizes))]
-    for benchmark, kind in steps:
+    missing = [(b, kind) for b, kind in steps if not results.is_complete(b.name, kind, rounds_of(b, sizes))]
+    for benchmark, kind in missing:
         results.discard(benchmark.name, kind)
     warmed = set()
-    for benchmark, kind in steps:
-        if results.has_failed(benchmark.name, kind):
-            continue
 
-        def report(text, prefix=f"{benchmark.name}, {kind}"):
-            say(f"{prefix}: {text}")
+    def run_step(benchmark, kind):
+        if results.has_failed(benchmark.name, kind):
+            return
+
+        def report(text):
+            say(f"{benchmark.name}, {kind}: {text}")
 
         began, measured, failure = time.monotonic(), [], None
         try:
@@ -75,7 +90,7 @@ def run(steps, results, path, sizes, shared, say):
                 measured = benchmark.measure(
                     Trial(kind, directory, sizes, shared, report, (benchmark.name, kind) in warmed)
                 )
-            if benchmark.uses:
+            if benchmark.rounds and benchmark.uses in (NODE, TLS_NODE):
                 warmed.add((benchmark.name, kind))
             for result in measured:
                 point = f"{result['x']}: " if benchmark.axis else ""
@@ -92,3 +107,18 @@ def run(steps, results, path, sizes, shared, say):
             warmed.clear()
         results.add(benchmark.name, kind, measured, time.monotonic() - began, failure)
         results.write(path)
+
+    # A benchmark is repeated while its nodes are still warm. The clusters run one after the other, so their
+    # figures can be compared only after the last one.
+    for _, group in itertools.groupby(steps, lambda step: step[0].uses == CLUSTER or step[0].name):
+        group = list(group)
+        for step in group:
+            if step in missing:
+                run_step(*step)
+        distinct = list({(b.name, kind): (b, kind) for b, kind in group}.values())
+        for _ in range(sizes.max_samples - 1):
+            again = repetitions(distinct, results, sizes)
+            if any(benchmark.leaves_load for benchmark, _ in again):
+                shared.close()
+            for step in again:
+                run_step(*step)

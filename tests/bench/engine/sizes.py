@@ -2,16 +2,19 @@
 
 GB = 10**9
 MIB = 2**20
+MAX_SAMPLES = 9
 
 
 class Sizes:
     """Holds the amounts and durations, which are smaller with `quick`.
 
     `seconds` replaces the rounds with a single one, whose window has that length in the timed loads.
+    A noisy figure is measured again until it has `max_samples`, except with `quick` or `seconds`.
     """
 
-    def __init__(self, quick=False, seconds=None):
+    def __init__(self, quick=False, seconds=None, max_samples=MAX_SAMPLES):
         self.quick = quick
+        self.max_samples = 1 if quick or seconds else max_samples
         self.rounds = 1 if quick or seconds else 3
         # The single-node rows and the thread curve need more rounds, because they compare differences that
         # are smaller than the noise of one round.

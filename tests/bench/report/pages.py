@@ -9,6 +9,7 @@ import pathlib
 import re
 import textwrap
 
+from bench.engine import spread
 from bench.engine.benchmark import SECTIONS
 from bench.engine.results import Results
 from bench.report import tables, verdicts
@@ -80,75 +81,94 @@ def _summary(results, benchmarks):
     return table + (footnote if tables.UNSTABLE in table else "")
 
 
-def _shortfalls(results, benchmarks):
+def _sentence(template, names):
+    """Returns a list with the paragraph that mentions `names`, or an empty list if there are none."""
+    text = template.format(", ".join(f"`{name}`" for name in dict.fromkeys(names)))
+    return [textwrap.fill(text, 110, break_on_hyphens=False)] if names else []
+
+
+def _shortfalls(results, clear, benchmarks):
     rows = [
         (benchmark, row, values)
-        for benchmark, row, values in tables.measured_rows(results, benchmarks)
+        for benchmark, row, values in tables.measured_rows(clear, benchmarks)
         if verdicts.is_behind(row, values)
     ]
-    return tables.as_markdown(tables.comparison(results, rows)) if rows else "This run has no such row."
+    # The omission of a noisy row must not hide that Dohle may be behind in it.
+    unclear = [
+        benchmark.name
+        for benchmark in benchmarks
+        for figure in spread.figures(results, benchmark)
+        if {"dohle", "apache"} <= figure.samples.keys() and "apache" not in figure.clear
+    ]
+    return [
+        tables.as_markdown(tables.comparison(clear, rows)) if rows else "This run has no such row.",
+        *_sentence("Either broker may be ahead in the omitted figures of {}.", unclear),
+    ]
 
 
-def _not_measured(benchmarks):
-    names = ", ".join(f"`{benchmark.name}`" for benchmark in benchmarks)
-    return textwrap.fill(f"These results do not include {names}.", 110, break_on_hyphens=False)
+def _omissions(results, benchmarks):
+    missing = [b.name for b in benchmarks if not any(f.samples for f in spread.figures(results, b))]
+    noisy = [b.name for b in benchmarks if spread.has_noisy_figure(results, b)]
+    return [
+        *_sentence("Noisy figures of {} are omitted.", noisy),
+        *_sentence("These results do not include {}.", missing),
+    ]
 
 
-def _curve(results, benchmark):
-    if not results.points(benchmark.name):
-        return _not_measured([benchmark])
+def _curve(clear, benchmark):
+    table = tables.curve(clear, benchmark)
     picture = f"![The plot shows the values of the following table.]({plot_path(benchmark)})"
-    return f"{picture}\n\n{tables.as_markdown(tables.curve(results, benchmark))}"
+    return [picture, tables.as_markdown(table)] if table[1:] else []
 
 
-def _sections(results, benchmarks):
-    rows = tables.measured_rows(results, benchmarks)
-    missing = [benchmark for benchmark in benchmarks if not tables.measured_rows(results, [benchmark])]
-    return "\n\n".join(
-        [
-            *([tables.as_markdown(tables.comparison(results, rows))] if rows else []),
-            *([_not_measured(missing)] if missing else []),
-        ]
-    )
+def _sections(clear, benchmarks):
+    rows = tables.measured_rows(clear, benchmarks)
+    return [tables.as_markdown(tables.comparison(clear, rows))] if rows else []
 
 
-def _part(name, results, benchmarks):
+def _paragraphs(name, results, clear, benchmarks):
+    """Returns a generated part. `clear` holds those of the `results` that may be published."""
     curves = {benchmark.name: benchmark for benchmark in benchmarks if benchmark.axis}
     if name == "about":
-        return _about(results)
+        return [_about(results)]
     if name == "summary":
-        return _summary(results, benchmarks)
+        return [_summary(clear, benchmarks)]
     if name == "shortfalls":
-        return _shortfalls(results, benchmarks)
+        return _shortfalls(results, clear, benchmarks)
     if name in curves:
-        return _curve(results, curves[name])
+        return _curve(clear, curves[name]) + _omissions(results, [curves[name]])
     if not set(name.split()) <= set(SECTIONS):
         raise Failure(f"A page asks for the generated part '{name}', which is neither a section nor a curve.")
-    return _sections(results, [b for b in benchmarks if b.section in name.split() and not b.axis])
+    chosen = [b for b in benchmarks if b.section in name.split() and not b.axis]
+    return _sections(clear, chosen) + _omissions(results, chosen)
 
 
 def update(text, results, benchmarks):
     """Returns the text of a page with all generated parts replaced."""
-    return PART.sub(lambda match: f"{match[1]}\n{_part(match[2], results, benchmarks)}\n\n{match[3]}", text)
+    clear = spread.without_noise(results, benchmarks)
+    return PART.sub(
+        lambda match: (
+            match[1] + "\n" + "\n\n".join([*_paragraphs(match[2], results, clear, benchmarks), match[3]])
+        ),
+        text,
+    )
 
 
-def _draw(results, benchmarks, docs):
+def _draw(clear, benchmarks, docs):
     plots = []
     for benchmark in (benchmark for benchmark in benchmarks if benchmark.axis):
-        path, points = docs / plot_path(benchmark), results.points(benchmark.name)
+        path, points = docs / plot_path(benchmark), clear.points(benchmark.name)
         path.unlink(missing_ok=True)
-        panels = [
-            {
-                "title": f"{row.title} ({row.unit})",
-                "series": {
-                    name: [results.median(benchmark.name, kind, row.key, x) for x in points]
-                    for kind, name in tables.NAMES.items()
-                    if results.of(benchmark.name, kind)
-                },
+        panels = []
+        for row in benchmark.rows:
+            series = {
+                name: [clear.median(benchmark.name, kind, row.key, x) for x in points]
+                for kind, name in tables.NAMES.items()
+                if any(kind in clear.samples(benchmark.name, row.key, x) for x in points)
             }
-            for row in benchmark.rows
-        ]
-        if points:
+            if series:
+                panels.append({"title": f"{row.title} ({row.unit})", "series": series})
+        if panels:
             plots.append({"path": str(path), "axis": benchmark.axis, "points": points, "panels": panels})
     if plots:
         run(
@@ -176,5 +196,5 @@ def publish(results, benchmarks, root=packages.ROOT):
     results.write(root / RESULTS)
     for page in PAGES:
         (root / page).write_text(update((root / page).read_text(), results, benchmarks))
-    _draw(results, benchmarks, root / "docs")
+    _draw(spread.without_noise(results, benchmarks), benchmarks, root / "docs")
     print(f"Updated {RESULTS}, {', '.join(PAGES)} and the plots in docs/images.")

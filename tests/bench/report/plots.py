@@ -26,7 +26,7 @@ def draw_bars(axes, points, series):
     width = 0.8 / len(series)
     for index, (name, values) in enumerate(series.items()):
         positions = [point + (index + 0.5) * width - 0.4 for point in range(len(points))]
-        axes.bar(positions, values, width, label=name, color=STYLES[name][0])
+        axes.bar(positions, [value or 0 for value in values], width, label=name, color=STYLES[name][0])
     axes.set_xticks(range(len(points)), points)
 
 
@@ -55,8 +55,14 @@ def draw(plot):
         axes.yaxis.set_major_formatter(PLAIN_NUMBERS)
         axes.grid(axis="y", color="#dddddd")
         axes.spines[["top", "right"]].set_visible(False)
+    # A panel lacks the servers whose figures are too noisy.
+    legend = {
+        label: handle for axes in figure.axes for handle, label in zip(*axes.get_legend_handles_labels())
+    }
+    for unused in figure.axes[len(plot["panels"]) :]:
+        unused.remove()
     figure.legend(
-        *axes.get_legend_handles_labels(), loc="outside lower center", ncols=len(STYLES), frameon=False
+        legend.values(), legend.keys(), loc="outside lower center", ncols=len(STYLES), frameon=False
     )
     figure.savefig(plot["path"], metadata={"Date": None})
 

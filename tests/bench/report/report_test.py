@@ -49,7 +49,7 @@ class PageTest(unittest.TestCase):
         ]
         self.results = Results({"changes": {}})
         self.results.add("b", "dohle", [{"ms": ms, "rate": 9} for ms in (3, 90, 4)], 1)
-        self.results.add("b", "apache", [{"ms": 2, "rate": 5, "stable": False}], 1)
+        self.results.add("b", "apache", [{"ms": 2, "rate": 5, "stable": False}] * 3, 1)
 
     def test_the_shortfalls_replace_only_the_generated_part(self):
         page = pages.update(
@@ -63,6 +63,19 @@ class PageTest(unittest.TestCase):
             "|---|---|---|---|\n"
             "| Latency | 4 ms | 2 ms † | `b` |\n\n<!-- bench: end -->\nAfter",
         )
+
+    def test_a_noisy_row_is_omitted_and_named(self):
+        self.results.add("b", "apache", [{"ms": 5}], 1)
+        page = pages.update(
+            "<!-- bench: everyday -->\n<!-- bench: end --><!-- bench: shortfalls -->\n<!-- bench: end -->",
+            self.results,
+            self.benchmarks,
+        )
+        self.assertNotIn("Latency", page)
+        self.assertIn("| Rate | 9 | 5", page)
+        self.assertIn("Noisy figures of `b` are omitted.", page)
+        self.assertIn("Either broker may be ahead in the omitted figures of `b`.", page)
+        self.assertEqual(self.results.median("b", "dohle", "ms"), 4)
 
     def test_a_run_keeps_the_published_results_that_it_does_not_replace(self):
         published = Results({"date": "2020-01-01", "preset": "dist", "kafka": "4", "machine": "2 cores"})

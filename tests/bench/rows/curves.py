@@ -210,7 +210,13 @@ BENCHMARKS = [
     Benchmark("curve-codec", _codecs, "curves", _PER_BYTE, uses=NODE, axis="Codec"),
     Benchmark("curve-connections", _connections, "curves", _PER_REQUEST, uses=NODE, axis="Connections"),
     Benchmark(
-        "curve-partitions", _partitions, "curves", [*_PER_REQUEST, _MEMORY], uses=NODE, axis="Partitions"
+        "curve-partitions",
+        _partitions,
+        "curves",
+        [*_PER_REQUEST, _MEMORY],
+        uses=NODE,
+        axis="Partitions",
+        leaves_load=True,
     ),
     Benchmark(
         "curve-threads",

@@ -46,7 +46,7 @@ def _benchmark(name, measure, failure, **options):
         name,
         measure,
         "failover",
-        [Row(f"{failure}: time until a new leader serves", "led_s", "s", limit=2)],
+        [Row(f"{failure}: time until a new leader serves", "led_s", "s", limit=2, steady=True)],
         **options,
     )
 
