@@ -43,14 +43,18 @@ def test_steady_load_keeps_latency_and_memory_flat(tmp_path, pytestconfig):
         for name, configs in TOPICS.items():
             cluster.create_topic(name, PARTITIONS, 3, configs={"segment.bytes": MIB, **configs})
         arguments = [cluster.bootstrap, PRODUCERS, RECORDS_PER_S, *TOPICS]
-        producers = Child([*drivers.python_command("keyed_producers"), *arguments], tmp_path / "producers.log")
+        producers = Child(
+            [*drivers.python_command("keyed_producers"), *arguments], tmp_path / "producers.log"
+        )
 
         def await_reports(count):
             producers.wait_for(lambda lines: len(lines) >= count, f"{count} reports", 2 * count)
 
         try:
             await_reports(WARMUP_S)
-            with memory_samples(cluster.brokers(), max(1, seconds / SAMPLES), tmp_path / "memory.txt") as memory:
+            with memory_samples(
+                cluster.brokers(), max(1, seconds / SAMPLES), tmp_path / "memory.txt"
+            ) as memory:
                 await_reports(WARMUP_S + seconds)
         finally:
             producers.kill()
@@ -62,7 +66,9 @@ def test_steady_load_keeps_latency_and_memory_flat(tmp_path, pytestconfig):
         check(sum(uploaded) > 0, "No records were uploaded.")
 
     reports = producers.lines[WARMUP_S : WARMUP_S + seconds]
-    quarters = {f"{kind} bytes of node {node}": quarter_medians(values) for (node, kind), values in memory.items()}
+    quarters = {
+        f"{kind} bytes of node {node}": quarter_medians(values) for (node, kind), values in memory.items()
+    }
     quarters["p99 in ms"] = [p99_ms(reports[i * seconds // 4 : (i + 1) * seconds // 4]) for i in range(4)]
     for name, values in quarters.items():
         print(f"{name} by quarter:", *(f"{value:,.1f}" for value in values), flush=True)

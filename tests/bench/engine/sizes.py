@@ -41,6 +41,7 @@ class Sizes:
         # With 2,500 small logs, a pass of the scrubber and its pause take this time together.
         self.idle_window_s = seconds or (10 if quick else 50)
         self.scaled_bytes = GB // 2 if quick else 10 * GB
+        self.restored_bytes = GB // 4 if quick else 2 * GB
         self.refilled_bytes = GB // 4 if quick else GB
         self.linked_bytes = GB // 20 if quick else GB  # The uncompressed size of a topic that is copied.
         self.recovery_partitions = 100 if quick else 1000

@@ -1,16 +1,19 @@
 """Measures the backup and the restore with an object store that adds 30 ms to each request."""
 
 import contextlib
+import copy
 import os
+import pathlib
 import shutil
+import tempfile
 import threading
 import time
 
 from backup.backup_cluster import BackupCluster, backup_to, restore_from
-from bench.engine import clusters
+from bench.engine import clusters, machine
 from bench.engine.benchmark import Benchmark, Row
 from bench.engine.servers import load
-from bench.engine.sizes import GB
+from bench.engine.sizes import GB, MIB
 from bench.engine.slow_store import SlowStore
 from bench.engine.trial import new_directory
 from bench.rows import everyday
@@ -104,15 +107,14 @@ def _serves(cluster):
     return TOPIC in cluster.state.topics() and all(r["errorCode"] == 0 and r["records"] for r in responses)
 
 
-def _restore_s(trial, store, size, configs):
-    """Backs up a node with `size` bytes, and returns the time until its successor serves them."""
+def _back_up(trial, store, size, configs):
+    """Backs up a node with `size` bytes, and returns its cluster id and the number of its records."""
     # A tiered record can be in the log, in a pack and in a chunk at the same time.
     if shutil.disk_usage(trial.directory).free < 3.2 * size:
         raise Failure(
             f"This benchmark needs {3.2 * size / GB:.0f} GB of free space. Choose another --directory."
         )
-    settings = backup_to(store) | PROMPT_RETENTION
-    with _cluster(trial, settings, 1) as old:
+    with _cluster(trial, backup_to(store) | PROMPT_RETENTION, 1) as old:
         old.start().topic(TOPIC, FILLED_PARTITIONS, configs=configs)
         flags = {"partitions": FILLED_PARTITIONS, "spread": 1, "record_bytes": 1024, "warmup": 0}
         load("produce", old.nodes[1].port, topic=TOPIC, bytes=size, **flags)
@@ -126,31 +128,87 @@ def _restore_s(trial, store, size, configs):
         old.await_point(timeout_s=LONG_S)
         records = _records(old)
     os.sync()
-    with _cluster(
-        trial, settings | restore_from(store) | {"dohle.restore.take.over.from": old.cluster_id}, 1
-    ) as new:
+    return old.cluster_id, records
+
+
+def _restore(trial, settings, records):
+    """Restores a backup, and returns the seconds until the new node has logs and until it serves them."""
+    with _cluster(trial, settings, 1) as new:
         began = time.monotonic()
         new.start()
+        eventually(lambda: any(new.nodes[1].data.glob(f"{TOPIC}-*")), "the topic has a log", LONG_S, 0.01)
+        created_s = time.monotonic() - began
         eventually(lambda: _serves(new), "the restored topic is readable", LONG_S, 0.05)
-        elapsed_s = time.monotonic() - began
+        serves_s = time.monotonic() - began
         check(_records(new) == records, "The restored topic lacks records.")
-        return elapsed_s
+        return created_s, serves_s
 
 
 def _tiered_restore(trial):
     def measure(size):
         with _store(trial) as store:
-            return {"serves_s": _restore_s(trial, store, size, TIERED | {"local.retention.bytes": 0})}
+            cluster_id, records = _back_up(trial, store, size, TIERED | {"local.retention.bytes": 0})
+            settings = backup_to(store) | PROMPT_RETENTION | restore_from(store)
+            _, serves_s = _restore(trial, settings | {"dohle.restore.take.over.from": cluster_id}, records)
+            return {"serves_s": serves_s}
 
     return [compared(measure(trial.sizes.scaled_bytes), measure(trial.sizes.scaled_bytes // 10))]
 
 
+def _write_mb_per_s(directory, size):
+    block = os.urandom(MIB)
+    with tempfile.TemporaryFile(dir=directory, buffering=0) as file:
+        began = time.monotonic()
+        written = sum(file.write(block) for _ in range(size // MIB))
+        os.fsync(file.fileno())
+        return written / 1e6 / (time.monotonic() - began)
+
+
 def _untiered_restore(trial):
+    size, results = trial.sizes.restored_bytes, []
     with _store(trial) as store:
-        restore = trial.sizes.big_load / 1e6 / _restore_s(trial, store, trial.sizes.big_load, {})
-        os.sync()
-        plain = store.download_mb_per_s("packs")
-        return [{"mb_per_s": restore, "plain_mb_per_s": plain, "time_ratio": plain / restore}]
+        _, records = _back_up(trial, store, size, {})
+        for _ in range(trial.sizes.rounds):
+            with machine.warm_free_memory(3 * size // 2):
+                created_s, serves_s = _restore(trial, restore_from(store), records)
+                write = _write_mb_per_s(trial.directory, size)
+            restore, download = size / 1e6 / (serves_s - created_s), store.download_mb_per_s("packs")
+            results.append(
+                {
+                    "start_s": created_s,
+                    "mb_per_s": restore,
+                    "write_mb_per_s": write,
+                    "plain_mb_per_s": download,
+                    "percent": 100 * restore / min(write, download),
+                }
+            )
+    return results
+
+
+def _memory_restore(trial):
+    with tempfile.TemporaryDirectory(prefix="dohle-bench.", dir="/dev/shm") as directory:
+        in_memory = copy.copy(trial)
+        in_memory.directory = pathlib.Path(directory)
+        return _untiered_restore(in_memory)
+
+
+def _restore_rows(place):
+    rates = [
+        (f"Restore of an untiered topic of 2 GB {place}", "mb_per_s"),
+        (f"A plain write {place}", "write_mb_per_s"),
+        ("A plain parallel download", "plain_mb_per_s"),
+    ]
+    return [
+        Row(f"Time until a restore {place} begins to copy", "start_s", "s"),
+        *(Row(title, key, "MB/s", higher_is_better=True) for title, key in rates),
+        Row(
+            "The restore relative to the slower plain transfer",
+            "percent",
+            "%",
+            limit=80,
+            higher_is_better=True,
+        ),
+    ]
 
 
 def _requests(trial):
@@ -206,13 +264,8 @@ BENCHMARKS = [
         Row("Time until a restored node serves a tiered topic of 10 GB", "serves_s", "s"),
         Row("Time of a tiered restore with 10 GB relative to 1 GB", "serves_s_ratio", "times", limit=1.5),
     ),
-    _benchmark(
-        "untiered-restore",
-        _untiered_restore,
-        Row("Restore of an untiered topic of 5 GB", "mb_per_s", "MB/s", higher_is_better=True),
-        Row("A plain parallel download", "plain_mb_per_s", "MB/s", higher_is_better=True),
-        Row("The restore's time relative to the download", "time_ratio", "times", limit=1 / 0.7),
-    ),
+    _benchmark("untiered-restore", _untiered_restore, *_restore_rows("to the disk")),
+    _benchmark("memory-restore", _memory_restore, *_restore_rows("into memory")),
     _benchmark(
         "requests",
         _requests,

@@ -37,7 +37,9 @@ def produce(number):
         # A poll that waits returns with each acknowledgement, so the latency includes no polling interval.
         while (wait_s := due - time.monotonic()) > 0:
             producer.poll(max(wait_s, 0.001))
-        producer.produce(TOPICS[sent % len(TOPICS)], VALUE, f"key-{keys.randrange(KEYS)}", on_delivery=delivered)
+        producer.produce(
+            TOPICS[sent % len(TOPICS)], VALUE, f"key-{keys.randrange(KEYS)}", on_delivery=delivered
+        )
         sent += 1
         # A producer that is late does not catch up, because it would stop polling meanwhile.
         due = max(due + interval_s, time.monotonic() + interval_s / 2)
