@@ -181,7 +181,7 @@ chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs roo
 chaos-alone:  ## Runs the chaos tests that overload the machine or measure latency; needs root
 	@$(SCENARIOS) tests/chaos -- --times -m alone $(ARGS)
 
-soak:  ## Runs mixed load with faults for an hour and checks that memory use is flat (ARGS=--soak-seconds=600); needs root
+soak:  ## Checks that memory use and latency stay flat during an hour of faults and two hours of steady load (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)
 
 containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; needs root
