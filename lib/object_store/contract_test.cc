@@ -90,6 +90,12 @@ TEST_F(ObjectStoreContractTest, ReadsRanges) {
   EXPECT_EQ(Get("a/b_c-d.e", 11, 5), "");
 }
 
+TEST_F(ObjectStoreContractTest, IgnoresTheContentOfABuffer) {
+  ASSERT_EQ(Create("digits", {{}, "0123456789"}), OkStatus());
+  EXPECT_EQ(Wait(store_->GetInto("digits", 3, 4, std::string(100, 'x'))).value_or("failed"), "3456");
+  EXPECT_EQ(Wait(store_->GetInto("digits", 10, 4, std::string(100, 'x'))).value_or("failed"), "");
+}
+
 TEST_F(ObjectStoreContractTest, StoresAnEmptyObject) {
   ASSERT_EQ(Create("empty", {}), OkStatus());
   EXPECT_EQ(Get("empty"), "");

@@ -133,7 +133,10 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
  public:
   Transfer(HttpRequest request, std::shared_ptr<ResponseSlot> result, env::BlockingPool& pool,
            std::shared_ptr<ReadyQueue> queue)
-      : request_(std::move(request)), result_(std::move(result)), pool_(pool), queue_(std::move(queue)) {}
+      : request_(std::move(request)), result_(std::move(result)), pool_(pool), queue_(std::move(queue)) {
+    response_.body = std::move(request_.response_buffer);
+    response_.body.clear();
+  }
 
   // Starts or resumes the transfer. Returns its handle, or null if it has ended.
   CURL* Proceed(CURLM* multi) {
@@ -334,7 +337,9 @@ class CurlClient final : public HttpClient {
 
   env::Task<StatusOr<HttpResponse>> Send(HttpRequest request) override {
     const auto result = std::make_shared<ResponseSlot>();
-    if (!queue_->Push(std::make_shared<Transfer>(request, result, pool_, queue_))) co_return Stopped();
+    const std::shared_ptr<const ObjectContent> body = request.body;  // See Transfer::End().
+    if (!queue_->Push(std::make_shared<Transfer>(std::move(request), result, pool_, queue_)))
+      co_return Stopped();
     auto outcome = co_await result->WaitForever();
     co_return std::move(*outcome);
   }

@@ -42,10 +42,11 @@ class DirectoryStore final : public ObjectStore {
                      absl::StrReplaceAll(status.message(), {{upload, "a file in " + uploads_}}));
   }
 
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
-    std::string bytes;
-    DOHLE_CO_RETURN_IF_ERROR(co_await Run([&] { return Read(key, position, max_bytes, bytes); }));
-    co_return bytes;
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
+    buffer.clear();
+    DOHLE_CO_RETURN_IF_ERROR(co_await Run([&] { return Read(key, position, max_bytes, buffer); }));
+    co_return std::move(buffer);
   }
 
   env::Task<StatusOr<ObjectPage>> List(std::string prefix, std::string token) override {

@@ -74,7 +74,8 @@ class EncryptingStore final : public ObjectStore {
     co_return created;
   }
 
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
     if (max_bytes == 0) co_return co_await store_->Get(std::move(key), position, max_bytes);
     const ByteRange range{std::min(position, kBeyondAnyObject), std::min(max_bytes, kBeyondAnyObject)};
     std::optional<std::string> header = CachedHeader(key);
@@ -82,7 +83,8 @@ class EncryptingStore final : public ObjectStore {
     // One attempt can fail because the cached header is outdated, and one because the expectation is wrong.
     for (int attempt = 0; attempt < 3; ++attempt) {
       const bool was_cached = header.has_value();
-      StatusOr<std::string> bytes = co_await Download(key, expect_sealed ? range.Sealed() : range, header);
+      StatusOr<std::string> bytes =
+          co_await Download(key, expect_sealed ? range.Sealed() : range, header, std::exchange(buffer, {}));
       if (!bytes.ok()) co_return bytes;
       if (IsSealed(*header) == expect_sealed) {
         if (!expect_sealed && keys_dir_.empty()) co_return bytes;
@@ -123,17 +125,19 @@ class EncryptingStore final : public ObjectStore {
     return found == headers_.end() ? std::nullopt : std::optional(found->second);
   }
 
-  env::Task<void> GetInto(const std::string& key, ByteRange range, StatusOr<std::string>& out) {
-    out = co_await store_->Get(key, range.position, range.bytes);
+  env::Task<void> GetRange(const std::string& key, ByteRange range, std::string buffer,
+                           StatusOr<std::string>& out) {
+    out = co_await store_->GetInto(key, range.position, range.bytes, std::move(buffer));
   }
 
   // Returns the stored bytes. Sets `header` if it is absent or among them. A plain object's header is empty.
   env::Task<StatusOr<std::string>> Download(const std::string& key, ByteRange range,
-                                            std::optional<std::string>& header) {
+                                            std::optional<std::string>& header, std::string buffer) {
     const bool has_start = range.position == 0 && range.bytes >= kSealedMagicBytes;
     StatusOr<std::string> bytes, start = header.value_or("");
     const auto get = [&](size_t i) {
-      return i == 0 ? GetInto(key, range, bytes) : GetInto(key, {0, kSealedHeaderBytes}, start);
+      return i == 0 ? GetRange(key, range, std::move(buffer), bytes)
+                    : GetRange(key, {0, kSealedHeaderBytes}, "", start);
     };
     co_await env::ForEachBounded(has_start || header ? 1 : 2, 2, get);
     if (!bytes.ok()) co_return bytes;

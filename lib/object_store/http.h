@@ -29,6 +29,7 @@ struct HttpRequest {
   uint64_t max_response_bytes = uint64_t{64} << 10;
   absl::Duration timeout = absl::Seconds(30);  // The limit for the whole exchange.
   std::string ca_file;                         // If it is empty, the system's authorities are trusted.
+  std::string response_buffer;                 // The body of the response may reuse its memory.
 };
 
 struct HttpResponse {

@@ -24,9 +24,11 @@ class HttpStore final : public ObjectStore {
     co_return ParseCreateResponse(response);
   }
 
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
-    DOHLE_CO_ASSIGN_OR_RETURN(HttpResponse response,
-                              co_await Send(GetRequest(bucket_, key, position, max_bytes)));
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
+    HttpRequest request = GetRequest(bucket_, key, position, max_bytes);
+    request.response_buffer = std::move(buffer);
+    DOHLE_CO_ASSIGN_OR_RETURN(HttpResponse response, co_await Send(std::move(request)));
     co_return ParseGetResponse(std::move(response), position, max_bytes);
   }
 

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/base/status.h"
@@ -54,7 +55,13 @@ class ObjectStore {
   // Creates an object atomically and durably. Returns kAlreadyExists, and changes nothing, if the key exists.
   virtual env::Task<Status> Create(std::string key, ObjectContent content) = 0;
   // Returns `max_bytes` bytes from `position` on, or fewer if the object ends earlier. `max_bytes` must be positive.
-  virtual env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) = 0;
+  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) {
+    return GetInto(std::move(key), position, max_bytes, std::string());
+  }
+  // Is like Get(), but may return the bytes in the memory of `buffer`, whose content is ignored. For a large read, the
+  // page faults of new memory cost more than the transfer.
+  virtual env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                                   std::string buffer) = 0;
   // Lists up to 1,000 objects at any depth below `prefix`, which is empty or ends with "/". `token` is empty for the
   // first page, and otherwise comes from the previous page.
   virtual env::Task<StatusOr<ObjectPage>> List(std::string prefix, std::string token) = 0;

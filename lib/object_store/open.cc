@@ -26,8 +26,10 @@ class CheckedStore final : public ObjectStore {
     const bool valid = IsValidKey(key) && (SizeOf(content) > 0 || content.crc32c.value_or(0) == 0);
     return Call("create", key, valid, store_->Create(key, std::move(content)));
   }
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
-    return Call("read", key, IsValidKey(key) && max_bytes > 0, store_->Get(key, position, max_bytes));
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
+    return Call("read", key, IsValidKey(key) && max_bytes > 0,
+                store_->GetInto(key, position, max_bytes, std::move(buffer)));
   }
   env::Task<StatusOr<ObjectPage>> List(std::string prefix, std::string token) override {
     const bool valid =

@@ -14,6 +14,7 @@ namespace {
 
 constexpr uint64_t kChunkPieceBytes = 4 << 20;
 constexpr uint64_t kMaxDownloads = 64;
+constexpr uint64_t kHeadroomDivisor = 32;
 constexpr char kObjectKeyPayload[] = "dohle/object-key";
 constexpr char kBeginOffsetPayload[] = "dohle/begin-offset";
 constexpr char kEndOffsetPayload[] = "dohle/end-offset";
@@ -38,9 +39,9 @@ Status UnusableObjectError(std::string_view key, std::string_view problem) {
 }
 
 env::Task<StatusOr<std::string>> GetExactly(object_store::ObjectStore& store, const std::string& key,
-                                            uint64_t position, uint64_t size) {
+                                            uint64_t position, uint64_t size, std::string buffer = {}) {
   if (size == 0) co_return std::string();
-  StatusOr<std::string> bytes = co_await store.Get(key, position, size);
+  StatusOr<std::string> bytes = co_await store.GetInto(key, position, size, std::move(buffer));
   if (absl::IsNotFound(bytes.status())) {
     Status error = UnusableObjectError(key, "missing");
     error.SetPayload(kMissingObjectPayload, absl::Cord());
@@ -155,8 +156,10 @@ struct BackupReader::SharedFooter {
 // One download, which is an extent, or the blocks of a chunk that begin within kChunkPieceBytes from a position. The
 // reader can thus plan all downloads without waiting for a footer.
 struct BackupReader::Piece {
-  Piece(const DownloadContext& downloads, uint64_t size)
-      : context(downloads), charge(std::max(size, context.budget->limit_bytes / kMaxDownloads)) {
+  Piece(const DownloadContext& downloads, uint64_t size, std::string buffer)
+      : context(downloads),
+        charge(std::max<uint64_t>({size, buffer.capacity(), context.budget->limit_bytes / kMaxDownloads})),
+        bytes(std::move(buffer)) {
     context.budget->used_bytes += charge;
   }
   ~Piece() {
@@ -215,7 +218,13 @@ struct BackupReader::Piece {
 
   env::Task<Status> Download() {
     if (range.bytes == 0) co_return OkStatus();
-    StatusOr<std::string> downloaded = co_await GetExactly(context.store, key, range.position, range.bytes);
+    // The sizes of full pieces differ a little. The additional memory is not touched until another piece needs it.
+    if (bytes.capacity() < range.bytes) {
+      std::string().swap(bytes);
+      bytes.reserve(range.bytes + range.bytes / kHeadroomDivisor);
+    }
+    StatusOr<std::string> downloaded =
+        co_await GetExactly(context.store, key, range.position, range.bytes, std::move(bytes));
     if (!downloaded.ok()) co_return downloaded.status();
     bytes = *std::move(downloaded);
     absl::AnyInvocable<bool()> verify = [this] {
@@ -250,7 +259,7 @@ BackupReader::BackupReader(DownloadContext context, PartitionBackup backup, Offs
       end_(std::min(until, backup_.log->end_offset)),
       planned_(std::max(from, backup_.log->start_offset)) {}
 
-Status BackupReader::StartDownload() {
+Status BackupReader::StartDownload(std::string spare) {
   const BackupLog& log = *backup_.log;
   const bool in_chunks = planned_ < log.chunks_end;
   DOHLE_CHECK(planned_ < end_ && (in_chunks || footer_ == nullptr));
@@ -259,9 +268,11 @@ Status BackupReader::StartDownload() {
   if (in_chunks ? chunk == nullptr : extent == log.extents.end() || extent->base_offset > planned_)
     return DataLossError("The restore point names no object for offset {}. Restore another point.",
                          planned_.value());
-  const auto piece = std::make_shared<Piece>(
-      context_,
-      in_chunks ? std::min(kChunkPieceBytes, chunk->record_bytes - chunk_position_) : extent->range.bytes);
+  const uint64_t size =
+      in_chunks ? std::min(kChunkPieceBytes, chunk->record_bytes - chunk_position_) : extent->range.bytes;
+  // The budget counts the whole buffer, so a much larger one would displace other downloads.
+  if (spare.capacity() / 2 > size) std::string().swap(spare);
+  const auto piece = std::make_shared<Piece>(context_, size, std::move(spare));
   piece->from = planned_;
   piece->end = std::min(in_chunks ? std::min(chunk->end_offset, log.chunks_end) : extent->end_offset, end_);
   DOHLE_CHECK(piece->from < piece->end);
@@ -288,9 +299,14 @@ Status BackupReader::StartDownload() {
 env::Task<StatusOr<std::string_view>> BackupReader::Next() {
   DownloadBudget& budget = *context_.budget;
   for (;;) {
-    returned_ = nullptr;
-    while (planned_ < end_ && budget.used_bytes < budget.limit_bytes && budget.released == nullptr)
-      DOHLE_CO_RETURN_IF_ERROR(StartDownload());
+    {
+      // The allocator would return memory of this size to the kernel. The buffer is not in the budget, so it must not
+      // be kept during a wait.
+      std::string spare = returned_ == nullptr ? std::string() : std::move(returned_->bytes);
+      returned_ = nullptr;
+      while (planned_ < end_ && budget.used_bytes < budget.limit_bytes && budget.released == nullptr)
+        DOHLE_CO_RETURN_IF_ERROR(StartDownload(std::exchange(spare, {})));
+    }
     if (pieces_.empty()) {
       if (planned_ >= end_) co_return std::string_view();
       if (budget.released == nullptr) budget.released = std::make_shared<env::StopSignal>();

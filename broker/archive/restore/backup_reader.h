@@ -89,8 +89,8 @@ class BackupReader {
   struct SharedFooter;
   struct Piece;
 
-  // Starts the download that follows the previous one.
-  Status StartDownload();
+  // Starts the download that follows the previous one. It reuses the memory of `spare` if the size fits.
+  Status StartDownload(std::string spare);
 
   const DownloadContext context_;
   const PartitionBackup backup_;

@@ -55,8 +55,9 @@ class CountingStore : public object_store::ObjectStore {
   env::Task<Status> Create(std::string key, object_store::ObjectContent content) override {
     return creates_.Count(store_.Create(std::move(key), std::move(content)));
   }
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
-    return gets_.Count(store_.Get(std::move(key), position, max_bytes));
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
+    return gets_.Count(store_.GetInto(std::move(key), position, max_bytes, std::move(buffer)));
   }
   env::Task<StatusOr<object_store::ObjectPage>> List(std::string prefix, std::string token) override {
     return lists_.Count(store_.List(std::move(prefix), std::move(token)));

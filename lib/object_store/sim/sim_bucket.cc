@@ -40,7 +40,8 @@ class SimBucket::Client : public ObjectStore {
     });
   }
 
-  env::Task<StatusOr<std::string>> Get(std::string key, uint64_t position, uint64_t max_bytes) override {
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string) override {
     DOHLE_CHECK(max_bytes > 0);
     ++state_->counts.gets;
     key.insert(0, prefix_);
