@@ -500,10 +500,18 @@ void DrawDeadLetters(uint64_t seed, DrawnScenario& drawn) {
   }
 }
 
+// With this limit, the few records of a scenario are written back, and their writers must pause.
+void DrawPacedWrites(uint64_t seed, DrawnScenario& drawn) {
+  if (!Xoshiro(seed ^ 0x7061636564).Chance(0.25)) return;
+  drawn.features.insert("paced-writes");
+  drawn.text.insert(drawn.text.find("log.cleaner.backoff.ms"), "dohle.log.max.dirty.bytes: 16384, ");
+}
+
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   DrawnScenario drawn = Generator(seed).Run();
+  if (extras.paced_writes) DrawPacedWrites(seed, drawn);
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);
   if (extras.accidents) DrawAccidents(seed, drawn);

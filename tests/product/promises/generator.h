@@ -26,6 +26,7 @@ struct Extras {
   bool zones = true;         // Its feature is "zones".
   bool link = true;          // Its feature is "link".
   bool dead_letters = true;  // Its features are "dead-letters" and "dead-copies".
+  bool paced_writes = true;  // Its feature is "paced-writes".
 };
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras = {});

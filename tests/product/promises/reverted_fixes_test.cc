@@ -61,7 +61,8 @@ void SearchRevertedFault(const Step& fix) {
                       .accidents = lists("damage-journal") || lists("delete-cluster"),
                       .zones = lists("zones"),
                       .link = lists("link"),
-                      .dead_letters = lists("dead-letters")};
+                      .dead_letters = lists("dead-letters"),
+                      .paced_writes = lists("paced-writes")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;
