@@ -106,7 +106,7 @@ struct ConfigKey {
     // Apache Kafka does not have the key. Every row of keys_dohle.inc gets this trait. It hides only unset broker
     // keys from DescribeConfigs, so a topic key also needs kInternal.
     kDohleOnly = 1 << 1,
-    // `mode` is dynamic as in Apache Kafka, but Dohle refuses a dynamic value that would change the running node.
+    // The key defines listeners or providers. Dohle refuses some dynamic values, and dohle.listeners.locked all.
     kStaticOnly = 1 << 2,
     kStoredOnly = 1 << 3,   // The key is read only from the metadata, and not from server.properties.
     kRetention = 1 << 4,    // The key decides when records are deleted or compacted.
