@@ -33,6 +33,7 @@ MAX_SHARE = 0.75  # Beyond this ratio, the operator refuses large responses.
 LAG_WINDOW_S = 16  # The age of the lag can reach this time at most, so it must exceed the target of 15 s.
 # A change of this setting restarts every broker.
 RESTART = "  config: {queued.max.requests: 401}\n"
+ZONES = "  rack: {topologyKey: topology.kubernetes.io/zone, zones: [a, b, c]}\n"
 
 
 def _values(page, series):
@@ -43,11 +44,11 @@ def _values(page, series):
 class LargeCluster:
     """Starts an operator with one Cluster in `directory`. On exit, the context stops the operator."""
 
-    def __init__(self, directory, brokers):
+    def __init__(self, directory, brokers, more=""):
         self.brokers, self.port = brokers, free_port()
         self.topics = [f"topic-{i}" for i in range(round(brokers * TOPICS_PER_BROKER))]
         self.status_bytes = 0  # The size of the largest status that the Cluster was seen to have.
-        self._more = ""
+        self._more = more  # Further lines of the spec.
         self._bootstrap = Door(self.port)
         self._state = ClusterState(self._bootstrap)
         self._doors = {}
@@ -62,8 +63,7 @@ class LargeCluster:
         self.operator.stop()
 
     def _manifests(self, topics):
-        more = f"  balance: {{maxMovesInFlight: {max(50, 10 * self.brokers)}}}\n{self._more}"
-        cluster = CLUSTER.format(name="bench", brokers=self.brokers, port=self.port, more=more)
+        cluster = CLUSTER.format(name="bench", brokers=self.brokers, port=self.port, more=self._more)
         return cluster + "".join(TOPIC.format(name=name, partitions=PARTITIONS) for name in topics)
 
     def _pid(self, broker):
@@ -73,7 +73,10 @@ class LargeCluster:
         """Waits until the Cluster has at least this generation, is in sync, and has no planned steps."""
 
         def settled():
-            cluster = self.operator.find("Cluster", "bench")
+            try:
+                cluster = self.operator.find("Cluster", "bench")
+            except TimeoutError:  # The operator shares the overloaded cores.
+                return False
             status = cluster.get("status", {})
             self.status_bytes = max(self.status_bytes, len(json.dumps(status, separators=(",", ":"))))
             idle = status.get("underReplicatedPartitions") == 0 and not status.get("plan")
@@ -126,15 +129,15 @@ class LargeCluster:
 
     def _create_from_manifests(self):
         self.operator.write(self._manifests(self.topics))
-        eventually(
-            lambda: (
-                sum(_values(self.operator.get("/metrics"), 'dohle_topic_condition{.*"Ready"}'))
-                == len(self.topics)
-            ),
-            "all Topics are ready",
-            LONG_S,
-            POLL_S,
-        )
+
+        def all_ready():
+            try:
+                page = self.operator.get("/metrics")
+            except TimeoutError:  # The operator shares the overloaded cores.
+                return False
+            return sum(_values(page, 'dohle_topic_condition{.*"Ready"}')) == len(self.topics)
+
+        eventually(all_ready, "all Topics are ready", LONG_S, POLL_S)
 
     def fill(self, scattered=False):
         """Creates the topics and the groups. Every group then has a lag in each partition of its topic."""
@@ -239,13 +242,19 @@ class LargeCluster:
         return {"failover_ms": (led["monotonic_ns"] - began) / 1e6}
 
     def roll(self):
-        self._more = RESTART
+        self._more += RESTART
         return {"roll_s": self._apply()}
 
     def grow(self):
         """Adds a third of the brokers, and waits until the operator has balanced the replicas."""
         self.brokers += self.brokers // 3
-        return {"grow_s": self._apply()}
+        epoch = self._state.quorum().epoch
+        result = {"grow_s": self._apply(), "elections": self._state.quorum().epoch - epoch}
+        partitions = [p for topic in self._state.topics(self.topics).values() for p in topic.values()]
+        counts = collections.Counter(broker for partition in partitions for broker in partition.replicas)
+        if len(counts) < self.brokers or min(counts.values()) < 0.85 * statistics.mean(counts.values()):
+            raise Failure(f"The growth has ended with these numbers of replicas: {dict(counts)}.")
+        return result
 
 
 def _measure(trial, brokers):
@@ -254,8 +263,6 @@ def _measure(trial, brokers):
         cluster.fill()
         result = {"x": brokers, **cluster.idle(sizes.idle_window_s), **cluster.lag_age(LAG_WINDOW_S)}
         result |= cluster.scrape() | cluster.failover() | cluster.roll()
-        if brokers <= sizes.most_grown_brokers:
-            result |= cluster.grow()
         trial.say(f"Measured {brokers} brokers: {result}")
         return {**result, "status_kib": cluster.status_bytes / 1024}
 
@@ -263,6 +270,32 @@ def _measure(trial, brokers):
 def _curve(trial):
     # The largest cluster comes first, so that a machine that cannot hold it fails early.
     return [_measure(trial, brokers) for brokers in reversed(trial.sizes.broker_counts)][::-1]
+
+
+def _change(trial, brokers, change, more=""):
+    with new_directory(trial.directory) as directory, LargeCluster(directory, brokers, more) as cluster:
+        cluster.fill()
+        result = change(cluster)
+        trial.say(f"Changed {brokers} brokers: {result}")
+        return result
+
+
+def _compare(trial, brokers, change, key, more=""):
+    """Measures the same change of a large Cluster and of one with three brokers."""
+    large, small = (_change(trial, count, change, more)[key] for count in (brokers, 3))
+    return [{"large_s": large, "small_s": small, "ratio": large / small}]
+
+
+def _growth(trial):
+    return _compare(trial, trial.sizes.grown_brokers, LargeCluster.grow, "grow_s")
+
+
+def _zone_restart(trial):
+    return _compare(trial, trial.sizes.broker_counts[-1], LargeCluster.roll, "roll_s", ZONES)
+
+
+def _overloaded_growth(trial):
+    return [_change(trial, trial.sizes.broker_counts[-1], LargeCluster.grow)]
 
 
 def _scattered(trial):
@@ -279,14 +312,14 @@ def _simulate(trial):
         return json.loads(run([ROOT / "build/bin" / program, *arguments], LONG_S)[1])
 
     image = output_of("dohle-image-load", partitions, 100, brokers)
-    # Some of the other cases take much longer at this size.
-    balance = output_of("dohle-balance-bench", partitions, brokers, "out-by-a-tenth")
+    balance = output_of("dohle-balance-bench", partitions, brokers, "batches")
     return [
         {
             **image,
             "image_mib": image["bytes_per_partition"] * partitions / MIB,
             "roll_cpu_s": output_of("dohle-balance-bench", partitions, brokers, "roll")["cpu_s"],
             "balance_cpu_s": balance["cpu_s"],
+            "next_batch_cpu_s": balance["next_cpu_s"],
             "balance_mib": balance["resident_mib"],
         }
     ]
@@ -305,6 +338,7 @@ BENCHMARKS = [
             Row("The controller checks a restart permit", "permit_ms", "ms"),
             Row("The operator plans a wave of a rolling restart", "roll_cpu_s", "CPU-s"),
             Row("The operator plans the growth from 270 to 300 brokers", "balance_cpu_s", "CPU-s"),
+            Row("The operator plans each further batch of moves", "next_batch_cpu_s", "CPU-s"),
             Row("Resident memory for the plan of a growth", "balance_mib", "MiB"),
         ],
         servers=("dohle",),
@@ -326,11 +360,45 @@ BENCHMARKS = [
             Row("Largest status", "status_kib", "KiB"),
             Row("Failover", "failover_ms", "ms"),
             Row("Rolling restart", "roll_s", "s"),
-            Row("Growth by a third", "grow_s", "s"),
         ],
         servers=("dohle",),
         slow=True,
         axis="Brokers",
+    ),
+    Benchmark(
+        "growth",
+        _growth,
+        "large-clusters",
+        [
+            Row("Growth from 3 to 4 brokers", "small_s", "s"),
+            Row("Growth from 30 to 40 brokers", "large_s", "s"),
+            Row("Ratio of the two growths", "ratio", "times", limit=2),
+        ],
+        servers=("dohle",),
+        slow=True,
+    ),
+    Benchmark(
+        "overloaded-growth",
+        _overloaded_growth,
+        "large-clusters",
+        [
+            Row("Growth from 60 to 80 brokers, which overloads two cores", "grow_s", "s"),
+            Row("Elections of the quorum during that growth", "elections", ""),
+        ],
+        servers=("dohle",),
+        slow=True,
+    ),
+    Benchmark(
+        "zone-restart",
+        _zone_restart,
+        "large-clusters",
+        [
+            Row("Rolling restart of 3 brokers in three zones", "small_s", "s"),
+            Row("Rolling restart of 60 brokers in three zones", "large_s", "s"),
+            Row("Ratio of the two restarts", "ratio", "times", limit=3),
+        ],
+        servers=("dohle",),
+        slow=True,
     ),
     Benchmark(
         "scattered-replicas",
