@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 
 PARTITIONER = "dohle.key.order.partitioner"
 MAX_MOVED_PAUSE_S, MAX_OTHER_PAUSE_S = 10, 1
+FRANZ_GO_MIN_AGE_S = 5  # franz-go does not refresh younger metadata after a disconnect.
 
 
 @dataclasses.dataclass
@@ -219,6 +220,8 @@ def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
         ground.tools.ask(tools.TOPIC, "--list")
         for application in applications:
             eventually(lambda: application.driver.reads[application.groups[0]], "the group reads", 60)
+        connected_s = time.monotonic()
+        eventually(lambda: time.monotonic() > connected_s + FRANZ_GO_MIN_AGE_S, "the metadata is old enough")
         began_s = time.monotonic()
         alter(ground, [application.topic for application in applications], 12)
         # Some clients never react, so only the clock can end the observation.

@@ -72,6 +72,9 @@ def member(name, topic, group, protocol, members):
             common.say("error", name, message.error())
         elif message is not None:
             common.say("read", message.value().decode(), group)
+    # close() discards the prefetched records, but commits the offset of any transaction marker behind them.
+    # It does so against Apache Kafka too. pause() discards both.
+    consumer.pause(consumer.assignment())
     consumer.close()
     common.say("left", name)
 
