@@ -601,7 +601,8 @@ env::Task<void> Broker::Parts::Stop() {
   recovery_file.Stop();
   if (restore_plane != nullptr) restore_plane->Interrupt();
   if (start_ended != nullptr && !start_ended->settled()) {
-    // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
+    // Start() can only be blocked on the quorum, on a controller or on invalid stored settings.
+    security.Interrupt();
     if (registration() != nullptr) co_await registration()->Stop();
     // Until `control` exists, an I/O thread may be assigning `metadata_log`, and the log has not been started.
     if (control != nullptr) {

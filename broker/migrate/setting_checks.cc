@@ -204,7 +204,7 @@ class SettingChecker {
     if (server::IsSaslKey(name) && name.ends_with("sasl.jaas.config")) {
       findings_.push_back(
           {Finding::Severity::kNote,
-           fmt::format("Apache Kafka does not reveal {} of {}. Dohle rejects the dynamic SASL settings "
+           fmt::format("Apache Kafka does not reveal {} of {}. Dohle does not start "
                        "if it names a custom login module, or has a placeholder within the entry.",
                        name, place)});
     }

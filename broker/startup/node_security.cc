@@ -43,6 +43,13 @@ env::Task<void> NodeSecurity::ReloadSasl() {
   const Status status = co_await std::move(reload);
   if (status.ok()) {
     applied_ = now;
+  } else if (!watches_sasl_) {
+    log::LimitedError(
+        "sasl",
+        "The broker waits, because its dynamic SASL settings are invalid. {} Remove them with `dohle "
+        "cluster config unset KEY --broker {} --controllers -b CONTROLLER`, or correct the file "
+        "that they name and restart the broker.",
+        Message(status), ToString(now->config.node_id));
   } else {
     log::LimitedError("sasl", "The dynamic SASL settings are rejected, so the previous ones stay in use. {}",
                       Message(status));
@@ -61,6 +68,12 @@ env::Task<void> NodeSecurity::ApplyStoredSettings() {
   co_await tls_.ApplyStoredSettings();
   if (!authentication_.has_listeners()) co_return;
   co_await ReloadSasl();
+  // The static settings are no substitute, because they may admit a user whom the stored ones have removed.
+  while (applied_ == nullptr) {
+    const bool stopped = co_await stop_.SleepFor(server::kTlsReloadInterval);
+    if (stopped) co_return;
+    co_await ReloadSasl();
+  }
   watches_sasl_ = true;
   env::Spawn(*env_.executors.front(), WatchSasl(running_.Take()));
 }

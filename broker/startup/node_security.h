@@ -30,8 +30,10 @@ class NodeSecurity {
   env::Task<void> Stop();
 
   // Applies the dynamic settings to the broker listeners, and follows them from now on. Call it once on the first
-  // executor, when the metadata has been loaded and before these listeners accept connections.
+  // executor, when the metadata has been loaded and before these listeners accept connections. It waits until the
+  // stored SASL settings are valid, or until Interrupt() is called. The listeners must not be opened after Interrupt().
   env::Task<void> ApplyStoredSettings();
+  void Interrupt() { stop_.Stop(); }
   // Prepares TLS and SASL for a broker listener of the current configuration that is about to be opened. Call
   // RemoveListener() after an error too. This function and the next one must follow ApplyStoredSettings() on
   // the first executor, and their calls must not overlap.

@@ -74,8 +74,27 @@ Status RunConfigSet(const Invocation& invocation, Session& session) {
   return ChangeBrokerSettings(invocation, session, changes);
 }
 
+// Removes settings of a broker without that broker, whose start they may prevent.
+Status UnsetAtController(const Invocation& invocation, Session& session,
+                         const std::vector<SettingChange>& changes) {
+  DOHLE_ASSIGN_OR_RETURN(const NodeId id, ParseNodeArgument(invocation.Value("--broker")));
+  std::vector<kafka::client::ConfigChange> removals;
+  std::vector<std::string> keys;
+  for (const SettingChange& change : changes) {
+    removals.push_back({.name = ToString(id), .key = change.name, .forward_to_controller = true});
+    keys.push_back(change.name);
+  }
+  DOHLE_RETURN_IF_ERROR(RetryAction(
+      session, "change the settings of broker " + ToString(id),
+      [&](ClusterClient& client) { return session.Wait(ClusterAdmin(client).AlterConfigs(removals)); }));
+  return session.Done(fmt::format("Unset {} for broker {}.", fmt::join(keys, ", "), id.value()),
+                      {{{"resource", "broker"}, {"name", ToString(id)}, {"unset", keys}}});
+}
+
 Status RunConfigUnset(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges({}, invocation.arguments));
+  if (invocation.Has("--controllers") && invocation.Values("--broker").size() == 1)
+    return UnsetAtController(invocation, session, changes);
   return ChangeBrokerSettings(invocation, session, changes);
 }
 
@@ -168,7 +187,12 @@ std::vector<CommandSpec> BrokerSettingCommands() {
          "passwords."}},
        "Either all settings change or none does. The command asks first if the change may delete records."
        "\n\n  dohle cluster config set message.max.bytes=2097152"},
-      {"config unset", "KEY...", "Removes dynamic settings of the brokers.", RunConfigUnset, {kOneBroker}},
+      {"config unset",
+       "KEY...",
+       "Removes dynamic settings of the brokers.",
+       RunConfigUnset,
+       {kOneBroker},
+       "With --controllers, the broker need not be running."},
       {"log-level list",
        "",
        "Lists the loggers of a broker with their levels.",

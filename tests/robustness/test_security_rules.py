@@ -10,6 +10,7 @@ from harness.broker import Apache, answers, free_port
 from harness.cluster import BROKER as BROKER_ROLE
 from harness.cluster import CONTROLLER, Cluster
 from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
 
 # The tests receive the imported fixtures as arguments of the same names.
 # ruff: noqa: F811
@@ -106,7 +107,7 @@ def test_changes_without_effect_are_refused(new_node):
         check(node.describe(BROKER, "1")[key] != value, f"The broker shows the ignored value of {key}.")
 
 
-def test_invalid_stored_settings_stop_no_listener(new_node):
+def test_invalid_stored_settings_readmit_no_user(new_node, tmp_path):
     """A controller stores these values without the checks of the broker."""
     node = new_node()
     port = _add_plain_listener(node, "alice")
@@ -115,6 +116,13 @@ def test_invalid_stored_settings_stop_no_listener(new_node):
         "listener.name.apps.plain.sasl.jaas.config",
         "listener.name.apps.sasl.enabled.mechanisms",
     )
+
+    def launch_until_waiting():
+        node.log_path.write_text("")
+        node.launch(node.write_properties())
+        eventually(lambda: "cluster config unset KEY" in node.log_path.read_text(), "the broker gives advice")
+        check(not answers(node.port), "The broker serves clients with its static SASL settings.")
+
     for stored in (
         {users: "no entry"},
         {users: "com.example.Module required;"},
@@ -122,16 +130,24 @@ def test_invalid_stored_settings_stop_no_listener(new_node):
         {mechanisms: ""},
         {mechanisms: "PLAIN,OTHER"},
         {mechanisms: "OAUTHBEARER", "listener.name.apps.oauthbearer.sasl.jaas.config": "M required;"},
-        {"num.recovery.threads.per.data.dir": str(2**31 - 1), "num.replica.fetchers": str(2**31 - 1)},
     ):
         equal(0, _replace_all(node, "1", stored, node.controller_port), f"the error of storing {stored}")
-        node.restart()
-        check(_logs_in(node, port, "alice"), f"The static user cannot log in with {stored}.")
-    contains(node.log_path.read_text(), "dynamic SASL settings are rejected", "the log")
-    equal(
-        0, _replace_all(node, "1", {users: sasl.jaas("PLAIN", user_bob="secret")}), "the error of the repair"
-    )
-    eventually(lambda: _logs_in(node, port, "bob"), "the new user logs in")
+        for _ in range(2 if stored == {mechanisms: ""} else 1):  # A waiting broker must stop cleanly too.
+            node.stop()
+            launch_until_waiting()
+        controller = f"localhost:{node.controller_port}"
+        Tool(tmp_path)(
+            "cluster", "config", "unset", *stored, "--broker", "1", "--controllers", "-b", controller
+        )
+        eventually(lambda: answers(node.port), "the broker starts")
+        check(_logs_in(node, port, "alice"), f"The static user cannot log in after the removal of {stored}.")
+
+
+def test_huge_stored_numbers_of_threads_stop_no_listener(new_node):
+    node = new_node().start()
+    stored = {"num.recovery.threads.per.data.dir": str(2**31 - 1), "num.replica.fetchers": str(2**31 - 1)}
+    equal(0, _replace_all(node, "1", stored, node.controller_port), "the error of the controller")
+    node.restart()
 
 
 @pytest.mark.quick
