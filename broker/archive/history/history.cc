@@ -88,8 +88,10 @@ int64_t SequenceBefore(const std::set<std::string>& keys, int64_t intact) {
 }
 
 // Returns the keys of the unusable ones among the newest packs of a point. Damage often hits the objects of one period,
-// and the neighbours of a damaged point need packs of that period which the point itself no longer needs.
-env::Task<std::set<std::string>> FindUnusablePacks(object_store::ObjectStore& store, const Catalog& catalog) {
+// and the neighbours of a damaged point need packs of that period which the point itself no longer needs. Returns an
+// error of the store if that has prevented a check.
+env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::ObjectStore& store,
+                                                             const Catalog& catalog) {
   std::vector<StoredObject> packs = NeededObjects(catalog, std::nullopt);
   std::erase_if(packs, [](const StoredObject& object) { return object.ranges.empty(); });
   std::ranges::stable_sort(packs, std::greater(),
@@ -98,11 +100,18 @@ env::Task<std::set<std::string>> FindUnusablePacks(object_store::ObjectStore& st
   for (uint64_t bytes = 0; count < std::min(packs.size(), kMaxSearchedPacks) && bytes < kMaxSearchedBytes;)
     bytes += NeededBytes(packs[count++]);
   std::set<std::string> unusable;
+  Status store_error;
   const auto check = [&](size_t i) -> env::Task<void> {
+    if (!store_error.ok()) co_return;
     const ObjectVerdict verdict = co_await ConfirmObject(store, packs[i]);
-    if (verdict.unusable()) unusable.insert(packs[i].key());
+    if (verdict.unusable()) {
+      unusable.insert(packs[i].key());
+    } else {
+      store_error.Update(verdict.status);
+    }
   };
   co_await env::ForEachBounded(count, kParallelSearches, check);
+  if (unusable.empty() && !store_error.ok()) co_return store_error;
   co_return unusable;
 }
 
@@ -352,13 +361,14 @@ env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intac
     const StatusOr<LoadedJournal> loaded = co_await LoadJournalAt(*store_, pool_, other.sequence);
     if (!loaded.ok() || !loaded->damage.ok() || NeedsAny(loaded->state.catalog, keys)) continue;
     if (loaded->state.catalog.point == nullptr) continue;
-    std::set<std::string> further = co_await FindUnusablePacks(*store_, loaded->state.catalog);
-    if (further.empty()) {
+    StatusOr<std::set<std::string>> further = co_await FindUnusablePacks(*store_, loaded->state.catalog);
+    if (!further.ok()) continue;
+    if (further->empty()) {
       co_return MakeStatus(error.code(), "{} The nearest point in which no damage was found is {}.",
                            Message(error), DescribePoint(other));
     }
-    intact = SequenceBefore(further, other.sequence <= intact ? other.sequence - 1 : intact);
-    keys.merge(further);
+    intact = SequenceBefore(*further, other.sequence <= intact ? other.sequence - 1 : intact);
+    keys.merge(*further);
   }
   co_return MakeStatus(error.code(), "{} No complete point is known to be unaffected.", Message(error));
 }

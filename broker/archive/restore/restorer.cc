@@ -76,10 +76,15 @@ struct RestoreSource {
     co_return commit.status();
   }
 
-  // Adds the nearest usable point to the error about an object. That search runs only once for each object.
+  // Adds the nearest usable point to the error about an object. That search can download gigabytes, so it runs only
+  // once for each of the first few objects.
   env::Task<Status> Explain(Status error) {
     const std::optional<std::string> key = UnusableObjectOf(error);
     if (!key) co_return error;
+    constexpr size_t kMaxSearches = 4;
+    if (explained.size() >= kMaxSearches && !explained.contains(*key))
+      co_return MakeStatus(error.code(), "{} Find a usable point with `dohle backup verify`.",
+                           Message(error));
     if (explained.emplace(*key, error).second) {
       DOHLE_CHECK(history.has_value() && catalog.point != nullptr);
       const std::set<std::string> keys{*key};
