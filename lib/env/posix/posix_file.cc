@@ -13,7 +13,9 @@
 #include <cerrno>
 #include <optional>
 
+#include "lib/env/executor.h"
 #include "lib/env/posix/errno_status.h"
+#include "lib/env/posix/thread_pool.h"
 
 namespace dohle::env {
 namespace {
@@ -36,6 +38,14 @@ std::optional<uint64_t> CountCachedPages(int fd, uint64_t position, uint64_t len
 }
 
 }  // namespace
+
+PosixFile::~PosixFile() {
+  struct stat info{};
+  if (Executor::Current() == nullptr || ::fstat(fd_.get(), &info) != 0 || info.st_nlink > 0) return;
+  // A file can outlive its Env, so this pool belongs to the process.
+  static ThreadPool& closer = *new ThreadPool(1);
+  closer.Submit([fd = std::move(fd_)]() mutable { const UniqueFd closed = std::move(fd); });
+}
 
 bool PosixFile::SeemsCached(uint64_t position, uint64_t length) const {
   // A short range needs at most three probes, which cost no more than counting its pages.

@@ -12,6 +12,8 @@ namespace dohle::env {
 class PosixFile : public File {
  public:
   PosixFile(UniqueFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
+  // The last close of a deleted file frees its blocks, so an event loop leaves that close to another thread.
+  ~PosixFile() override;
 
   StatusOr<size_t> ReadAt(uint64_t position, char* buffer, size_t n) const override;
   StatusOr<size_t> ReadAtIfCached(uint64_t position, char* buffer, size_t n) const override;
