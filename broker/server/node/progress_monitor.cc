@@ -62,15 +62,17 @@ void ProgressMonitor::Tick(const std::shared_ptr<Probe>& probe) {
                probe->directory, seconds);
   }
   if (seconds != 0) return;
-  env_.blocking_pool.Submit([probe, file_system = &env_.file_system] {
-    probe->limit_seconds = std::min(probe->seconds + kWriteHangSeconds, kDiskHangSeconds);
-    const auto end_write = [&probe] { probe->limit_seconds = kDiskHangSeconds; };
-    storage::WaitForDisk(*file_system, probe->directory, end_write);
-    probe->seconds = -kDiskProbePauseSeconds;
-    end_write();
-    if (probe->reported.exchange(false))
-      log::Info("server", "The disk of {} responds again.", probe->directory);
-  });
+  // Blocked syncs can occupy all shared threads, which would postpone the start of the probe.
+  env_.blocking_pool.Dedicated("probe of " + probe->directory, 1)
+      .Submit([probe, file_system = &env_.file_system] {
+        probe->limit_seconds = std::min(probe->seconds + kWriteHangSeconds, kDiskHangSeconds);
+        const auto end_write = [&probe] { probe->limit_seconds = kDiskHangSeconds; };
+        storage::WaitForDisk(*file_system, probe->directory, end_write);
+        probe->seconds = -kDiskProbePauseSeconds;
+        end_write();
+        if (probe->reported.exchange(false))
+          log::Info("server", "The disk of {} responds again.", probe->directory);
+      });
 }
 
 bool ProgressMonitor::DiskHangs() const { return std::ranges::any_of(probes_, &Probe::hangs); }
