@@ -78,7 +78,7 @@ class BrokerSessions {
     std::optional<Offset> controlled_shutdown_offset;
   };
 
-  // Returns the length of the session that has begun with the last contact, which must exist.
+  // Returns how long the session lasts after the last contact. `state.last_contact_ms` must be set.
   int64_t TimeoutMs(const State& state) const;
 
   int64_t session_timeout_ms_;

@@ -61,7 +61,7 @@ struct DiskPacer::Account {
   bool has_turn = false;  // True while the account is among the turns of its queue.
   // True after a flush or the end of its writer, because nothing else may remove the rest of its backlog.
   bool drains = false;
-  // True while the account has a turn or bytes in flight. The file system then locks parts of its file.
+  // True while its records are queued for write-back or being written. An append to the file may then block.
   std::atomic<bool> active{false};
 };
 
@@ -174,7 +174,7 @@ void DiskPacer::WriteBack(const Range& range, bool wait) {
   const std::shared_ptr<env::File> file = range.file.lock();
   const Status written = file == nullptr ? OkStatus() : file->WriteBack(range.position, range.length, wait);
   if (written.ok()) return;
-  // As after a failed sync, the kernel may have dropped the pages.
+  // The kernel may have dropped the pages, as it does after a failed sync.
   const MutexLock lock(mutex_);
   if (!stopped_) on_failure_(env::MarkDeviceFailure(DataLossError("{}", Message(written))));
 }

@@ -2,7 +2,7 @@
 //
 // The kernel would let gigabytes of dirty pages build up, and then block every thread that writes. The pacer instead
 // sends new records to the disk on a thread of its own. The writers take turns, and only a few megabytes are in
-// flight, so a sync of the metadata log finds a short queue. A writer whose records pile up is told to pause.
+// flight, so a sync of the metadata log finds a short queue. A writer whose records pile up must pause.
 //
 // Every task that appends to segments does so with a PacedWriter: leaders, followers, restores, compaction, repairs,
 // moves and recalls. Background writers have a backlog of their own, and get a quarter of the turns while clients need

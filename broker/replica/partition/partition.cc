@@ -173,7 +173,7 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   OnAppend(result, options.now_ms, notifications);
   const absl::Duration pause = local_.PaceAppend(WritePriority::kLeader);
   LeaveAndNotify(in_lane, std::move(notifications));
-  // The connection reads no further request meanwhile, which also slows down a producer with acks=0.
+  // The connection reads no further request during the pause, which also slows down a producer with acks=0.
   if (pause > absl::ZeroDuration()) co_await env::Sleep(pause);
   if (!result.flush_due) co_return result;
 

@@ -72,7 +72,7 @@ class LogCleaner {
   bool step_complete() const { return !cursor_.has_value(); }
   // Returns the number of bytes that the last call of either function has read and written.
   uint64_t step_bytes() const { return step_bytes_; }
-  // Returns the segment that CleanGroup() has begun and not completed, or null.
+  // Returns the segment that CleanGroup() is still writing, or null.
   Segment* output() const { return output_.get(); }
   // Returns true if all groups of segments are installed. It is meaningful only after the offset map is
   // complete.

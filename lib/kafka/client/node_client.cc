@@ -190,7 +190,7 @@ env::Task<Status> NodeClient::Connect(absl::Duration max_wait) {
   if (!endpoint_) co_return UnavailableError("the address of the node is unknown");
   if (session_ == nullptr || (session_->result && !backing_off())) StartSession();
   const std::shared_ptr<Session> session = session_;
-  // A frozen node accepts connections too, and it must not delay a caller for longer than the options say.
+  // A frozen node accepts connections too, and it must not delay a caller beyond the configured timeouts.
   const ConnectionOptions& configured = session->options.connection;
   const absl::Duration first_wait =
       session->patient ? std::min(max_wait, configured.connect_timeout) : max_wait;

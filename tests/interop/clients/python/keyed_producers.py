@@ -41,7 +41,7 @@ def produce(number):
             TOPICS[sent % len(TOPICS)], VALUE, f"key-{keys.randrange(KEYS)}", on_delivery=delivered
         )
         sent += 1
-        # A producer that is late does not catch up, because it would stop polling meanwhile.
+        # A late producer keeps half of the interval, because it would not poll during a burst.
         due = max(due + interval_s, time.monotonic() + interval_s / 2)
 
 
