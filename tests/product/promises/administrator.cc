@@ -119,9 +119,12 @@ Status Administrator::FollowAdvice(const api::ClusterStatus& status) {
   for (const api::PlanStep& step : status.plan) advice += " " + step.blocked_by;
   RunQuotedCommands(advice);
   for (const api::PlanStep& step : status.plan) {
-    if (Mentions(step.blocked_by, "delete its claims if their data is not needed"))
-      Try(fmt::format("delete PersistentVolumeClaim/data-{}-{}", name_,
-                      step.object.substr(step.object.find('/') + 1)));
+    if (!Mentions(step.blocked_by, "delete its claims if their data is not needed")) continue;
+    const std::string suffix = fmt::format("-{}-{}", name_, step.object.substr(step.object.find('/') + 1));
+    for (const Object& claim : Owned("PersistentVolumeClaim")) {
+      const std::string name = k8s::FindString(*claim, "metadata.name");
+      if (name.ends_with(suffix)) Try("delete PersistentVolumeClaim/" + name);
+    }
   }
   for (const api::Condition& condition : status.conditions) bucket_damage_.FollowAdvice(condition.message);
   if (Mentions(advice, "delete the PersistentVolume") || reason == "PartitionsOffline")
@@ -182,8 +185,10 @@ void Administrator::RunQuotedCommands(std::string_view message) {
     TryPatch(fmt::format(R"(objectStorage: {{takeOverFrom: "{}"}})", rest.substr(0, rest.find(' '))));
   }
   const std::string restart = fmt::format("`kubectl dohle restart {} ", name_);
-  if (const size_t at = message.find(restart);
-      at != std::string_view::npos && Mentions(message, "no other broker")) {
+  const bool needs_restart = Mentions(message, "no other broker") ||
+                             Mentions(message, "the only copy of the metadata") ||
+                             Mentions(message, "repair the disk and then");
+  if (const size_t at = message.find(restart); at != std::string_view::npos && needs_restart) {
     const std::string_view rest = message.substr(at + restart.size());
     Try(fmt::format("run dohle restart {} {}", name_, rest.substr(0, rest.find('`'))));
   }

@@ -16,6 +16,7 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr sim::ClientKind kDefaultClient = sim::ClientKind::kDefault;
+constexpr int64_t kBacklogAgeMs = 5000;
 constexpr int64_t kAutoCommitIntervalMs = 5000;
 constexpr absl::Duration kRetryBackoff = absl::Milliseconds(500);
 // The producers find new partitions before the consumers, which must nevertheless skip no record.
@@ -336,7 +337,8 @@ env::Task<void> Application::Consume(Consumer* consumer) {
     }
     const auto owned = member.owned();
     for (const auto& [partition, position] : owned) co_await Poll(consumer, partition, position);
-    co_await env::Sleep(absl::Seconds(1));
+    // The pause only saves processor time. A fetch ends with its segment, so a backlog needs many of them.
+    if (!std::exchange(consumer->behind, false)) co_await env::Sleep(absl::Seconds(1));
   }
   journal_.EndWait(wait);
   if (!journal_.killed()) (void)co_await Commit(&member);
@@ -366,8 +368,11 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
   Status status = absl::OutOfRangeError("the group has no offset");
   if (*position.offset >= 0) {
     const int64_t before = *position.offset;
-    status = co_await ConsumeRecords(&consumer->fetcher, partition, &*position.offset, &position.leader_epoch,
-                                     &records);
+    // A real consumer waits for all its partitions at once, so they share the time of one long poll.
+    const int32_t wait_ms =
+        kFetchMaxWaitMs / std::max(1, static_cast<int32_t>(consumer->member.owned().size()));
+    status = co_await ConsumeRecords(&consumer->fetcher, partition, wait_ms, &*position.offset,
+                                     &position.leader_epoch, &records);
     if (*position.offset < before)
       journal_.Fail(fmt::format("{} found {} truncated from {} to {}", consumer->member.name(),
                                 ToString(partition), before, *position.offset));
@@ -388,6 +393,9 @@ env::Task<void> Application::Poll(Consumer* consumer, TopicPartition partition,
   if (!consumer->member.Seek(partition, position.acquisition, *position.offset, position.leader_epoch))
     co_return;
   for (const ServedRecord& record : records) OnReceived(record.id, partition);
+  if (const auto newest = newest_received_ms_.find(partition);
+      !records.empty() && newest != newest_received_ms_.end())
+    consumer->behind |= metadata_.wall_ms() - newest->second > kBacklogAgeMs;
 }
 
 }  // namespace dohle::product::promises

@@ -90,6 +90,7 @@ class Application {
     int64_t heard_ms = 0;  // When the member sent its last request to which the coordinator has responded.
     bool stopped = false;
     bool stepping = false;  // Whether KeepMembership() runs.
+    bool behind = false;    // Whether the last poll has returned old records.
   };
 
   env::Task<void> WatchTopic();

@@ -369,6 +369,9 @@ Status Observer::FailZone(const Step& step) {
 Status Observer::ResumeApplications() {
   if (std::exchange(killed_, false)) {
     for (const auto& entry : running_) Launch(entry.second->options());
+    // A new group needs its first commit, without which it resumes at the end after any outage.
+    for (const auto& entry : running_)
+      world_.RunUntil([&] { return entry.second->HasStarted(); }, kStepLimit);
   }
   for (const auto& [topic, group] : history_.groups) {
     if (!group.stops.empty()) DOHLE_RETURN_IF_ERROR(SetGroupStopped(topic, false));

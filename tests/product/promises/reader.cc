@@ -27,8 +27,8 @@ struct CommittedFetch {
 };
 
 env::Task<StatusOr<CommittedFetch>> FetchRecords(sim::Client* client, TopicPartition partition,
-                                                 int64_t offset) {
-  const sim::FetchOptions options{.partition = partition, .offset = offset, .wait_ms = 500};
+                                                 int64_t offset, int32_t wait_ms = kFetchMaxWaitMs) {
+  const sim::FetchOptions options{.partition = partition, .offset = offset, .wait_ms = wait_ms};
   const StatusOr<sim::FetchedEntries> fetched = co_await sim::FetchEntries(client, options);
   if (!fetched.ok()) co_return fetched.status();
   CommittedFetch result{.next_offset = fetched->next_offset,
@@ -141,9 +141,9 @@ env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string top
   co_return TopicShape{found.topic_id, static_cast<int32_t>(found.partitions.size())};
 }
 
-env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
-                                 int32_t* leader_epoch, std::vector<ServedRecord>* records) {
-  const StatusOr<CommittedFetch> fetched = co_await FetchRecords(client, partition, *offset);
+env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int32_t wait_ms,
+                                 int64_t* offset, int32_t* leader_epoch, std::vector<ServedRecord>* records) {
+  const StatusOr<CommittedFetch> fetched = co_await FetchRecords(client, partition, *offset, wait_ms);
   const bool suspect = fetched.ok() ? fetched->first_epoch >= 0 && fetched->first_epoch != *leader_epoch
                                     : absl::IsOutOfRange(fetched.status());
   if (suspect && *leader_epoch >= 0) {

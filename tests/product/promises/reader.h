@@ -15,6 +15,9 @@
 
 namespace dohle::product::promises {
 
+// The default of fetch.max.wait.ms.
+inline constexpr int32_t kFetchMaxWaitMs = 500;
+
 // A scan that takes longer fails, because it might see a value and miss its tombstone. A compacted topic needs a longer
 // delete.retention.ms.
 inline constexpr int64_t kMaxScanMs = 10'000;
@@ -34,8 +37,8 @@ env::Task<StatusOr<TopicShape>> LookUpTopic(sim::Client* client, std::string top
 //
 // It validates the position after a change of the epoch, like the Java consumer (KIP-320). If the log was truncated,
 // it moves back to the point of divergence and appends nothing. It returns kOutOfRange if the leader lacks the epoch.
-env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int64_t* offset,
-                                 int32_t* leader_epoch, std::vector<ServedRecord>* records);
+env::Task<Status> ConsumeRecords(sim::Client* client, TopicPartition partition, int32_t wait_ms,
+                                 int64_t* offset, int32_t* leader_epoch, std::vector<ServedRecord>* records);
 
 // Returns the offset of the oldest record that a share group has not finished, or -1 if the group has no state.
 env::Task<StatusOr<int64_t>> FetchShareStart(sim::Client* client, std::string group,

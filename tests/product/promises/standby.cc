@@ -225,6 +225,10 @@ env::Task<void> Standby::SampleRepeatedly() {
     const Status fetched = co_await FetchStatus(status);
     if (!fetched.ok()) continue;
     sample.status = *status;
+    // After a long wait, the known leaders may be deposed, and their high watermarks are then not those of the mirrors.
+    if (!history_.samples.empty() &&
+        NowMs() - history_.samples.back().at_ms > 2 * absl::ToInt64Milliseconds(kSampleInterval))
+      reader.Disconnect();
     const Object cluster = world_.Get("Cluster", kStandby);
     sample.claims_health =
         cluster != nullptr && ValueAt(*cluster, "status.conditions[type=LinkHealthy].status") == "True";
