@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from harness import wire
+from harness import log_files, wire
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, tools, transactions
 from interop.ground import Ground
@@ -224,3 +224,26 @@ def test_feature_changes_under_load(ground):
             load.await_progress(f"at level {level}")
         load.finish()
         equal([], load.errors(), "the errors of the producers")
+
+
+def test_abort_that_the_coordinator_has_forgotten_is_not_committed(testbed):
+    """A power failure keeps a record, but takes the coordinator's knowledge of its partition."""
+    if set(testbed.nodes) != {"dohle"}:
+        pytest.skip("Only Dohle replaces the producer id after such a failure.")
+    with Ground(testbed, "forgotten") as ground:
+        topic = ground.topic("orders", 1)
+        with Producer(ground, drivers.JAVA, topic, topic) as producer:
+            producer.write("first", [(topic, 0)])
+            producer.do("commit")
+            producer.write("aborted", [(topic, 0)])
+            for node in ground.nodes.values():
+                node.kill()
+            for node in ground.nodes.values():
+                for segment in node.data.glob("__transaction_state-*/*.log"):
+                    segment.write_bytes(b"".join(data for *_, data in log_files.batches(segment.parent)[:-1]))
+            ground.cluster.start()
+            producer.do("abort")
+            producer.write("last", [(topic, 0)])
+            producer.do("commit")
+        ground.cluster.dohle("transaction", "abort", topic, "--partition", 0, "--start-offset", 2, "--yes")
+        _check_values(ground, [(topic, 0)], ["first", "last"])

@@ -127,7 +127,8 @@ void TransactionShard::Decide(WaitingTransactionRequests::Waiting waiting, Insta
   const TransactionCall& call = waiting.call;
   const std::string_view id = call.transactional_id;
   TransitionContext context = Context(call.unused_producer_id, now);
-  if (std::holds_alternative<InitOperation>(call.request.operation))
+  const auto* end = std::get_if<EndOperation>(&call.request.operation);
+  if (std::holds_alternative<InitOperation>(call.request.operation) || (end != nullptr && !end->commit))
     context.end_of_doubtful_producers = host_.EndOfDoubtfulProducers(partition_);
   Transition transition = DecideRequest(table_.Latest(id), call.request, context);
   DOHLE_CHECK(!transition.result.needs_producer_id || !transition.next);

@@ -54,8 +54,8 @@ bool ContainsPartition(const PartitionSet& set, std::string_view topic, int32_t 
 
 struct TransactionState {
   ProducerId producer_id = kNoProducerId;
-  // The producer id before the last transition. It differs from `producer_id` only directly after the epochs
-  // of that id have run out, and it identifies a retry of the request that used up the last epoch.
+  // The producer id before the last transition. It differs from `producer_id` only directly after that id
+  // was replaced, and it identifies a retry of the request that has caused the replacement.
   ProducerId previous_producer_id = kNoProducerId;
   // The id that replaces `producer_id` when the markers are written, because the epochs have run out.
   ProducerId next_producer_id = kNoProducerId;

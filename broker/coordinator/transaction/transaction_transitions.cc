@@ -31,8 +31,18 @@ TransactionState Successor(const TransactionState& state, TransactionStatus stat
 
 // Returns whether `producer` has the last epoch of the id that `state` has just replaced.
 bool IsReplacedProducer(const TransactionState& state, ProducerIdAndEpoch producer) {
-  return producer.id != kNoProducerId && producer.id == state.previous_producer_id &&
-         producer.epoch == kLastProducerEpoch && state.epoch == 0;
+  if (producer.id == kNoProducerId || producer.id != state.previous_producer_id) return false;
+  if (producer.epoch == kLastProducerEpoch) return state.epoch == 0;
+  if (producer.id == state.producer_id || producer.epoch < 0) return false;
+  // The id was in doubt. InitProducerId starts the new one at the epoch 0, whereas an abort continues the epochs.
+  return producer.epoch == (state.epoch == 0 ? state.last_epoch : state.epoch - 1);
+}
+
+// Returns whether the log may have lost epochs or partitions of the producer id. Such an id must not outlive an abort.
+// A forgotten partition gets no marker, so the next commit of the same id would include the aborted records there.
+// EndTxn can return a new id only from version 5 on.
+bool IsInDoubt(const TransactionState& state, const TransitionContext& context) {
+  return state.loaded && state.producer_id < context.end_of_doubtful_producers;
 }
 
 // Returns whether a producer with the right id may work with `epoch`.
@@ -102,10 +112,9 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
   // The response to this retry can be lost too.
   if (replaced) next.previous_producer_id = producer.id;
   const int epoch = state->epoch + (retry ? 0 : 1);
-  // A new instance cannot reveal the epochs of its predecessor. See GiveUpEpochs().
-  const bool may_be_used =
-      !continues && state->loaded && state->producer_id < context.end_of_doubtful_producers;
-  if (epoch > kLastProducerEpoch || may_be_used) return ReplaceProducerId(std::move(next), context);
+  // A new instance cannot reveal the epochs of its predecessor (see GiveUpEpochs()), and a running one is aborting.
+  if (epoch > kLastProducerEpoch || IsInDoubt(*state, context))
+    return ReplaceProducerId(std::move(next), context);
   next.epoch = static_cast<int16_t>(epoch);
   return MoveTo(std::move(next));
 }
@@ -154,11 +163,15 @@ Transition DecideEndOfCompleted(const TransactionState& state, bool commit,
   DOHLE_CHECK(!state.is_open() && state.status != TransactionStatus::kEmpty);
   const bool committed = state.status == TransactionStatus::kCompleteCommit;
   if (commit != committed) return Refuse(commit ? ErrorCode::kProducerFenced : ErrorCode::kInvalidTxnState);
-  if (state.epoch <= kLastProducerEpoch)
+  if (state.epoch <= kLastProducerEpoch && (commit || !IsInDoubt(state, context)))
     return {{.producer = {state.producer_id, state.epoch}}, std::nullopt};
-  // The transaction was completed without a new id. A fence below transaction.version 2 does that, and so does
-  // a coordinator that has loaded a record of version 0.
-  return ReplaceProducerId(Successor(state, state.status, context.now_ms), context);
+  // The id is in doubt, or its last transaction was completed without a new id. A fence below transaction.version 2
+  // does that, and so does a coordinator that has loaded a record of version 0.
+  Transition replaced = ReplaceProducerId(Successor(state, state.status, context.now_ms), context);
+  // The unchanged epoch lets even the next coordinator distinguish a retry from an earlier instance.
+  if (replaced.next && state.epoch <= kLastProducerEpoch)
+    replaced.result.producer.epoch = replaced.next->epoch = state.epoch;
+  return replaced;
 }
 
 // Decides EndTxn in version 5, in which the end of a transaction raises the epoch.
@@ -173,11 +186,16 @@ Transition DecideEndWithNextEpoch(const TransactionState& state, ProducerIdAndEp
   const bool completed = !ongoing && state.status != TransactionStatus::kEmpty && !state.is_retired();
   if (completed && (replaced || producer.epoch + 1 == state.epoch))
     return DecideEndOfCompleted(state, commit, context);
-  if (!IsCurrentEpoch(state, producer.epoch, context.rules)) return Refuse(ErrorCode::kProducerFenced);
+  if (replaced || !IsCurrentEpoch(state, producer.epoch, context.rules))
+    return Refuse(ErrorCode::kProducerFenced);
   // A producer whose only Produce request has failed cannot know whether a partition was added, so it may abort
   // a transaction that has not started.
   if (commit && !ongoing) return Refuse(ErrorCode::kInvalidTxnState);
-  return Prepare(state, commit, /*bump_epoch=*/true, context);
+  Transition prepared = Prepare(state, commit, /*bump_epoch=*/true, context);
+  // The retry finds the transaction complete, and gets a new id.
+  if (prepared.next && !commit && IsInDoubt(state, context))
+    prepared.result = {.error = ErrorCode::kConcurrentTransactions};
+  return prepared;
 }
 
 // Returns whether `producer` has an epoch that only a lost record can have granted.

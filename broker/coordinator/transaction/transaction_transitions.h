@@ -10,7 +10,7 @@
 //   instead of returning UNKNOWN_SERVER_ERROR.
 // - A producer can neither obtain nor use the epoch 32767, whatever state was loaded from the log.
 // - A producer id is retired if a request shows that the log has lost some of its epochs. If the log only
-//   may have lost some, a producer that starts afresh gets a new id.
+//   may have lost some, a producer that starts afresh, asks for an epoch or aborts with version 5 gets a new id.
 #pragma once
 
 #include <cstdint>
@@ -69,7 +69,7 @@ struct TransitionContext {
   int16_t transaction_version = 0;  // The finalized level of the feature.
   ProducerId unused_producer_id = kNoProducerId;
   TransactionRules rules;
-  // The log may have lost epochs of the ids below this one. Only InitProducerId needs it.
+  // The log may have lost epochs of the ids below this one. Only InitProducerId and aborts need it.
   ProducerId end_of_doubtful_producers{0};
 };
 
