@@ -317,6 +317,16 @@ TEST_P(WithheldChildrenTest, AStoppedGroupSkipsNothingAfterGrowthsThatNobodyAnno
             (PositionsByPartition{{0, 25}, {1, 30}, {2, 0}, {3, 0}, {4, 0}, {5, 0}, {6, 0}, {7, 0}}));
 }
 
+TEST_P(WithheldChildrenTest, AFreeChildDoesNotWaitForItsOwnChildren) {
+  CommitOffset(0, 3);
+  CommitOffset(1, 3);
+  Grow(8, "2>4:10,10;4>8:20,20,5,5");
+  EXPECT_EQ(Consume(), (PartitionList{0, 1}));
+  CommitOffset(0, 20);
+  CommitOffset(1, 20);
+  EXPECT_EQ(Consume(/*seconds=*/2), (PartitionList{0, 1, 2, 3, 4, 5}));
+}
+
 TEST_P(WithheldChildrenTest, AGroupWithoutOffsetsGetsStartOffsetsWhenTheGrowthBegins) {
   Consume();
   Grow(2, kafka::KeyGrowths{{{2, 4, {}}}}.Encode());

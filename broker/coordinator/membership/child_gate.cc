@@ -124,7 +124,15 @@ bool ChildGate::HasReleased(Group& group, absl::FunctionRef<AssignedPartitions()
   for (const auto& [name, topic] : withheld.topics) {
     if (topic.partitions.empty()) continue;
     const std::vector<ChildAdmission> decisions = DecideAndTrack(group, name);
-    for (const int32_t child : topic.partitions) (MustWait(decisions, child) ? any_waits : any_free) = true;
+    for (const int32_t child : topic.partitions) {
+      if (!MustWait(decisions, child)) {
+        any_free = true;
+      } else if (child >= std::ssize(decisions) ||
+                 !topic.partitions.contains(*decisions[static_cast<size_t>(child)].waits_for)) {
+        // A child whose ancestor is withheld too cannot become free during the delay.
+        any_waits = true;
+      }
+    }
   }
   if (!any_free) return false;
   if (!withheld.free_since) withheld.free_since = now;
