@@ -172,6 +172,11 @@ env::Task<bool> LogDirectories::TryWriteCheckpoints() {
   co_return written.ok();
 }
 
+env::Task<void> LogDirectories::CheckpointFirstRecords() {
+  // The periodic checkpoint repeats a write that fails.
+  if (has_first_records_.exchange(false)) co_await TryWriteCheckpoints();
+}
+
 env::Task<void> LogDirectories::DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only) {
   const Status written = co_await WriteCheckpoints(only);
   if (!written.ok())

@@ -65,6 +65,9 @@ class LogDirectories : public StorageListener {
   env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints of all directories. Logs a failure, and returns false in that case.
   env::Task<bool> TryWriteCheckpoints();
+  // Writes the checkpoints if a log has committed its first records since the last call. Until then, a start cannot
+  // distinguish a lost log from one that has never had a record. It must be called about once a second.
+  env::Task<void> CheckpointFirstRecords();
   // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next
   // logs with the same names. A failure is logged.
   env::Task<void> DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only = std::nullopt);
@@ -83,7 +86,8 @@ class LogDirectories : public StorageListener {
   bool IsFilling() const;
   // Returns the estimate of the free space in the directory of a partition. It is thread-safe.
   const storage::DiskReserve& reserve(const DirectoryId& directory) const { return reserves_.at(directory); }
-  // These two methods implement StorageListener.
+  // These three methods implement StorageListener.
+  void FirstRecordsCommitted() override { has_first_records_ = true; }
   Status ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) override;
   std::shared_ptr<DiskPacer> PacerOf(const DirectoryId& directory) override;
 
@@ -111,6 +115,7 @@ class LogDirectories : public StorageListener {
   env::Lane lane_;                                            // The lane guards `logs_` and `removals_`.
   std::multimap<int64_t, std::string> removals_;
   std::atomic<uint64_t> checkpoint_turns_{0};
+  std::atomic<bool> has_first_records_{false};
   std::atomic<uint64_t> storage_errors_{0};
   std::atomic<std::shared_ptr<const OfflineDirectories>> offline_{
       std::make_shared<const OfflineDirectories>()};

@@ -412,11 +412,14 @@ def test_corrupt_closed_segment_spares_the_other_records(testbed):
 
 def test_corrupt_unflushed_tail_is_truncated(testbed):
     broker = with_segments(testbed, "tail")
-    broker.kill()
+    broker.restart()  # A roll causes a flush, so only the next records are certain to be unflushed.
     active = segments(broker.data / "t-0")[-1]
-    base = int(active.stem)
-    batch = struct.unpack(">i", active.read_bytes()[8:12])[0] + 12
-    flip(active, 2 * batch + 100)  # This corrupts the records of the third batch.
+    base, flushed = 200, active.stat().st_size
+    produce(broker, "t", 0, large(base, base + 4))
+    broker.kill()
+    equal(active, segments(broker.data / "t-0")[-1], "the active segment")
+    batch = struct.unpack(">i", active.read_bytes()[flushed + 8 : flushed + 12])[0] + 12
+    flip(active, flushed + 2 * batch + 100)  # This corrupts the records of the third new batch.
     broker.start()
     equal(large(0, base + 2), consume(broker, "t", 0), "the records before the corrupt batch")
     equal(large(0, 10), consume(broker, "t", 1), "the records of another partition")

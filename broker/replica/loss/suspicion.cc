@@ -79,12 +79,13 @@ std::optional<Loss> Judge(const Suspicion& suspicion, const LossEvidence& eviden
   }
   if (const Offset committed_end(loss.end_offset); evidence.kept && committed_end > Offset(0)) {
     const Offset kept_end = EndOfEpochs(*evidence.kept, epoch);
+    // The high watermark was already old at the crash, so the end is unknown even if the bucket has returned the
+    // records below it.
+    if (loss.first_offset >= 0) return WithRange(loss, LossCause::kLogShortened, kept_end, kNoOffset, epoch);
     if (kept_end < committed_end) {
       return WithRange(loss, LossCause::kLogShortened, kept_end, std::max(committed_end, content.end_offset),
                        epoch);
     }
-    // The bucket has returned the records up to a high watermark that was already old at the crash.
-    if (loss.first_offset >= 0) return WithRange(loss, LossCause::kLogShortened, kept_end, kNoOffset, epoch);
   } else if (committed_end > Offset(0) && suspicion.in_doubt && !has_records) {
     return WithRange(loss, LossCause::kLogShortened, kNoOffset, committed_end, epoch);
   }

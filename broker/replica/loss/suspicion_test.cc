@@ -39,6 +39,8 @@ TEST_F(SuspicionTest, ARefillBeyondTheCheckpointOfACrashedLeaderProvesNothing) {
   EXPECT_EQ(Verdict(), "");
   suspicion_.loss.first_offset = 0;
   EXPECT_EQ(Verdict(), "log-shortened from 20 on");
+  suspicion_.loss.end_offset = 21;
+  EXPECT_EQ(Verdict(), "log-shortened from 20 on");
 }
 
 TEST_F(SuspicionTest, TheLossOfTheOnlyReplicaOutlivesItsReassignment) {

@@ -1,6 +1,15 @@
 #include "broker/replica/partition/local_log.h"
 
 namespace dohle::replica {
+namespace {
+
+// Such a log counts as unflushed since the time 0, so it is flushed at once, as in Apache Kafka. If a power failure
+// tore the closed segment, the log would end there.
+bool HasUnflushedClosedSegment(const storage::Log& log) {
+  return log.recovery_point() < log.segments().active().base_offset();
+}
+
+}  // namespace
 
 LocalLog::LocalLog(storage::LoadedLog loaded, Offset high_watermark, env::BlockingPool& pool,
                    StorageListener* listener)
@@ -77,6 +86,7 @@ bool LocalLog::AdvanceHighWatermark(Offset offset, Notifications& notifications)
   DOHLE_CHECK(usable());
   offset = std::min(offset, log().log_end_offset());
   if (offset <= high_watermark_) return false;
+  if (high_watermark_ == Offset(0) && listener_ != nullptr) listener_->FirstRecordsCommitted();
   high_watermark_ = offset;
   MarkChanged();
   log_->OnHighWatermark(offset);
@@ -90,6 +100,7 @@ void LocalLog::OnAppend(uint64_t bytes, int64_t now_ms) {
   if (unflushed_bytes_.exchange(log_->unflushed_bytes(), std::memory_order_relaxed) == 0)
     unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
   if (bytes == 0) return;
+  if (HasUnflushedClosedSegment(*log_)) unflushed_since_ms_.store(0, std::memory_order_relaxed);
   PublishProducerCount();
   DOHLE_CHECK(high_watermark_ < log_->log_end_offset());
   MarkChanged();
@@ -100,7 +111,7 @@ void LocalLog::OnFlush(int64_t now_ms) {
   // After a device failure, a successful sync proves nothing about the records.
   DOHLE_CHECK(usable());
   unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
-  unflushed_since_ms_.store(now_ms, std::memory_order_relaxed);
+  unflushed_since_ms_.store(HasUnflushedClosedSegment(*log_) ? 0 : now_ms, std::memory_order_relaxed);
   writer_.OnFlush();
 }
 
