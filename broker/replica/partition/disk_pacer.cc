@@ -18,6 +18,7 @@ constexpr double kMinPauseSeconds = 0.001;  // The timers of an event loop are n
 constexpr absl::Duration kMaxForegroundPause = absl::Seconds(1);
 // Each of many leaders can send a full response in this time, so a shorter one would not limit their sum.
 constexpr absl::Duration kMaxBackgroundPause = absl::Seconds(10);
+constexpr int kPauseToBacklogAgeRatio = 4;
 constexpr uint64_t kTurnsPerBackgroundTurn = 4;
 // After an append that took this long, the appends of the directory leave the event loops for a while.
 constexpr absl::Duration kSlowAppend = absl::Milliseconds(20);
@@ -63,6 +64,7 @@ struct DiskPacer::Account {
   bool drains = false;
   // True while its records are queued for write-back or being written. An append to the file may then block.
   std::atomic<bool> active{false};
+  env::MonotonicTime active_since;
 };
 
 DiskPacer::DiskPacer(const std::string& path, PacingLimits limits, env::BlockingPool& pool,
@@ -126,12 +128,18 @@ absl::Duration DiskPacer::Add(const std::shared_ptr<Account>& account, Range ran
   }
   if (!IsDue(*account)) return absl::ZeroDuration();
   if (!std::exchange(account->has_turn, true)) queue.turns.push_back(account);
-  account->active = true;
+  if (!account->active.exchange(true)) account->active_since = clock_.Now();
   if (account->backlog_bytes() > limits_.window_bytes || queue.backlog_bytes > limits_.directory_bytes)
     saturated_ = true;
-  const absl::Duration pause = limits_.Pause(
-      bytes, account->backlog_bytes() / account->weight(), queue.backlog_bytes / account->weight(),
-      queue.turns.size(), &queue == &background_ ? kMaxBackgroundPause : kMaxForegroundPause);
+  absl::Duration longest = &queue == &background_ ? kMaxBackgroundPause : kMaxForegroundPause;
+  // A few large appends exceed the writer's limit even on an idle disk. After the longest pause, a follower would fetch
+  // as much again, and would never catch up. Such a pause therefore grows with the time that the disk has needed so far.
+  if (bytes > limits_.window_bytes &&
+      queue.backlog_bytes - account->backlog_bytes() < limits_.directory_bytes)
+    longest = std::min(longest, kPauseToBacklogAgeRatio * (clock_.Now() - account->active_since));
+  const absl::Duration pause =
+      limits_.Pause(bytes, account->backlog_bytes() / account->weight(),
+                    queue.backlog_bytes / account->weight(), queue.turns.size(), longest);
   const bool starts = !std::exchange(pumping_, true);
   lock.Unlock();
   if (starts) pump_pool_.Submit([self = shared_from_this()] { self->Pump(); });

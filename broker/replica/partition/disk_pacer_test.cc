@@ -123,6 +123,17 @@ TEST_F(DiskPacerTest, AHeavyWriterRunsAtTheSpeedOfTheDiskAndDelaysNoSmallWriter)
   EXPECT_EQ(pacer_->backlog_bytes(), 0U);
 }
 
+TEST_F(DiskPacerTest, ALargeAppendPausesOnlyIfTheDiskIsBehind) {
+  const auto leader = NewLeader(1);
+  const env::MonotonicTime began = world_.now();
+  ASSERT_TRUE(Run(AppendBytes(leader, 3 * limits_.writer_bytes)).ok());
+  EXPECT_LT(world_.now() - began, absl::Milliseconds(10));
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(Run(AppendBytes(leader, 3 * limits_.writer_bytes)).ok());
+    EXPECT_LE(pacer_->backlog_bytes(), 2 * limits_.directory_bytes);
+  }
+}
+
 TEST_F(DiskPacerTest, ManyWritersShareTheLimitOfTheDirectory) {
   std::vector<Result<Status>> writers;
   for (int32_t i = 0; i < 40; ++i) writers.push_back(Begin(AppendBytes(NewLeader(i), 4096, 40)));
