@@ -29,10 +29,13 @@ void UnloadableLogs::OnLoadFailure(const metadata::MetadataImage& image,
     return;
   }
   log::Error("replica",
-             "Cannot load the log in {}, so the partition stays offline{}: {}. Repair or remove the log, "
+             "Cannot load the log in {}, so the partition stays offline{}: {}. {}, "
              "then restart the broker.",
              failure.path, failure.corrupt() ? " unless another broker has a complete copy" : "",
-             Message(failure.status));
+             Message(failure.status),
+             absl::IsResourceExhausted(failure.status)
+                 ? "Keep the log, provide more space or file descriptors"
+                 : "Repair or remove the log");
 }
 
 std::vector<storage::LoadFailure> UnloadableLogs::FindUnassigned(

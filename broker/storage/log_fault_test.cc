@@ -115,6 +115,16 @@ TEST_F(LogFaultTest, FullDiskRejectsAppendsAndLosesNothing) {
   EXPECT_EQ(log_->log_end_offset(), Offset(appended * 5 + 5));
 }
 
+TEST_F(LogFaultTest, RecoveryNeedsNoSpaceForTheIndexes) {
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(Append().ok());
+  disk_.set_capacity(disk_.used_bytes());
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_TRUE(Read(20).ok());
+  disk_.set_capacity(uint64_t{1} << 40);
+  RestartAndAppend();
+  EXPECT_EQ(log_->log_end_offset(), Offset(30));
+}
+
 TEST_F(LogFaultTest, AnIoErrorIsDataLoss) {
   ASSERT_TRUE(Append().ok());
   disk_.AddFault({.pattern = "*.log", .op = env::DiskOp::kWrite});

@@ -123,7 +123,9 @@ StatusOr<RecoveredSegment> RecoverSegment(Segment& segment, Offset trusted, Offs
     }
     DOHLE_RETURN_IF_ERROR(segment.CutTail(valid));
   }
-  DOHLE_RETURN_IF_ERROR(segment.Seal());
+  // A full disk must not keep the log offline, because retention could then free no space. The index entries stay
+  // buffered, as they do after an append.
+  if (Status sealed = segment.Seal(); !sealed.ok() && !absl::IsResourceExhausted(sealed)) return sealed;
   if (result.truncated_bytes > 0) DOHLE_RETURN_IF_ERROR(index.Sync());
   // A recovery writes the indexes of every log. Keeping thousands of them open until the first flush could
   // exhaust the descriptors, and the next recovery or the scrubber would rebuild a lost index anyway.
