@@ -9,11 +9,13 @@
 #include "broker/metadata/losses.h"
 #include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/sleep.h"
 
 namespace dohle {
 namespace {
 
 constexpr absl::Duration kLossCheckInterval = absl::Seconds(1);
+constexpr absl::Duration kLastReportTimeout = absl::Seconds(3);
 constexpr absl::Duration kRestorePointRetryDelay = absl::Seconds(30);
 // This keeps a request below 1 MiB.
 constexpr int64_t kMaxLossesPerRequest = 200;
@@ -45,8 +47,11 @@ void LossPlane::Start() {
 
 env::Task<void> LossPlane::Stop() {
   stop_.Stop();
-  link_.Stop();
   co_await checking_.WaitUntilIdle();
+  // The volumes of a drained broker are deleted next, and an unreported loss would disappear with them.
+  const env::MonotonicTime deadline = env_.clock.Now() + kLastReportTimeout;
+  while (reporting_ && env_.clock.Now() < deadline) co_await env::Sleep(absl::Milliseconds(10));
+  link_.Stop();
 }
 
 env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
@@ -57,20 +62,25 @@ env::Task<void> LossPlane::ReportLoop(env::RunningTasks::Hold) {
       (void)co_await stop_.SleepFor(kLossCheckInterval);
       // The last check stores the losses that were reported just before the shutdown.
       losses = co_await components_.watcher.Check();
+      reporting_ = !losses.empty() && components_.reports;
     }
-    if (losses.empty() || stop_.stopped() || !components_.reports) continue;
-    const int64_t room = RoomForLosses(*components_.metadata_log.cache().Current());
-    losses.resize(static_cast<size_t>(
-        std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));
-    std::string request;
-    for (const kafka::Loss& loss : losses) request += FormatLoss(loss) + "\n";
-    if (request.empty()) continue;
-    // The response does not matter, because the watcher repeats a loss until the metadata has it.
-    const StatusOr<std::string> response = co_await link_.Send(std::move(request));
-    if (absl::IsUnimplemented(response.status())) {
-      log::LimitedWarning("replica", "Lost records cannot be reported to the active controller yet. {}",
-                          Message(response.status()));
-    }
+    if (reporting_) co_await Report(std::move(losses));
+    reporting_ = false;
+  }
+}
+
+env::Task<void> LossPlane::Report(std::vector<kafka::Loss> losses) {
+  const int64_t room = RoomForLosses(*components_.metadata_log.cache().Current());
+  losses.resize(
+      static_cast<size_t>(std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));
+  std::string request;
+  for (const kafka::Loss& loss : losses) request += FormatLoss(loss) + "\n";
+  if (request.empty()) co_return;
+  // The response does not matter, because the watcher repeats a loss until the metadata has it.
+  const StatusOr<std::string> response = co_await link_.Send(std::move(request));
+  if (absl::IsUnimplemented(response.status())) {
+    log::LimitedWarning("replica", "Lost records cannot be reported to the active controller yet. {}",
+                        Message(response.status()));
   }
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "broker/controller/decision_runner.h"
 #include "broker/replica/loss/loss_watcher.h"
@@ -32,13 +33,15 @@ class LossPlane {
 
   // Registers with the metadata log, and starts the tasks. Call it after the ReplicaSet has registered.
   void Start();
-  // Stops the tasks. Afterwards, they use neither the partitions nor the log directories.
+  // Stops the tasks after a brief attempt to report the remaining losses. Afterwards, they use neither
+  // the partitions nor the log directories.
   env::Task<void> Stop();
   // Waits for the tasks that use the metadata log. Call it after Stop(), once that log and the store have stopped too.
   env::Task<void> Join() { return running_.WaitUntilIdle(); }
 
  private:
   env::Task<void> ReportLoop(env::RunningTasks::Hold);
+  env::Task<void> Report(std::vector<kafka::Loss> losses);
   env::Task<StatusOr<std::string>> Serve(server::PrivateCall call);
   env::Task<void> RestorePointLoop(env::RunningTasks::Hold);
   env::Task<Status> AddRestorePoints();
@@ -49,6 +52,7 @@ class LossPlane {
   env::StopSignal stop_;
   env::RunningTasks checking_;  // It counts a call of LossWatcher::Check().
   env::RunningTasks running_;
+  bool reporting_ = false;
 };
 
 }  // namespace dohle
