@@ -1,5 +1,6 @@
 #include "broker/format/directory_identity.h"
 
+#include <algorithm>
 #include <bit>
 #include <map>
 #include <optional>
@@ -65,6 +66,8 @@ bool ShouldRestore(std::string_view text, std::string_view copy, NodeId node_id)
   if (now.ok() && now->node_id == node_id && before->node_id != node_id) return false;
   if (copy.starts_with(text) || DiffersInOneBit(text, copy)) return true;
   if (!now.ok()) return !absl::IsUnimplemented(now.status());
+  const auto is_garbage = [](char c) { return c < ' ' || c > '~'; };
+  if (now->cluster_id != before->cluster_id && std::ranges::any_of(now->cluster_id, is_garbage)) return true;
   // The directory keeps its id if a script writes the file without one at every start.
   return now->directory_id.is_zero() && (now->node_id == kNoNode || now->node_id == before->node_id) &&
          (now->cluster_id.empty() || now->cluster_id == before->cluster_id);

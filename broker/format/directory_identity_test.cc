@@ -44,6 +44,8 @@ TEST_F(DirectoryIdentityTest, RestoresAFileThatIsMissingShortenedOrChangedInAnyB
   }
   Write("/a", "version=1\nnode.id=1\ncluster.id=shop\n");
   EXPECT_EQ(Repaired(), original_);
+  Write("/a", std::string(text_).replace(text_.find("shop"), 1, "\x8c"));
+  EXPECT_EQ(Repaired(), original_);
 }
 
 TEST_F(DirectoryIdentityTest, IgnoresADamagedCopy) {
