@@ -217,10 +217,14 @@ std::optional<Mirror> NextMirror(const MetadataImage& image, LinkState* state, c
     return next;
   }
   if (total.lag_records >= 0) memory.last_known_lag_records = total.lag_records;
-  if (total.behind_ms >= 0)
-    memory.complete_ms = std::max(memory.complete_ms, wall_ms - AddCount(total.behind_ms, progress.age_ms));
-  if (RenewsCompletion(image.configs.Topic(name), next, memory.complete_ms))
-    next.complete_ms = memory.complete_ms;
+  if (total.behind_ms >= 0) {
+    const int64_t copied_ms = wall_ms - AddCount(total.behind_ms, progress.age_ms);
+    if (RenewsCompletion(image.configs.Topic(name), next, copied_ms)) next.complete_ms = copied_ms;
+    // The source may have added partitions since it was listed.
+    const int64_t listed_ms = wall_ms - (now_ms - state->source->started_ms);
+    if (state->source->topics.contains(name) && !LacksPartitions(*topic, *state->source))
+      memory.complete_ms = std::max(memory.complete_ms, std::min(copied_ms, listed_ms));
+  }
   for (const Problem& problem : progress.problems) {
     const bool is_final = problem.reason == Reason::kTopicRecreated ||
                           problem.reason == Reason::kTopicTruncated ||

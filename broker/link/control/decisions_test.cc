@@ -180,6 +180,21 @@ TEST_F(LinkDecisionsTest, TheLagIsUnknownWithoutRecentReportsOfAllLeaders) {
   EXPECT_EQ(Orders().last_known_lag_records, 3);
 }
 
+TEST_F(LinkDecisionsTest, TheStatusClaimsNothingAboutPartitionsThatTheMirrorMayLack) {
+  Follow();
+  const int64_t listed_ms = cluster_.wall_ms;
+  cluster_.now_ms += 3'999;
+  cluster_.wall_ms += 4'000;
+  Report();
+  EXPECT_EQ(Orders().complete_ms, listed_ms);
+  listed().partitions = 3;
+  List();
+  Report();
+  EXPECT_EQ(Orders().complete_ms, listed_ms);
+  EXPECT_EQ(Orders().lag_records, -1);
+  EXPECT_EQ(Orders().lag_ms, -1);
+}
+
 TEST_F(LinkDecisionsTest, APromotionWaitsForTheRecords) {
   Follow();
   Apply(Operation::kPromote);

@@ -144,6 +144,11 @@ bool DiffersFromSource(const metadata::MetadataImage& image, const SourceView& s
          (listed.settings && !std::ranges::includes(settings, *listed.settings));
 }
 
+bool LacksPartitions(const metadata::TopicImage& topic, const SourceView& source) {
+  const auto listed = source.topics.find(topic.name);
+  return listed != source.topics.end() && listed->second.partitions > topic.partition_count();
+}
+
 bool IsFromLeader(const metadata::TopicImage* topic, NodeId broker, const LinkState::Report& report,
                   const std::vector<LedPartition>& partitions, int64_t now_ms) {
   return topic != nullptr && now_ms - report.time_ms <= kMaxReportAgeMs &&

@@ -85,6 +85,8 @@ bool WasPromoted(const metadata::MetadataImage& image, std::string_view topic, s
 // Returns whether the link has to create or change the local topic `name` for `source`.
 bool DiffersFromSource(const metadata::MetadataImage& image, const SourceView& source,
                        const std::string& name);
+// Returns whether `source` lists more partitions than the mirror `topic` has. No report covers those partitions.
+bool LacksPartitions(const metadata::TopicImage& topic, const SourceView& source);
 // Returns whether `report` is recent, and `broker` still leads all `partitions` of `topic` in the same epochs.
 bool IsFromLeader(const metadata::TopicImage* topic, NodeId broker, const LinkState::Report& report,
                   const std::vector<LedPartition>& partitions, int64_t now_ms);

@@ -21,7 +21,8 @@ void DescribeMirror(const metadata::MetadataImage& image, const LinkState& state
   Progress progress = ProgressOf(image, state, *topic, mirror, now_ms);
   const CopyReport& total = progress.total;
   status->phase = mirror.phase;
-  if (total.current && !mirror.stopped && mirror.phase != Phase::kFailingOver) {
+  if (total.current && !mirror.stopped && mirror.phase != Phase::kFailingOver &&
+      !LacksPartitions(*topic, *state.source)) {
     status->lag_records = total.lag_records;
     status->lag_ms = total.behind_ms;
   }
