@@ -4,9 +4,32 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
 
 namespace dohle::reconcile {
 namespace {
+
+// Marks the partitions whose leader has listed its logs without them. The controller does not know that a broker has
+// failed to load a log, so it can elect that broker.
+std::vector<bool> FindLeadersWithoutLog(const Topology& topology) {
+  absl::flat_hash_set<NodeId> listed;
+  for (const BrokerInfo& broker : topology.brokers) {
+    if (!broker.log_dirs.empty()) listed.insert(broker.id);
+  }
+  std::vector<bool> lacking;
+  for (const PartitionInfo& partition : topology.partitions)
+    lacking.push_back(listed.contains(partition.leader));
+  for (const BrokerInfo& broker : topology.brokers) {
+    for (const LogDirInfo& dir : broker.log_dirs) {
+      for (const LogDirInfo::Replica& replica : dir.replicas) {
+        if (topology.partitions[replica.partition].leader == broker.id) lacking[replica.partition] = false;
+      }
+    }
+  }
+  return lacking;
+}
 
 // The diagnosis names the missing voters itself, so the result has none.
 kafka::health::Observation HealthObservationOf(const Topology& topology) {
@@ -19,13 +42,17 @@ kafka::health::Observation HealthObservationOf(const Topology& topology) {
   }
   for (const TopicInfo& topic : topology.topics)
     observed.topics.push_back({.name = topic.name, .min_in_sync = topic.min_in_sync_replicas});
-  for (const PartitionInfo& partition : topology.partitions) {
+  const std::vector<bool> lacks_log = FindLeadersWithoutLog(topology);
+  for (size_t i = 0; i < topology.partitions.size(); ++i) {
+    const PartitionInfo& partition = topology.partitions[i];
     observed.topics[partition.topic].partitions.push_back({.index = partition.index,
                                                            .leader = partition.leader,
                                                            .replicas = partition.replicas,
                                                            .in_sync = partition.in_sync,
                                                            .adding = partition.adding,
                                                            .bytes = partition.bytes});
+    if (lacks_log[i])
+      observed.topics[partition.topic].partitions.back().response = kafka::health::LeaderResponse::kRefuses;
   }
   return observed;
 }

@@ -349,6 +349,9 @@ class ProblemFinder {
       if (problem.kind == HealthKind::kOfflinePartitions) {
         // A partition with a single replica is offline for as long as its broker restarts.
         Add({kReasonOffline, MessageOf(problem), changing || !s_.all_ready(), problem.stops_writes});
+      } else if (problem.kind == HealthKind::kLeaderNotServing) {
+        // A new or moved partition can be missing from one list of the logs.
+        Add({kReasonOffline, MessageOf(problem), /*transient=*/true, /*stops_writes=*/!s_.in_grace_period});
       } else if (problem.kind == HealthKind::kBelowMinInSync) {
         Add({kReasonBelowMinInSync, MessageOf(problem), /*transient=*/true, problem.stops_writes});
       } else if (problem.kind == HealthKind::kHangingTransaction) {

@@ -208,7 +208,8 @@ TEST_F(StatusReporterTest, IsNotReadyBelowMinInSyncReplicas) {
 }
 
 TEST_F(StatusReporterTest, IsNotReadyWhenALeaderHasOnlyItsReserveLeft) {
-  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 52 << 20}};
+  topology_.Broker(0).log_dirs = {
+      {.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 52 << 20, .replicas = {{0}}}};
   EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
   EXPECT_TRUE(status_.brokers[0].bytes.known() && !status_.brokers[1].bytes.known());
   topology_.Broker(0).log_dirs[0].free_bytes = (50 << 20) + 100;
@@ -218,7 +219,8 @@ TEST_F(StatusReporterTest, IsNotReadyWhenALeaderHasOnlyItsReserveLeft) {
 
 TEST_F(StatusReporterTest, AMissingAnswerDoesNotEndAFullVolume) {
   ReportAfter(1);
-  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 0}};
+  topology_.Broker(0).log_dirs = {
+      {.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 0, .replicas = {{0}}}};
   EXPECT_EQ(ReportAfter(1), "Degraded Ready=False Degraded=True");
   topology_.Broker(0).log_dirs.clear();
   topology_.Broker(0).silent = true;
@@ -228,8 +230,17 @@ TEST_F(StatusReporterTest, AMissingAnswerDoesNotEndAFullVolume) {
   EXPECT_EQ(Condition("Degraded").reason, "VolumeFull");
   observed_.observe_status = OkStatus();
   topology_.Broker(0).silent = false;
-  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 500 << 20}};
+  topology_.Broker(0).log_dirs = {
+      {.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 500 << 20, .replicas = {{0}}}};
   EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
+}
+
+TEST_F(StatusReporterTest, IsNotReadyWhenALeaderKeepsLackingItsLog) {
+  ReportAfter(1);
+  topology_.Broker(0).log_dirs = {{.path = "/data"}};
+  EXPECT_TRUE(ReportAfter(1).ends_with("Ready=True Degraded=False"));
+  EXPECT_EQ(ReportAfter(60), "Degraded Ready=False Degraded=True");
+  EXPECT_EQ(Condition("Degraded").reason, "PartitionsOffline");
 }
 
 TEST_F(StatusReporterTest, IsNotReadyWhenALeaderStaysSilent) {
