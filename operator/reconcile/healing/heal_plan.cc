@@ -144,9 +144,14 @@ class HealPlanner {
             input_.cluster.meta.name.name, broker.id.value());
         return refusal;
       }
+      // A running broker does not use a failed directory again, whereas the kubelet restarts one that has exited.
+      const std::string restart = intent == Intent::kWipeDirectory
+                                      ? fmt::format(" and then run `kubectl dohle restart {} {}`",
+                                                    input_.cluster.meta.name.name, broker.id.value())
+                                      : "";
       return Obstacle::NeedsUser(
-          refusal->text +
-          "; repair the disk, or delete the PersistentVolume, the claim and the Pod manually");
+          fmt::format("{}; repair the disk{}, or delete the PersistentVolume, the claim and the Pod manually",
+                      refusal->text, restart));
     }
     if (intent == Intent::kWipeLostNode && IsWholeZoneDown(broker)) {
       return Obstacle::NeedsUser(

@@ -54,8 +54,11 @@ PlannedStep LostMetadataStep(const ClusterResource& cluster) {
   const bool has_backup = cluster.spec.object_storage && cluster.spec.object_storage->backup;
   const std::string obstacle = fmt::format(
       "every node has an empty metadata volume, and a Cluster that has served does not start again without "
-      "its data. If the old volumes still exist, attach them. Otherwise, delete the Cluster and then its "
+      "its data. If the old volumes still exist, attach them. Otherwise, {}delete the Cluster and then its "
       "claims, and apply it again {}. See \"All volumes are lost\" in docs/how-to/restore.md",
+      cluster.spec.storage.volumes.size() > 1 ? "first set the reclaim policy of the other PersistentVolumes "
+                                                "to Retain, because they may still hold records. Then "
+                                              : "",
       has_backup
           ? fmt::format("with spec.restore to restore the backup in {}", cluster.spec.object_storage->url)
           : "to start an empty cluster, because it has no backup");

@@ -38,6 +38,7 @@ namespace dohle::reconcile {
 class HealingInputText {
  public:
   explicit HealingInputText(const std::string& text) {
+    cluster_.meta.name.name = "demo";
     cluster_.spec.healing.replace_after_seconds = 0;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) {
