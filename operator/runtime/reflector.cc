@@ -40,6 +40,28 @@ env::Task<void> RaceForPage(k8s::Client* client, k8s::Resource resource, k8s::Li
   race->decided.Stop();
 }
 
+// Counts the characters that an API server sends as escape sequences.
+size_t CountEscapes(std::string_view text) {
+  size_t count = 0;
+  for (const char c : text) count += (c >= 0 && c < ' ') || c == '<' || c == '>' || c == '&';
+  return count;
+}
+
+size_t CountEscapesInValue(const k8s::Json& value) {
+  if (value.is_string()) return CountEscapes(value.get_ref<const std::string&>());
+  size_t count = 0;
+  for (auto part = value.begin(); value.is_structured() && part != value.end(); ++part)
+    count += (value.is_object() ? CountEscapes(part.key()) : 0) + CountEscapesInValue(*part);
+  return count;
+}
+
+// Estimates the work of receiving `object`. An escape sequence takes one byte of memory, but six on the wire, and it is
+// slow to parse. If the estimate were too low, a namespace could saturate the stream without exceeding its allowance.
+size_t ProcessedBytes(const k8s::Json& object) {
+  constexpr size_t kBytesPerEscape = 32;
+  return k8s::ParsedBytes(object) + kBytesPerEscape * CountEscapesInValue(object);
+}
+
 env::MonotonicTime ReflectorTime() { return env::Executor::Current()->clock().Now(); }
 
 }  // namespace
@@ -187,7 +209,7 @@ env::Task<Status> Reflector::List(Stream* stream) {
       if (!Covers(*stream, name.ns)) continue;
       Upsert(name, object);
       if (scope_.shares == nullptr || name.ns.empty()) continue;
-      const size_t bytes = k8s::ParsedBytes(object);
+      const size_t bytes = ProcessedBytes(object);
       if (!stream->ns.empty()) {
         pause = scope_.shares->Pace(name.ns, /*listing=*/true, bytes);
       } else if (!options.continue_token.empty()) {
@@ -252,7 +274,7 @@ absl::Duration Reflector::OnEvent(Stream& stream, const k8s::WatchEvent& event) 
   }
   if (scope_.shares == nullptr || name.ns.empty()) return absl::ZeroDuration();
   if (stream.relist_at) stream.relist_at = std::min(*stream.relist_at, ReflectorTime() + kRelistAfterChange);
-  const absl::Duration pause = scope_.shares->Pace(name.ns, /*listing=*/false, k8s::ParsedBytes(object));
+  const absl::Duration pause = scope_.shares->Pace(name.ns, /*listing=*/false, ProcessedBytes(object));
   // A paced stream can fall behind by any time, so its cache no longer shows the present state.
   if (pause > absl::ZeroDuration())
     Ignore(name.ns,
