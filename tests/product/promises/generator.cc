@@ -35,7 +35,7 @@ struct ActionKind {
 // The arguments of one call are evaluated in an unspecified order, so each call may draw at most one number.
 class Generator {
  public:
-  explicit Generator(uint64_t seed) : random_(seed) {}
+  Generator(uint64_t seed, bool is_short) : random_(seed), is_short_(is_short) {}
 
   DrawnScenario Run();
 
@@ -67,8 +67,11 @@ class Generator {
   std::string AnyPod();
   std::vector<std::string> AllBrokers() const;
   std::string Volumes(std::string_view storage_class) const {
-    return fmt::format("volumes: [{{name: data, size: {}Gi, storageClassName: {}}}]", volume_gib_,
-                       storage_class);
+    const auto volume = [&](const char* name, int gib) {
+      return fmt::format("{{name: {}, size: {}Gi, storageClassName: {}}}", name, gib, storage_class);
+    };
+    return fmt::format("volumes: [{}{}]", volume("data", volume_gib_),
+                       second_volume_gib_ > 0 ? ", " + volume("more", second_volume_gib_) : "");
   }
   int MostReplicas() const { return std::ranges::max(topics_, {}, &DrawnTopic::replicas).replicas; }
 
@@ -90,12 +93,19 @@ class Generator {
   bool CutPowerEverywhere();
   // Waits for an effect of the last edit, and injects a fault at once.
   void DrawTimedFault();
+  // Only short scenarios have these two kinds of action.
+  bool DrawUncommonEdit();
+  bool DrawUncommonFault();
+  void DrawShortEpisode();
+  void DrawLongEpisodes();
 
   Xoshiro random_;
+  const bool is_short_;
   DrawnScenario drawn_;
   int brokers_ = 1;
   int controllers_ = 0;  // The number of dedicated controllers.
   int volume_gib_ = 10;
+  int second_volume_gib_ = 0;  // It is 0 if the brokers have one volume.
   std::string storage_class_ = "standard";
   bool autoscaled_ = false;
   bool bucket_ = false;
@@ -122,6 +132,7 @@ void Generator::DrawCluster() {
   }
   if (Draw(0.3, "racks")) Line("  rack: {topologyKey: topology.kubernetes.io/zone}");
   if (Draw(0.35, "local-volumes")) storage_class_ = "local";
+  if (is_short_ && Draw(0.4, "two-volumes")) second_volume_gib_ = 10;
   Line(fmt::format("  storage: {{{}, scaleDownPolicy: {}}}", Volumes(storage_class_),
                    Draw(0.5, "delete-on-scale-in") ? "Delete" : "Retain"));
   bucket_ = random_.Chance(0.6);
@@ -428,15 +439,116 @@ bool Generator::DrawAction(ActionKind kind) {
   return true;
 }
 
-DrawnScenario Generator::Run() {
-  DrawCluster();
-  std::vector<std::string> clients;
-  for (int i = 0, count = Between(2, 3); i < count; ++i) clients.push_back(DrawTopic(i));
-  Line("wait healthy");
-  for (const std::string& command : clients) Line(command);
-  if (foreign_throttle_) DrawForeignThrottle();
-  faulty_ = !Draw(0.25, "no-fault");
-  object_fault_ = OneOf({"remove-objects", "truncate-objects", "corrupt-objects"});
+bool Generator::DrawUncommonEdit() {
+  const auto revert = [this](const char* name, const std::string& changed, const std::string& original) {
+    Line(fmt::format("try patch Cluster/main {{spec: {{{}}}}}", changed));
+    Line(fmt::format("sleep {}s", OneOf({0.2, 2.0, 8.0, 20.0})));
+    PatchCluster(original);
+    return Count(name);
+  };
+  switch (Between(0, 7)) {
+    case 0: {
+      const bool adds = second_volume_gib_ == 0;
+      if (!adds && brokers_ == 1) return false;
+      second_volume_gib_ = adds ? 10 : second_volume_gib_ - 1;
+      PatchCluster(fmt::format("storage: {{{}}}", Volumes(storage_class_)));
+      return Count(adds ? "add-volume" : "shrink-second-volume");
+    }
+    case 1:
+      PatchCluster(fmt::format("internalTls: {}", !drawn_.features.contains("internal-tls")));
+      return Count("switch-tls");
+    case 2:
+      return revert("pause", "paused: true", "paused: false");
+    case 3: {
+      DrawnTopic& topic = AnyTopic();
+      if (!std::exchange(topic.tiered, false)) return false;
+      Patch("Topic/" + topic.name, "config: {remote.storage.enable: null, local.retention.ms: null}");
+      Line(fmt::format("sleep 2s\ntry run dohle topic recall {} --cluster main", topic.name));
+      return Count("recall");
+    }
+    case 4:
+      return backup_ &&
+             revert("interrupt-backup", "objectStorage: {backup: null}", "objectStorage: {backup: {}}");
+    case 5:
+      return bucket_ && revert("wrong-bucket", "objectStorage: {url: \"s3://bucket/wrong\"}",
+                               "objectStorage: {url: \"s3://bucket/main\"}");
+    case 6:
+      Line(fmt::format("try delete {}",
+                       OneOf({"ConfigMap/main-config", "Service/main-brokers", "Service/main-bootstrap"})));
+      return Count("delete-owned-object");
+    default:
+      return !autoscaled_ && revert("revert-scale-out", fmt::format("brokers: {}", brokers_ + 1),
+                                    fmt::format("brokers: {}", brokers_));
+  }
+}
+
+bool Generator::DrawUncommonFault() {
+  const std::string pod = AnyBroker();
+  const std::string lasting = fmt::format(" for {}s", OneOf({3, 10, 25, 50}));
+  const char* damage = OneOf({"corrupt", "remove"});
+  const auto hit_files = [&](const char* name, std::string_view pattern) {
+    Line(fmt::format("try {0}-files {1} */{2}\ntry {3} {1}", damage, pod, pattern,
+                     OneOf({"crash", "delete-pod"})));
+    return Count(name);
+  };
+  // Without a second copy of the metadata, the records on the remaining volumes cannot be served again.
+  const bool metadata_is_replicated = brokers_ >= 3;
+  switch (Between(0, 8)) {
+    case 0:
+      return hit_files("damage-internal-topic",
+                       fmt::format("{}-*/*.log", OneOf({"__consumer_offsets", "__transaction_state",
+                                                        "__share_group_state"})));
+    case 1:
+      return metadata_is_replicated &&
+             hit_files("damage-metadata", fmt::format("__cluster_metadata-0/{}",
+                                                      OneOf({"*", "*.log", "*.checkpoint", "quorum-state"})));
+    case 2:
+      return hit_files("damage-auxiliary-files", OneOf({"*-checkpoint", "dohle-*", "*.snapshot", "*index",
+                                                        "partition.metadata", "meta.properties"}));
+    case 3:
+    case 4: {
+      // A broker that is cut off from "main" still serves clients, although it is deposed.
+      const std::string other = OneOf({"main", "main", "operator", "bucket", "application"});
+      if (other == "bucket" && !bucket_) return false;
+      Line(fmt::format("try cut {} {}{}", pod, other, lasting));
+      return Count("cut-from-" + other);
+    }
+    case 5:
+    case 6: {
+      if (second_volume_gib_ == 0) return false;
+      const std::string claim =
+          fmt::format("{}-main-{}", metadata_is_replicated ? OneOf({"data", "more"}) : "more", pod.back());
+      Line("try " + OneOf({"empty-disk " + claim, "delete-claim " + claim, "fail-disk " + claim + lasting,
+                           "full-disk " + claim + lasting}));
+      return Count("fault-of-one-volume");
+    }
+    case 7: {
+      const std::string fault = OneOf({"crash", "delete-pod", "full-disk"});
+      for (const std::string& each : AllBrokers())
+        Line(fmt::format("try {} {}{}", fault, each, fault == "full-disk" ? lasting : ""));
+      return Count(fault + "-everywhere");
+    }
+    default:
+      Line("try starve main" + lasting);
+      return Count("starve-everywhere");
+  }
+}
+
+void Generator::DrawShortEpisode() {
+  Count("short");
+  Sleep(5, 25);
+  if (faulty_ && Draw(0.7, "write-back")) Line("write-back");
+  for (int actions = Between(3, 5); actions > 0; --actions) {
+    for (bool drawn = false; !drawn;) {
+      const int choice = Between(0, faulty_ ? 5 : 3);
+      drawn = choice < 3 ? DrawAction(AnyKind()) : choice == 3 ? DrawUncommonEdit() : DrawUncommonFault();
+    }
+    Line(fmt::format("sleep {}ms", OneOf({100, 1000, 3000, 8000})));
+  }
+  Line(fmt::format("sleep {}s\nrecover\naudit", OneOf({5, 20})));
+}
+
+void Generator::DrawLongEpisodes() {
   // The other seeds leave everything in the page cache that Dohle does not sync itself.
   const bool writes_back = faulty_ && Draw(0.5, "write-back");
   const bool swarm = Draw(0.3, "swarm");
@@ -453,6 +565,18 @@ DrawnScenario Generator::Run() {
     Line(fmt::format("sleep {}s", OneOf({5, 15, 30, 100})));
     Line("recover\naudit");
   }
+}
+
+DrawnScenario Generator::Run() {
+  DrawCluster();
+  std::vector<std::string> clients;
+  for (int i = 0, count = is_short_ ? 2 : Between(2, 3); i < count; ++i) clients.push_back(DrawTopic(i));
+  Line("wait healthy");
+  for (const std::string& command : clients) Line(command);
+  if (foreign_throttle_) DrawForeignThrottle();
+  faulty_ = !Draw(is_short_ ? 0.15 : 0.25, "no-fault");
+  object_fault_ = OneOf({"remove-objects", "truncate-objects", "corrupt-objects"});
+  is_short_ ? DrawShortEpisode() : DrawLongEpisodes();
   if (backup_ && Draw(0.7, "restore-topic")) Line("restore " + AnyTopic().name);
   return std::move(drawn_);
 }
@@ -510,7 +634,11 @@ void DrawPacedWrites(uint64_t seed, DrawnScenario& drawn) {
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
-  DrawnScenario drawn = Generator(seed).Run();
+  Xoshiro random(seed ^ 0x73686f7274);
+  const bool is_short = extras.short_scenarios && random.Chance(0.6);
+  // These three features multiply the cost of a scenario.
+  if (is_short && random.Chance(0.8)) extras.key_order = extras.zones = extras.link = false;
+  DrawnScenario drawn = Generator(seed, is_short).Run();
   if (extras.paced_writes) DrawPacedWrites(seed, drawn);
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);

@@ -4,7 +4,8 @@
 // topic. It continues with a few episodes of edits, mistakes, changes of the load, restarts of the operator and faults.
 // After each episode, the administrator recovers the Cluster. A part of the seeds has no fault. Some faults follow an
 // effect of the previous edit instead of the clock. A "swarm" seed repeats a few kinds of action, which makes their
-// combinations more frequent.
+// combinations more frequent. A "short" seed has one dense episode, and also draws uncommon edits and faults, such as
+// those of a second volume.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +22,13 @@ struct DrawnScenario {
 
 // The features that have their own random numbers. A seed draws the rest of its scenario alike with and without them.
 struct Extras {
-  bool key_order = true;     // Its feature is "key-order".
-  bool accidents = true;     // Its features are "damage-journal" and "delete-cluster".
-  bool zones = true;         // Its feature is "zones".
-  bool link = true;          // Its feature is "link".
-  bool dead_letters = true;  // Its features are "dead-letters" and "dead-copies".
-  bool paced_writes = true;  // Its feature is "paced-writes".
+  bool key_order = true;        // Its feature is "key-order".
+  bool accidents = true;        // Its features are "damage-journal" and "delete-cluster".
+  bool zones = true;            // Its feature is "zones".
+  bool link = true;             // Its feature is "link".
+  bool dead_letters = true;     // Its features are "dead-letters" and "dead-copies".
+  bool paced_writes = true;     // Its feature is "paced-writes".
+  bool short_scenarios = true;  // Its feature is "short". Unlike the others, it replaces the whole scenario.
 };
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras = {});

@@ -62,7 +62,8 @@ void SearchRevertedFault(const Step& fix) {
                       .zones = lists("zones"),
                       .link = lists("link"),
                       .dead_letters = lists("dead-letters"),
-                      .paced_writes = lists("paced-writes")};
+                      .paced_writes = lists("paced-writes"),
+                      .short_scenarios = lists("short")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";
   uint64_t runs = 0, seed = first;
