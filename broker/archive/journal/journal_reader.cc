@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/crc32c.h"
 #include "lib/base/parse_number.h"
 #include "lib/env/for_each_bounded.h"
 
@@ -15,6 +16,8 @@ using object_store::ObjectStore;
 constexpr size_t kSequenceDigits = 20;
 constexpr size_t kBytesPerRead = 8 << 20;
 constexpr size_t kMaxObjectBytes = size_t{2} << 30;
+// A transfer can be damaged although the object is intact, so only this many equal downloads prove damage.
+constexpr int kConfirmingDownloads = 3;
 constexpr int64_t kParallelReads = 64;
 constexpr int64_t kCommitsPerGroup = 500;  // With their copies, they fill one page of a listing.
 
@@ -24,6 +27,20 @@ Status InObject(const Status& status, std::string_view key) {
   return DataLossError(
       "The journal is damaged at {}. {} Restore it from a backup or an earlier version in the bucket.", key,
       Message(status));
+}
+
+// Appends the object to `bytes`, even if it is damaged.
+env::Task<StatusOr<CommitHeader>> DownloadJournalObject(ObjectStore& store, const std::string& key,
+                                                        std::string& bytes) {
+  for (bool more = true; more && bytes.size() <= kMaxObjectBytes;) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const std::string piece, co_await store.Get(key, bytes.size(), kBytesPerRead));
+    bytes += piece;
+    more = piece.size() == kBytesPerRead;
+  }
+  StatusOr<CommitHeader> header = DecodeCommitHeader(bytes);
+  if (header.ok() && key.find(JournalKey("/", header->sequence)) == std::string::npos)
+    co_return DataLossError("The object has the content of another one.");
+  co_return header;
 }
 
 env::Task<void> ReadCommitInto(ObjectStore& store, int64_t sequence, StatusOr<JournalObject>* out) {
@@ -134,19 +151,19 @@ env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, st
 }
 
 env::Task<StatusOr<JournalObject>> ReadJournalObject(ObjectStore& store, std::string key) {
-  std::string bytes;
-  for (bool more = true; more && bytes.size() <= kMaxObjectBytes;) {
-    const StatusOr<std::string> piece = co_await store.Get(key, bytes.size(), kBytesPerRead);
-    if (absl::IsNotFound(piece.status())) co_return InObject(DataLossError("The object is missing."), key);
-    if (!piece.ok()) co_return InObject(piece.status(), key);
-    bytes += *piece;
-    more = piece->size() == kBytesPerRead;
+  Status failure;
+  std::set<uint32_t> checksums;
+  for (int attempt = 0; attempt < kConfirmingDownloads; ++attempt) {
+    std::string bytes;
+    StatusOr<CommitHeader> header = co_await DownloadJournalObject(store, key, bytes);
+    if (header.ok()) co_return JournalObject{*std::move(header), std::move(bytes)};
+    failure = header.status();
+    if (absl::IsNotFound(failure)) co_return InObject(DataLossError("The object is missing."), key);
+    if (!IsUnreadable(failure)) co_return failure;
+    checksums.insert(Crc32c(bytes));
   }
-  StatusOr<CommitHeader> header = DecodeCommitHeader(bytes);
-  if (!header.ok()) co_return InObject(header.status(), key);
-  if (key.find(JournalKey("/", header->sequence)) == std::string::npos)
-    co_return InObject(DataLossError("The object has the content of another one."), key);
-  co_return JournalObject{*std::move(header), std::move(bytes)};
+  if (checksums.size() > 1) co_return UnavailableError("The downloads of {} differ from each other.", key);
+  co_return InObject(failure, key);
 }
 
 // The copy comes first. If an original gets lost, a stale writer can put its own in that place.

@@ -48,7 +48,8 @@ struct JournalObject {
   std::string bytes;
 };
 
-// These functions return an object whose checksum is correct, and kDataLoss if it is missing or damaged.
+// These functions return an object whose checksum is correct, and kDataLoss if it is missing or damaged. They
+// return kUnavailable if its damaged downloads differ from each other.
 env::Task<StatusOr<JournalObject>> ReadJournalObject(object_store::ObjectStore& store, std::string key);
 env::Task<StatusOr<JournalObject>> ReadEitherCopy(object_store::ObjectStore& store, std::string_view prefix,
                                                   int64_t sequence);

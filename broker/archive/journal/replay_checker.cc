@@ -17,11 +17,9 @@ constexpr absl::Duration kPauseAfterStoreError = absl::Seconds(10);
 constexpr absl::Duration kMinListingInterval = absl::Seconds(10);
 constexpr absl::Duration kMaxRecheckInterval = absl::Minutes(1);
 
-// A transfer can be damaged although the object is intact, so an unreadable object is read once more.
 env::Task<StatusOr<CommitHeader>> ReadHeader(object_store::ObjectStore& store, std::string_view prefix,
                                              int64_t sequence) {
   StatusOr<JournalObject> object = co_await ReadEitherCopy(store, prefix, sequence);
-  if (IsUnreadable(object.status())) object = co_await ReadEitherCopy(store, prefix, sequence);
   if (!object.ok()) co_return object.status();
   co_return std::move(object->header);
 }
