@@ -188,7 +188,11 @@ StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_
   if (batches.headers.empty()) return AppendResult{{.log_start_offset = log_start_offset()}};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
   DOHLE_RETURN_IF_ERROR(PrepareAppend(batches.headers.front().leader_epoch, may_block));
-  return Write(batches, now_ms, std::nullopt, may_block);
+  StatusOr<AppendResult> result = Write(batches, now_ms, std::nullopt, may_block);
+  // The transaction log has so many durable batches that their flushes would delay the other partitions of the same fetcher.
+  if (result.ok() && result->flush_due && partition().topic == kafka::kTransactionStateTopic)
+    result->flush_due = reached_flush_messages() || snapshots_.holds_too_many_files();
+  return result;
 }
 
 StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys,

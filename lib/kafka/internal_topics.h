@@ -11,7 +11,8 @@ inline constexpr std::string_view kTransactionStateTopic = "__transaction_state"
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 
 // A batch of an internal topic that has this base sequence and no producer id is committed only after all in-sync
-// replicas have flushed it. Apache Kafka ignores the sequence of such a batch.
+// replicas have flushed it. In the transaction log, only the leader flushes it, which suffices because the longest log
+// wins the election after a power failure. Apache Kafka ignores the sequence of such a batch.
 inline constexpr int32_t kDurableBatchSequence = 1;
 
 inline bool IsInternalTopic(std::string_view topic) {

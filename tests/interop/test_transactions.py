@@ -226,6 +226,35 @@ def test_feature_changes_under_load(ground):
         equal([], load.errors(), "the errors of the producers")
 
 
+def _lose_last_transaction_state(ground):
+    """Restarts all nodes without their last batch of __transaction_state, unless that batch is durable."""
+    for node in ground.nodes.values():
+        node.kill()
+    for node in ground.nodes.values():
+        for segment in node.data.glob("__transaction_state-*/*.log"):
+            batches = [data for *_, data in log_files.batches(segment.parent)]
+            if batches and not log_files.is_durable(batches[-1]):
+                segment.write_bytes(b"".join(batches[:-1]))
+    ground.cluster.start()
+
+
+def test_abort_of_the_older_protocol_reaches_every_partition_after_a_power_failure(testbed):
+    if set(testbed.nodes) != {"dohle"}:
+        pytest.skip("Only Dohle flushes the partitions of such a transaction.")
+    with Ground(testbed, "flushed") as ground:
+        topic = ground.topic("orders", 2)
+        with Producer(ground, drivers.CONFLUENT, topic, topic) as producer:
+            producer.write("first", [(topic, 0)])
+            producer.do("commit")
+            producer.write("aborted", [(topic, 1)])
+            producer.do(f"send {topic} 0 aborted")
+            _lose_last_transaction_state(ground)
+            producer.do("abort")
+            producer.write("last", [(topic, 0)])
+            producer.do("commit")
+        _check_values(ground, [(topic, 0)], ["first", "last"])
+
+
 def test_abort_that_the_coordinator_has_forgotten_is_not_committed(testbed):
     """A power failure keeps a record, but takes the coordinator's knowledge of its partition."""
     if set(testbed.nodes) != {"dohle"}:
@@ -236,12 +265,7 @@ def test_abort_that_the_coordinator_has_forgotten_is_not_committed(testbed):
             producer.write("first", [(topic, 0)])
             producer.do("commit")
             producer.write("aborted", [(topic, 0)])
-            for node in ground.nodes.values():
-                node.kill()
-            for node in ground.nodes.values():
-                for segment in node.data.glob("__transaction_state-*/*.log"):
-                    segment.write_bytes(b"".join(data for *_, data in log_files.batches(segment.parent)[:-1]))
-            ground.cluster.start()
+            _lose_last_transaction_state(ground)
             producer.do("abort")
             producer.write("last", [(topic, 0)])
             producer.do("commit")

@@ -51,6 +51,14 @@ void CheckSuccessor(const TransactionState& state, const std::optional<Transacti
   DOHLE_CHECK(next->is_prepared() || next->next_producer_id == kNoProducerId);
 }
 
+// Returns whether `state` must survive a power failure of all replicas. With the older protocol, a producer keeps its id
+// and epoch after an abort. If the log forgot that abort or one of its partitions, the next commit would include the
+// aborted records. If it forgot only a commit, the timeout would abort that transaction. The newer protocol replaces the id
+// instead (see IsInDoubt()), and needs no flush.
+bool MustBeDurable(const TransactionState& state) {
+  return state.is_open() && state.client_transaction_version < kEpochPerTransactionVersion;
+}
+
 // Ids come from clients and can be long.
 std::string_view ShortId(std::string_view id) { return id.substr(0, 200); }
 
@@ -159,6 +167,7 @@ void TransactionShard::DecideWaiting(std::string_view id, Instant now) {
 ErrorCode TransactionShard::Store(std::string_view id, std::optional<TransactionState> next, Instant now,
                                   std::optional<std::string_view> address, bool timed_out) {
   Record record = TransactionRecord(id, next ? &*next : nullptr, host_.TransactionVersion());
+  record.durable = next && MustBeDurable(*next);
   // The size is checked here, because a write that the driver refuses also fails later writes of other ids.
   const bool open = next && next->is_open();
   const bool prepared = next && next->is_prepared();

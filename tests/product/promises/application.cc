@@ -37,6 +37,8 @@ StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words
       options.group = groups.at(word);
     } else if (word == "transactional") {
       options.transactional = true;
+    } else if (word == "old-protocol") {
+      options.old_protocol = true;
     } else if (word == "keyed") {
       options.keyed = true;
     } else if (word == "ordered") {
@@ -275,7 +277,10 @@ env::Task<void> Application::Produce(int32_t index) {
 }
 
 env::Task<void> Application::Transact() {
-  const sim::TransactionalOptions options{.transactional_id = name_, .duplicates = false};
+  const sim::TransactionalOptions options{.transactional_id = name_,
+                                          .version2 = !options_.old_protocol,
+                                          .reuse_epoch = true,
+                                          .duplicates = false};
   sim::TransactionalProducer& producer = transactions_.emplace(context_, options);
   Wait* wait = nullptr;
   while (!control_.stopping) {

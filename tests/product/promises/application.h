@@ -28,8 +28,9 @@ enum class GroupKind { kNone, kClassic, kConsumer, kStreams, kShare };
 struct ApplicationOptions {
   std::string topic;  // This is also the name of the group.
   bool transactional = false;
-  bool keyed = false;      // Whether the keys repeat.
-  bool tombstones = true;  // Whether some keyed records are tombstones.
+  bool old_protocol = false;  // Whether the transactions use the protocol from before KIP-890.
+  bool keyed = false;         // Whether the keys repeat.
+  bool tombstones = true;     // Whether some keyed records are tombstones.
   // Whether the producers are those of keyed_producer.h. One of them is transactional if `transactional` is set.
   bool ordered = false;
   // Whether the application only reads a restored topic from its start, as one of History::restored_groups.

@@ -181,8 +181,11 @@ std::string Generator::DrawTopic(int number) {
   const std::string group = OneOf({"classic", "consumer", "streams", "share"});
   Count(group + "-group");
   const bool transactional = Draw(0.4, "transactions");
-  return fmt::format("clients {} {} {}{}{}", topic.name, group, Between(1, 2),
-                     transactional ? " transactional" : "", topic.compacted ? " keyed" : "");
+  const bool old_protocol = transactional && topic.name == "t1";
+  if (old_protocol) Count("old-transactions");
+  return fmt::format("clients {} {} {}{}{}{}", topic.name, group, Between(1, 2),
+                     transactional ? " transactional" : "", old_protocol ? " old-protocol" : "",
+                     topic.compacted ? " keyed" : "");
 }
 
 std::string Generator::AnyPod() {

@@ -5,8 +5,14 @@ import struct
 from .scenario import check
 
 _OFFSET_AND_SIZE = struct.Struct(">qi")
+_BASE_SEQUENCE_AT = 53
 _LAST_OFFSET_DELTA_AT = 23
 LEAST_BATCH = 61
+
+
+def is_durable(batch):
+    """Returns whether a coordinator has asked for a flush of `batch`. See lib/kafka/internal_topics.h."""
+    return struct.unpack_from(">i", batch, _BASE_SEQUENCE_AT)[0] == 1
 
 
 def batches(directory):
