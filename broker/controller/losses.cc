@@ -71,7 +71,8 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
   if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kUncleanElection;
   // The leader has the best remaining log. It lacks records only if all replicas that had them were lost.
   const Replicas& last_complete = state.isr.empty() ? state.last_known_elr : state.isr;
-  int32_t emptied = 0, given_up = 0;
+  int32_t emptied = 0, given_up = 0, lost_power = 0;
+  bool may_be_complete = false;
   for (const NodeId id : state.replicas) {
     const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
     const LeaderlessLog* log = ReportedLog(context, partition, id);
@@ -80,13 +81,20 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
     } else if (log == nullptr ? broker == nullptr || !context.log_reports.CannotReport(*broker)
                               : log->log_end_offset < 0) {
       ++given_up;
-    } else if (Contains(last_complete, id) || (log != nullptr && log->was_in_sync)) {
+    } else if (log == nullptr ? Contains(last_complete, id) : log->was_in_sync && !log->lost_power) {
       return std::nullopt;
+    } else if (log != nullptr) {
+      // After a power failure or a recovery of the quorum, a broker cannot know whether its replica is complete.
+      may_be_complete = may_be_complete || Contains(last_complete, id) || log->was_in_sync;
+      if (log->lost_power) ++lost_power;
     }
   }
+  // A power failure alone would raise an alarm for every partition, even for the idle ones.
+  if (emptied + given_up == 0) return std::nullopt;
   // Each committed record was on at least min.insync.replicas replicas. Without eligible leader replicas, that holds
   // only for records with acks=all, which are those that the guarantee covers.
-  if (emptied + given_up < EffectiveMinIsr(partition)) return std::nullopt;
+  if (emptied + given_up + lost_power < EffectiveMinIsr(partition)) return std::nullopt;
+  if (may_be_complete || emptied + given_up < EffectiveMinIsr(partition)) return LossCause::kUnconfirmed;
   return given_up > 0 ? LossCause::kUncleanElection : LossCause::kDisksLost;
 }
 
@@ -127,9 +135,8 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
     const std::string id = LossIdOf(loss);
     if (const auto [entry, is_new] = known.try_emplace(id, nullptr); !is_new) {
       const Loss* earlier = std::exchange(entry->second, nullptr);
-      const bool of_election =
-          loss.cause == LossCause::kDisksLost || loss.cause == LossCause::kUncleanElection;
-      if (earlier == nullptr || !of_election || loss.first_offset <= earlier->first_offset) continue;
+      if (earlier == nullptr || !loss.can_be_narrowed() || loss.first_offset <= earlier->first_offset)
+        continue;
       Loss narrowed = *earlier;
       narrowed.first_offset = loss.first_offset;
       narrowed.restore_point.reset();
@@ -138,6 +145,10 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
     }
     log::Error("controller", "{}", DescribeLoss(loss));
     DoubtProducers(context.image, loss.topic, PartitionIndex(loss.partition), records);
+    if (loss.cause == LossCause::kUnconfirmed && room + std::ssize(removable) <= kafka::kMaxLosses / 2) {
+      ++unlisted;
+      continue;
+    }
     if (room <= 0 && !removable.empty()) {
       records->push_back(StoredLossChange(removable.back()->id, std::nullopt));
       known[removable.back()->id] = nullptr;
@@ -151,7 +162,6 @@ void AppendLosses(const DecisionContext& context, std::vector<Loss> losses, Reco
     --room;
     records->push_back(StoredLossChange(id, FormatLoss(loss)));
   }
-  DOHLE_CHECK(unlisted == 0 || removable.empty());
   if (unlisted > 0) CountUnlisted(context, stored, unlisted, records);
 }
 

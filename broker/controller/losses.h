@@ -15,9 +15,10 @@
 namespace dohle::controller {
 
 // Appends the records that store those `losses` that the image lacks. Call it at most once for a batch. A loss without
-// a time gets the current one. If the list is full of unacknowledged losses, the others are only counted.
+// a time gets the current one. If the list is full of unacknowledged losses, the others are only counted. The cause
+// kUnconfirmed leaves half of the list to the other causes.
 //
-// A repeated loss with the cause kDisksLost or kUncleanElection replaces the first offset if it names a higher one,
+// A repeated loss that can be narrowed replaces the first offset if it names a higher one,
 // because the partition has then recovered the earlier records.
 void AppendLosses(const DecisionContext& context, std::vector<kafka::Loss> losses, RecordList* records);
 

@@ -51,10 +51,11 @@ class LossesTest : public ::testing::TestWithParam<bool> {
     return text;
   }
   std::vector<kafka::Loss> Stored() { return metadata::LossesIn(cluster.image()); }
-  void Add(int32_t first, int32_t count, int64_t first_offset = 0) {
+  void Add(int32_t first, int32_t count, int64_t first_offset = 0,
+           kafka::LossCause cause = kafka::LossCause::kDisksLost) {
     std::vector<kafka::Loss> losses;
     for (int32_t i = first; i < first + count; ++i)
-      losses.push_back({"orders", topic_id, i, kafka::LossCause::kDisksLost, first_offset});
+      losses.push_back({"orders", topic_id, i, cause, first_offset});
     RecordList records;
     AppendLosses(cluster.Context(), losses, &records);
     cluster.Replay(records);
@@ -112,6 +113,13 @@ TEST_P(LossesTest, ReplacedDisksAreNoLossIfAReplicaThatWasInSyncHasSurvived) {
   EXPECT_EQ(Elect(), "");
 }
 
+TEST_P(LossesTest, ReplacedDisksMayBeALossIfTheLastLeaderCannotConfirmItsLog) {
+  CrashAll();
+  Report(1, 10);
+  for (const int broker : {2, 3}) Report(broker, 0, /*emptied=*/true);
+  EXPECT_EQ(Elect(), "unconfirmed from 10 on");
+}
+
 TEST_P(LossesTest, FewerReplacedDisksThanMinInSyncReplicasAreNoLoss) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "min.insync.replicas", "2");
   CrashAll();
@@ -162,6 +170,14 @@ TEST_P(LossesTest, AClientCanOnlyAcknowledge) {
   ASSERT_EQ(Stored().size(), 1u);
   EXPECT_TRUE(Stored()[0].acknowledged());
   EXPECT_EQ(Stored()[0].first_offset, 7);
+}
+
+TEST_P(LossesTest, UnconfirmedLossesLeaveRoomForOthers) {
+  Add(0, kafka::kMaxLosses, 0, kafka::LossCause::kUnconfirmed);
+  Add(0, kafka::kMaxLosses / 2);
+  EXPECT_EQ(std::ranges::count(Stored(), kafka::LossCause::kDisksLost, &kafka::Loss::cause),
+            kafka::kMaxLosses / 2);
+  EXPECT_EQ(std::ranges::count(Stored(), kafka::LossCause::kNotListed, &kafka::Loss::cause), 1);
 }
 
 TEST_P(LossesTest, AFullListGivesUpOnlyAcknowledgedLossesAndCountsTheRest) {

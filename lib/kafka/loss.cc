@@ -32,6 +32,7 @@ constexpr LossCauseText kLossCauses[] = {
     {"archive-truncated", "the elected leader lacks these archived records"},
     {"backup-truncated", "the leader has continued without these records of the backup"},
     {"partial-restore", "a restore left out damaged objects"},
+    {"unconfirmed", "replicas were lost, and the remaining ones cannot prove that they are complete"},
     {"not-listed", ""},
 };
 static_assert(std::size(kLossCauses) == static_cast<size_t>(LossCause::kNotListed) + 1);

@@ -36,6 +36,7 @@ enum class LossCause : uint8_t {
   kArchiveTruncated,  // A new leader lacks records that the archive has.
   kBackupTruncated,   // A new leader lacks records that the backup has.
   kPartialRestore,    // A restore has left out damaged objects.
+  kUnconfirmed,       // Replicas are lost, and the leader is probably complete, but nothing proves that.
   kNotListed,         // The entry counts the losses for which the metadata had no room.
 };
 
@@ -72,6 +73,12 @@ struct Loss {
   bool acknowledged() const { return acknowledged_ms > 0; }
   // Returns true if `set_aside` is a directory on `broker`.
   bool has_directory() const { return !set_aside.empty() && cause != LossCause::kArchiveTruncated; }
+  // Returns true if the loss begins at the end of an elected log. The bucket may have further records, so a repeated
+  // report can raise the first offset.
+  bool can_be_narrowed() const {
+    return cause == LossCause::kUncleanElection || cause == LossCause::kDisksLost ||
+           cause == LossCause::kUnconfirmed;
+  }
   bool operator==(const Loss&) const = default;
 };
 

@@ -113,6 +113,10 @@ class Round:
             deadlines.POD_BACK,
             2,
         )
+        # The survivor cannot prove that it was in sync. The probe checks that no record is missing.
+        self.world.degraded("RecordsLost")
+        self.world.healthy()
+        self.world.kubectl("dohle", "cluster", "acknowledge-loss", "--all", "--yes")
 
     # --- Accidents
 

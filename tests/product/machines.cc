@@ -42,6 +42,9 @@ void Machines::StartKubelet(Machine& machine) {
   local::PodRunner::Options options{kKubeletDirectory, "/bin", machine.name, machine.node->name()};
   options.assign_address = [this, &machine](const k8s::Json& pod) { return AssignAddress(machine, pod); };
   env::Env& own = surroundings_.network.NewEnv(*machine.node);
+  const std::string boot_id = fmt::format("{} at {} ms", machine.name, own.clock.WallTimeMs());
+  DOHLE_CHECK(own.file_system.CreateDirectories("/proc/sys/kernel/random").ok());
+  DOHLE_CHECK(own.file_system.WriteFileAtomically("/proc/sys/kernel/random/boot_id", boot_id).ok());
   machine.kubelet = std::make_unique<local::PodRunner>(own, *own.executors.front(), surroundings_.api.store(),
                                                        *machine.launcher, std::move(options));
   env::Spawn(*own.executors.front(), machine.kubelet->Run());

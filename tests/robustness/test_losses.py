@@ -36,8 +36,9 @@ def await_losses(dohle, *expected):
 def await_verdicts(cluster):
     """Waits until no broker suspects a loss that the metadata lacks."""
     cluster.await_whole()
+    files = [node.data / "dohle-suspected-losses" for node in cluster.brokers()]
     eventually(
-        lambda: not any((node.data / "dohle-suspected-losses").read_text() for node in cluster.brokers()),
+        lambda: all(line.startswith("# boot") for file in files for line in file.read_text().splitlines()),
         "the brokers have cleared their suspicions",
     )
 
@@ -58,6 +59,21 @@ def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):
     await_verdicts(cluster.start())
     check(list(second.data.glob("orders-0.*-stray/dohle-settled")), "the directory cannot expire")
     equal([], dohle.json("cluster", "losses"), "the losses")
+
+
+@pytest.mark.parametrize("rebooted", [False, True])
+def test_the_last_replica_is_in_doubt_only_if_its_page_cache_is_lost(cluster, dohle, rebooted):
+    create_topic(cluster, [1, 2])
+    fill(cluster)
+    survivor, emptied, _ = nodes = cluster.brokers()
+    crash(nodes)
+    replace_disk(emptied)
+    if rebooted:
+        file = survivor.data / "dohle-suspected-losses"
+        file.write_text(file.read_text().replace("# boot ", "# boot before-"))
+    await_verdicts(cluster.start())
+    losses = [(row["topic"], row["last_offset"]) for row in dohle.json("cluster", "losses")]
+    equal([("orders", None)] if rebooted else [], losses, "the losses")
 
 
 def test_a_replaced_disk_loses_only_the_partitions_without_another_replica(cluster, dohle):

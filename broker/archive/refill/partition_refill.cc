@@ -51,6 +51,7 @@ struct PartitionRefill {
       progress.recovered_end = observed.log_end;
       progress.recovered_epoch = tail.epoch;
     }
+    if (options.on_recovered) DOHLE_CO_RETURN_IF_ERROR(co_await options.on_recovered());
     DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(clock.WallTimeMs()));
     DOHLE_CO_RETURN_IF_ERROR(co_await RecordRemovedTombstones());

@@ -33,6 +33,8 @@ struct RefillOptions {
   // Receives each entry of RefillProgress::skipped before the log passes it, which requires a successful result. It
   // may be null.
   std::function<env::Task<Status>(Offset first, Offset end)> on_skip;
+  // Runs when a changed log has reached RefillProgress::recovered_end. kRefillFile stays until it succeeds. It may be null.
+  std::function<env::Task<Status>()> on_recovered;
 };
 
 // The state that the attempts of one leader epoch share.

@@ -63,20 +63,32 @@ void LogRefill(const RefillJob& job) {
       ToString(job.name), progress.own_end.value(), progress.recovered_end.value());
 }
 
-// The loss that the election has recorded begins at the end of the elected log, although the bucket has had more.
-void ReportLossesOfRefill(const RefillJob& job, const TieringOptions& options) {
+// The loss that the election has recorded begins at the end of the elected log, although the bucket has had more. Without
+// such a loss, the refill itself proves that all replicas have lost committed records, of which the bucket may lack the
+// newest.
+env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptions& options) {
   const RefillProgress& progress = job.progress;
-  if (progress.own_end == kNoOffset || options.report_loss == nullptr) return;
-  for (kafka::Loss loss : options.stored_losses(job.id.topic_id, job.id.index)) {
-    const bool of_election =
-        loss.cause == kafka::LossCause::kDisksLost || loss.cause == kafka::LossCause::kUncleanElection;
+  DOHLE_CHECK(progress.recovered_end != kNoOffset);
+  if (options.losses == nullptr) co_return OkStatus();
+  bool is_known = options.losses->JudgesLostEnd(job.id.topic_id, job.id.index);
+  for (kafka::Loss loss : options.archive.stored_losses(job.id.topic_id, job.id.index)) {
     // The copy has caught up with a loss only if it ends with records that the loss can include.
-    if (!of_election || loss.acknowledged() || progress.recovered_epoch == kNoLeaderEpoch ||
-        loss.leader_epoch < progress.recovered_epoch.value())
-      continue;
+    if (!loss.can_be_narrowed() || loss.leader_epoch < progress.recovered_epoch.value()) continue;
+    is_known = is_known || !loss.acknowledged() || loss.leader_epoch + 1 == job.leader_epoch.value();
     loss.first_offset = progress.recovered_end.value();
-    options.report_loss(std::move(loss));
+    if (!loss.acknowledged() && progress.recovered_epoch != kNoLeaderEpoch)
+      options.archive.report_loss(std::move(loss));
   }
+  if (is_known) co_return OkStatus();
+  const kafka::Loss loss{.topic = job.name.topic,
+                         .topic_id = job.id.topic_id,
+                         .partition = job.id.index.value(),
+                         .cause = kafka::LossCause::kLogShortened,
+                         .first_offset = progress.recovered_end.value(),
+                         .leader_epoch = job.leader_epoch.value() - 1};
+  // Another log directory may be full. The recorder then keeps the loss in memory, so the partition need not wait.
+  const Status recorded = co_await options.losses->Record(loss);
+  co_return absl::IsResourceExhausted(recorded) ? OkStatus() : recorded;
 }
 
 // A skip must be durable before it takes effect, because a later job would continue behind it without noticing it.
@@ -240,7 +252,6 @@ struct Refiller::Driver {
     }
     job->waits = false;
     if (!ended()) LogRefill(*job);
-    if (!ended()) ReportLossesOfRefill(*job, options.archive);
     // Only the metadata ends the job, so the response does not matter.
     for (int64_t attempts = 0; !ended(); ++attempts) {
       const std::optional<PartitionEpoch> partition_epoch = PartitionEpochOf(*job);
@@ -267,6 +278,7 @@ struct Refiller::Driver {
                          job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
     refill.on_skip = [&](Offset first, Offset end) { return RecordSkip(job, options.losses, first, end); };
+    refill.on_recovered = [&] { return ReportLossesOfRefill(job, options); };
     RecallSkips(job, options);
     Catalog copies;
     if ((config->remote_storage_enable ? rules.refill_from_archive : refill.uses_backup) &&

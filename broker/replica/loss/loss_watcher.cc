@@ -7,6 +7,7 @@
 #include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
 #include "broker/storage/set_aside.h"
+#include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 
@@ -24,6 +25,27 @@ constexpr absl::Duration kSoonestDirectorySearch = absl::Seconds(1);
 constexpr absl::Duration kSuspicionsPollInterval = absl::Milliseconds(10);
 // Only names of at least this length are shortened in the name of a directory.
 constexpr size_t kShortenedTopicBytes = 200;
+
+// These lines in kSuspicionsFile store the members of LossWatcher with the same names.
+constexpr std::string_view kBootIdPrefix = "# boot ";
+constexpr std::string_view kLostPowerLine = "# lost power";
+constexpr std::string_view kQuorumWasRecoveredLine = "# quorum was recovered";
+
+// Returns an id that lasts as long as the page cache, or an empty string.
+std::string ReadBootId(env::FileSystem& file_system) {
+  const auto file = file_system.Open("/proc/sys/kernel/random/boot_id", env::OpenMode::kReadOnly);
+  std::string id(64, '\0');
+  id.resize(file.ok() ? (*file)->ReadAt(0, id.data(), id.size()).value_or(0) : 0);
+  return id.substr(0, id.find('\n'));
+}
+
+// `stored` is the content of kSuspicionsFile. The crash of a process alone leaves its unflushed records intact.
+bool HasLostPower(std::string_view stored, std::string_view boot_id, bool crashed) {
+  return std::ranges::any_of(NonEmptyParts(stored, '\n'), [&](std::string_view line) {
+    return line == kLostPowerLine ||
+           (crashed && line.starts_with(kBootIdPrefix) && line.substr(kBootIdPrefix.size()) != boot_id);
+  });
+}
 
 std::string PartitionKey(SuspicionKind kind, const TopicId& topic, int32_t partition) {
   return fmt::format("{} {} {}", static_cast<int>(kind), ToString(topic), partition);
@@ -53,11 +75,6 @@ const metadata::TopicImage* TopicOfDirectory(const MetadataImage& image, const s
 // A leader that awaits a refill may still get its records back from the bucket.
 bool ServesInSync(const MetadataImage& image, const PartitionRegistration& state, NodeId broker) {
   return state.leader != kNoNode && state.InIsr(broker) && !metadata::AwaitsRefill(image, state);
-}
-
-// Returns true if a repeated report of `loss` can raise its first offset. See controller::AppendLosses().
-bool CanBeNarrowed(const Loss& loss) {
-  return loss.cause == kafka::LossCause::kDisksLost || loss.cause == kafka::LossCause::kUncleanElection;
 }
 
 LeaderEpoch DoubtfulEpoch(const MetadataImage& image, const Loss& loss, const PartitionRegistration& state,
@@ -149,6 +166,17 @@ std::vector<Loss> LossWatcher::PendingLosses(const TopicId& topic, PartitionInde
   return losses;
 }
 
+bool LossWatcher::JudgesLostEnd(const TopicId& topic, PartitionIndex partition) const {
+  const auto start = starts_.find({topic, partition});
+  const bool crashed = start == starts_.end() || start->second.crashed;
+  return std::ranges::any_of(suspicions_, [&](const auto& entry) {
+    const auto& [kind, loss, in_doubt, outvoted] = entry.second;
+    if (loss.topic_id != topic || loss.partition != partition.value()) return false;
+    if (kind == SuspicionKind::kEmptied) return in_doubt;
+    return kind == SuspicionKind::kShortened && loss.end_offset > 0 && (!crashed || loss.first_offset >= 0);
+  });
+}
+
 void LossWatcher::Add(Suspicion suspicion) {
   suspicion.loss.broker = node_id_.value();
   if (suspicion.loss.time_ms == 0) suspicion.loss.time_ms = env_.clock.WallTimeMs();
@@ -158,7 +186,7 @@ void LossWatcher::Add(Suspicion suspicion) {
     unsaved_ = true;
   }
   int64_t& first_offset = entry->second.loss.first_offset;
-  const bool narrows = CanBeNarrowed(suspicion.loss) && suspicion.loss.first_offset > first_offset;
+  const bool narrows = suspicion.loss.can_be_narrowed() && suspicion.loss.first_offset > first_offset;
   if (narrows) first_offset = suspicion.loss.first_offset;
   unsaved_ = unsaved_ || is_new || narrows;
 }
@@ -178,6 +206,10 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
       ChangedPartitions(update, node_id_, update.changes.everything);
   NoteComparisons(changed);
   if (!changed.empty()) next_search_ = std::min(next_search_, env_.clock.Now() + kSoonestDirectorySearch);
+  // The survivor of a recovery may have missed that a replica had left its ISR. A recovery clears the incarnation ids.
+  const metadata::BrokerRegistration* own = update.after->cluster.Broker(node_id_);
+  if (own != nullptr && own->incarnation_id.is_zero() && !quorum_was_recovered_)
+    quorum_was_recovered_ = unsaved_ = true;
   // After the registration, the controller overwrites the evidence of a replaced disk or of a recovery.
   if (!own_registration_.begun() || update.changes.everything) co_await Save();
   own_registration_.ObserveImage(*update.after);
@@ -189,6 +221,7 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   std::string stored;
   std::set<std::string> without_file;
   auto read = [&] {
+    boot_id_ = ReadBootId(env_.file_system);
     for (const std::string& path : paths) {
       const StatusOr<std::string> text =
           env_.file_system.ReadFileToString(env::JoinPath(path, kSuspicionsFile));
@@ -198,11 +231,13 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   };
   co_await OnIoThread(env_.blocking_pool, read);
   for (Suspicion& suspicion : ParseSuspicions(stored)) Add(std::move(suspicion));
+  quorum_was_recovered_ = stored.find(kQuorumWasRecoveredLine) != std::string::npos;
   // A disk that is formatted again can get the same id, so only the files show that a broker has used it before. The
   // list of directories and their checkpoints do not change after the start, so they need no lane.
-  unsaved_ = unsaved_ || !without_file.empty();
+  unsaved_ = unsaved_ || !without_file.empty() || stored.find(boot_id_) == std::string::npos;
   std::set<DirectoryId> used;
   for (const auto& directory : directories_.registry().directories()) {
+    lost_power_ = lost_power_ || HasLostPower(stored, boot_id_, !directory->clean_shutdown());
     if (!without_file.contains(directory->path()) || !directory->manifest().empty() ||
         !directory->recovery_points().empty())
       used.insert(directory->id());
@@ -230,7 +265,8 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
   const Status readable = co_await partition.WithLog(read, /*only_from_leader=*/false);
   if (state == nullptr || !readable.ok() || partition.config()->restoring()) co_return;
   starts_[{partition.topic_id(), name.partition}] = {
-      end, state->InIsr(node_id_) || absl::c_linear_search(state->elr, node_id_)};
+      end, state->InIsr(node_id_) || absl::c_linear_search(state->elr, node_id_),
+      absl::c_linear_search(state->last_known_elr, node_id_)};
 
   const DirectoryId assigned = state->DirectoryOf(node_id_);
   const bool unassigned = assigned == kUnassignedDirectory || assigned == kMigratingDirectory;
@@ -388,7 +424,9 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     const auto start = starts_.find({log.topic_id, PartitionIndex(log.partition_index)});
     log.emptied =
         suspicions_.contains(PartitionKey(SuspicionKind::kEmptied, log.topic_id, log.partition_index));
-    log.was_in_sync = !log.emptied && start != starts_.end() && start->second.in_sync &&
+    log.lost_power = lost_power_ && start != starts_.end();
+    log.was_in_sync = !log.emptied && !quorum_was_recovered_ && start != starts_.end() &&
+                      (start->second.in_sync || start->second.last_known) &&
                       start->second.end_offset.value() == log.log_end_offset;
   }
 }
@@ -453,6 +491,9 @@ env::Task<void> LossWatcher::Save() {
   const std::vector<std::string> paths = co_await OnlinePaths();
   unsaved_ = false;
   std::string text;
+  if (!boot_id_.empty()) text += fmt::format("{}{}\n", kBootIdPrefix, boot_id_);
+  if (lost_power_) text += fmt::format("{}\n", kLostPowerLine);
+  if (quorum_was_recovered_) text += fmt::format("{}\n", kQuorumWasRecoveredLine);
   for (const auto& [key, suspicion] : suspicions_) text += FormatSuspicion(suspicion);
   auto write = [&] {
     Status result;
@@ -482,6 +523,10 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
       const PartitionRegistration* state = FindState(*image, entry.first.topic_id, entry.first.partition);
       return state == nullptr || !state->HasReplica(node_id_) || ServesInSync(*image, *state, node_id_);
     });
+    if (starts_.empty() && (lost_power_ || quorum_was_recovered_)) {
+      lost_power_ = quorum_was_recovered_ = false;
+      unsaved_ = true;
+    }
   }
   // Only this coroutine removes suspicions from now on, so the keys stay valid while it is suspended.
   std::vector<std::string> undecided, finished;
@@ -499,7 +544,7 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
     const Loss& loss = suspicion.loss;
     const auto entry = entries.find(LossIdOf(loss));
     const Loss stored = entry == entries.end() ? Loss() : kafka::ParseLoss(entry->second);
-    if (entry == entries.end() || (CanBeNarrowed(loss) && stored.first_offset < loss.first_offset)) {
+    if (entry == entries.end() || (loss.can_be_narrowed() && stored.first_offset < loss.first_offset)) {
       unreported.push_back(loss);
     } else if (stored.acknowledged() || !loss.has_directory()) {
       finished.push_back(key);

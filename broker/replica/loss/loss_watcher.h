@@ -39,6 +39,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   kafka::LossSink sink() const;
   env::Task<Status> Record(kafka::Loss loss) override;
   std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const override;
+  bool JudgesLostEnd(const TopicId& topic, PartitionIndex partition) const override;
   // Sets the fields of `logs` from which the controller learns whether an election can lose records.
   void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
   // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the
@@ -49,9 +50,10 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // The state of a replica at the start of this process. It is kept until the replica is in sync again.
   struct Start {
     Offset end_offset{0};
-    bool in_sync = false;   // True if the replica was in sync or eligible.
-    bool compared = false;  // True if the partition has since had no replica that is known to be complete.
-    bool crashed = false;   // True if no clean shutdown has written the checkpoint of the replica.
+    bool in_sync = false;     // True if the replica was in sync or eligible.
+    bool last_known = false;  // True if it was among the last known eligible replicas.
+    bool compared = false;    // True if the partition has since had no replica that is known to be complete.
+    bool crashed = false;     // True if no clean shutdown has written the checkpoint of the replica.
   };
 
   env::Task<std::vector<std::string>> OnlinePaths();
@@ -82,6 +84,10 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   bool started_ = false;
   metadata::ImagePtr image_;  // It is null until the metadata has the registration of this process.
   std::map<TopicIdPartition, Start> starts_;
+  std::string boot_id_;  // It is empty if the system does not reveal it.
+  // After either event, the replicas in `starts_` may lack committed records without any evidence.
+  bool lost_power_ = false;
+  bool quorum_was_recovered_ = false;
   std::map<std::string, Suspicion> suspicions_;
   bool unsaved_ = false;
   bool saving_ = false;

@@ -94,6 +94,26 @@ TEST_F(LossWatcherTest, AnOrdinaryCrashIsNoLoss) {
   EXPECT_EQ(Check(), "") << "a new partition has no files yet";
 }
 
+TEST_F(LossWatcherTest, APowerFailureIsRememberedAcrossRestarts) {
+  const auto is_confirmed = [&] {
+    std::vector<LeaderlessLogs::Description> logs{{.topic_id = kTopic, .log_end_offset = 9}};
+    watcher_->Annotate(logs);
+    return logs[0].was_in_sync && !logs[0].lost_power;
+  };
+  const auto reboot = [&] {
+    ASSERT_TRUE(files().WriteFileAtomically(env::JoinPath(Path(), kSuspicionsFile), "# boot earlier\n").ok());
+  };
+  Restart(reboot);
+  EXPECT_TRUE(is_confirmed()) << "the shutdown was clean";
+  closes_logs_ = false;
+  Restart([] {});
+  EXPECT_TRUE(is_confirmed()) << "the page cache has survived";
+  Restart(reboot);
+  EXPECT_FALSE(is_confirmed());
+  Restart([] {});
+  EXPECT_FALSE(is_confirmed());
+}
+
 TEST_F(LossWatcherTest, ADiskThatIsFormattedAgainWithTheSameIdIsALoss) {
   Restart([&] {
     ASSERT_TRUE(files().RemoveRecursively(Path()).ok());

@@ -259,13 +259,17 @@ class Assessor {
          .stops_reads = true});
   }
 
-  // Describes the first unacknowledged losses, and counts the others.
+  // Describes the first unacknowledged losses, and counts the others. The unlikely ones come last.
   void AddLosses() {
     constexpr int64_t kMaxDescribed = 10;
     const std::string next_step =
         fmt::format("Run {}, and follow the runbook DohleRecordsLost.", Command("cluster losses"));
     int64_t described = 0, others = 0;
-    for (const Loss& loss : observed_.losses) {
+    std::vector<Loss> losses = observed_.losses;
+    std::ranges::stable_partition(losses, [](const Loss& loss) {
+      return loss.cause != LossCause::kUnconfirmed && loss.cause != LossCause::kNotListed;
+    });
+    for (const Loss& loss : losses) {
       if (loss.acknowledged()) continue;
       if (++described > kMaxDescribed) {
         others += loss.count;

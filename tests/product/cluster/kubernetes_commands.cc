@@ -248,13 +248,17 @@ void AddKubernetesCommands(Script& script) {
       annotate Cluster/main dohle.dev/approve=$plan)");
   });
   script.AddCommand("await-recovery", 2, [&script](const Step& step) {
+    constexpr std::string_view kAcknowledge = R"(wait condition Cluster/main RecordsLost=True
+      run dohle cluster acknowledge-loss --all --yes)";
+    const bool in_doubt = step.words.back() == "in-doubt";
     return script.Run(fmt::format(R"(
       wait field Cluster/main status.quorumRecovery.generation == {}
       wait field Cluster/main status.quorumRecovery.# == 1
       wait voters {}
-      wait phase Ready
-      wait kafka underReplicated == 0)",
-                                  step.words[0], step.words[1]));
+      wait kafka underReplicated == 0
+      {}
+      wait phase Ready)",
+                                  step.words[0], step.words[1], in_doubt ? kAcknowledge : ""));
   });
 }
 
