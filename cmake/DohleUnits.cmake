@@ -51,9 +51,10 @@ dohle_unit(server broker_compact
 dohle_unit(resources operator k8s "operator_(api|pki|reflector|resources|runtime)")
 dohle_unit(api_store operator operator_local reconcile_balancing)
 
-# These sources run rarely or mostly wait for the network, so they are not optimised.
-dohle_unit(external_services operator_unoptimised kerberos "link_(client|source)" oauth object_store_open)
-dohle_unit(json_messages operator_unoptimised backup_messages link_messages)
+# These sources run rarely or mostly wait for the network, so they are not optimised. The operator must need nothing of the
+# first unit, because its image would then include libcurl.
+dohle_unit(external_services operator_unoptimised kerberos oauth object_store_open)
+dohle_unit(json_messages operator_unoptimised backup_messages "link_(client|messages|source)")
 dohle_unit(reconcile_topics operator_unoptimised
   "reconcile_(autoscaling|backup|balancer|kafka|marks|ownership|scalers|scraping|tiering|topic|user)"
   operator "operator_(command_line|console|metering)")
