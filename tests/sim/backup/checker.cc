@@ -24,6 +24,14 @@ int32_t CountPartitions(const Restored& restored, const std::string& topic) {
   return count;
 }
 
+// Returns whether the restore has reported that it has left out the record at `offset`, or may have aborted it.
+bool IsOmitted(const RestoredPartition& partition, int64_t offset) {
+  return std::ranges::any_of(partition.omissions, [&](const backup::Omission& omission) {
+    const int64_t first = omission.open_transactions > 0 ? omission.first_open_offset : omission.first_offset;
+    return first <= offset && offset < omission.end_offset;
+  });
+}
+
 // It first checks that everything present is allowed, which also reveals the committed transactions. It then
 // checks that everything required is present.
 class Comparison {
@@ -102,7 +110,11 @@ class Comparison {
     if (partition.stable_end < partition.end)
       Report("{} has an open transaction at {}", ToString(where), partition.stable_end);
     const int64_t entries = std::ssize(partition.records) + partition.markers;
-    if (where.topic != kKeyed && entries != partition.stable_end - partition.start)
+    int64_t omitted = 0;  // Abort markers can take some of these offsets.
+    for (const backup::Omission& omission : partition.omissions)
+      omitted += omission.end_offset - omission.first_offset;
+    const int64_t gap = partition.stable_end - partition.start - entries;
+    if (where.topic != kKeyed && (gap < 0 || gap > omitted))
       Report("{} has a gap between {} and {}", ToString(where), partition.start, partition.stable_end);
   }
 
@@ -170,6 +182,7 @@ class Comparison {
       Report("record {} at offset {} of {} is {}, although {}", ToValue(id), written.offset,
              ToString(written.partition), problem, Reason(id.transaction));
     };
+    if (IsOmitted(partition, written.offset)) return;
     if (written.partition.topic == kKeyed) RequireKey(id.transaction, written, partition);
     if (partition.stale) return;
     if (record != nullptr && committed && !record->visible) report("aborted");

@@ -66,6 +66,14 @@ TEST_F(BackupCheckerTest, RejectsLossUnlessItIsReported) {
   EXPECT_EQ(Check(), "");
 }
 
+TEST_F(BackupCheckerTest, AnOmissionExcusesOnlyItsOwnOffsets) {
+  Log(kGrowing) = {.stable_end = 2, .end = 2, .omissions = {{0, 1, 2}}};
+  ExpectViolation("is missing, although it was acknowledged");
+  ExpectViolation("has a gap");
+  Log(kGrowing).omissions = {{0, 0, 2}};
+  EXPECT_EQ(Check(), "");
+}
+
 TEST_F(BackupCheckerTest, RejectsLaterRequests) {
   --restored_.time_ms;
   ExpectViolation("was sent after the point");

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/backup/messages.h"
 #include "tests/sim/transactions/history.h"
 
 namespace dohle::sim::backups {
@@ -73,7 +74,8 @@ struct RestoredPartition {
   std::vector<RestoredRecord> records;  // They are those in [start, stable_end), in the order of the log.
   std::map<std::string, RestoredOffset> groups;
   bool stale = false;  // True if the restore has reported that the point does not cover the partition.
-  bool stale_offsets = false;  // The same for the offsets of its groups.
+  bool stale_offsets = false;               // The same for the offsets of its groups.
+  std::vector<backup::Omission> omissions;  // The restore has reported that it has left these offsets out.
 };
 
 // The result of a restore. Topics have their names from the timeline.

@@ -175,6 +175,9 @@ void AddTopic(const Timeline& timeline, const Content& content, const std::strin
       RestoredPartition& added = restored.partitions[{name, where.partition}] = partition;
       added.stale_offsets = !origin.stale_offsets_partitions.empty();
       added.stale = IsInRanges(origin.stale_partitions, where.partition.value());
+      for (const backup::Omission& omission : origin.omissions) {
+        if (omission.partition == where.partition.value()) added.omissions.push_back(omission);
+      }
     }
   }
 }

@@ -137,12 +137,13 @@ env::Task<StatusOr<backup::TopicRestore>> RequestTopic(Client* client, backup::R
 
 env::Task<Status> RestoreAndCheck(Site* site, Client* client, backup::Request request, Audit* audit,
                                   bool disturbed) {
-  const StatusOr<backup::TopicRestore> origin = co_await RequestTopic(client, request, /*complete=*/false);
+  StatusOr<backup::TopicRestore> origin = co_await RequestTopic(client, request, /*complete=*/false);
   // A random time may have no usable point.
   if (!origin.ok()) co_return absl::IsUnavailable(origin.status()) ? origin.status() : OkStatus();
   if (origin->time_ms > request.time_ms || (origin->partial() && !request.allow_partial) ||
       origin->group_offsets != request.group_offsets)
     co_return DataLossError("it has used {}", backup::Encode(*origin));
+  const std::string stale_offsets = origin->stale_offsets_partitions;
   TopicList topics;
   for (const MonotonicTime began = client->now(); topics.empty();) {
     if (client->now() - began > kStepLimit) co_return UnavailableError("the topic does not appear");
@@ -151,7 +152,11 @@ env::Task<Status> RestoreAndCheck(Site* site, Client* client, backup::Request re
     if (all.ok()) topics.insert(all->extract(request.target_topic));
   }
   const StatusOr<Content> content = co_await ReadContent(client, topics, /*with_groups=*/true);
-  DOHLE_CO_RETURN_IF_ERROR((co_await RequestTopic(client, request, /*complete=*/true)).status());
+  origin = co_await RequestTopic(client, request, /*complete=*/true);
+  if (!origin.ok()) co_return origin.status();
+  const bool omits = !origin->omissions.empty() || origin->stale_offsets_partitions != stale_offsets;
+  if (omits && !(request.allow_partial && audit->has_damaged_a_pack))
+    co_return DataLossError("it has left out offsets without a reason: {}", backup::Encode(*origin));
   if (!content.ok()) co_return content.status();
   if (!CheckTopic(*content, request.target_topic, *origin, site->cluster.options().name, *audit)
            .partitions.empty()) {

@@ -32,6 +32,7 @@ struct Audit {
   std::map<int64_t, int64_t> point_times;          // All points that have been seen, by sequence.
   std::map<int64_t, ExaminedPoint> examined;
   std::set<int64_t> used_points;
+  bool has_damaged_a_pack = false;  // No restore may leave out offsets before that.
   RestoreCounts counts;
   Violations violations;
 };
