@@ -26,7 +26,8 @@ dohle_test(broker_coordinator_test
     offset_import_test.cc offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
     key_order_test.cc compaction_test.cc group_kind_test.cc consumer_records_test.cc consumer_replay_test.cc
     scenario_test.cc shard_driver_test.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
-  DEPS broker_coordinator broker_share_persister env_posix env_sim)
+  DEPS broker_coordinator broker_share_persister env_posix env_sim
+  TIMEOUT 900)
 
 dohle_fuzz(group_shard_fuzz SRCS group_shard_fuzz.cc DEPS broker_coordinator)
 

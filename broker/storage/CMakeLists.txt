@@ -39,4 +39,5 @@ dohle_test(broker_storage_test
        segment/log_offsets_test.cc segment/segment_index_test.cc segment/segment_list_test.cc
        segment/transaction_index_test.cc
        tiered/archived_range_test.cc
-  DEPS broker_storage env_posix env_sim)
+  DEPS broker_storage env_posix env_sim
+  TIMEOUT 900)

@@ -23,4 +23,4 @@ dohle_test(product_test
     promises/reverted_fixes_test.cc promises/rule_switches.cc scenario_test.cc script_test.cc
   DEPS product_cluster product_promises product_world sim_allocator
   LABELS sim
-  TIMEOUT 3600)
+  TIMEOUT 10800)

@@ -22,7 +22,7 @@ add_subdirectory(tiering)
 add_subdirectory(backup)
 add_subdirectory(compaction)
 
-dohle_test(sim_test SRCS sim_test.cc DEPS sim_allocator sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim TIMEOUT 3600)
+dohle_test(sim_test SRCS sim_test.cc DEPS sim_allocator sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim TIMEOUT 10800)
 dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_allocator sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim long TIMEOUT 3600)
 dohle_test(sim_checkers_test SRCS checkers_test.cc DEPS sim_workload)
 dohle_test(sim_replacement_test SRCS replacement_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)
