@@ -79,7 +79,8 @@ class ChaosGround(Ground):
         print(f"seed {self.seed}: {begun} faults in {seconds} s", flush=True)
 
     def settle(self, topic, partitions=3):
-        self.cluster.await_brokers()
+        # A broker that has lost packets stays fenced for a minute after its last lossy rating.
+        self.cluster.await_brokers(timeout_s=120)
         self._record("the faults are over")
         self.progress("after the faults", 90)
         self._record("all clients make progress")
