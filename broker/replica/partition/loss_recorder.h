@@ -19,8 +19,8 @@ class LossRecorder {
   virtual env::Task<Status> Record(kafka::Loss loss) = 0;
   // Returns the losses of a partition that this or an earlier process has recorded, and that the metadata may lack.
   virtual std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const = 0;
-  // Returns true if the local files have already shown that this broker's replica has lost its end. The recorder then
-  // reports the loss by itself, or knows that the recovered log is complete.
+  // Returns true if the local files have already shown that this broker's replica has lost its end. The caller must
+  // then not report that loss, because the recorder reports it unless the missing records have been recovered.
   virtual bool JudgesLostEnd(const TopicId& topic, PartitionIndex partition) const = 0;
 };
 
