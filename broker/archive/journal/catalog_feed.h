@@ -11,10 +11,13 @@
 namespace dohle::archive {
 
 inline constexpr size_t kCatalogPageBytes = 1 << 20;
+// Brokers poll every second, so only a broker that was cut off lacks older commits.
+inline constexpr int64_t kCatalogFeedAgeMs = 300'000;
 
 class CatalogFeed {
  public:
-  // Adds the next commit. At least one must be added before Fill() is called.
+  // Adds the next commit, and drops those beyond kCatalogPageBytes or kCatalogFeedAgeMs. At least one must be
+  // added before Fill() is called.
   void Add(JournalObject commit);
   // Sets the commits or the page of `response`. Returns false if SetCheckpoint() must be called first.
   bool Fill(const CatalogRequest& request, CatalogResponse* response);

@@ -658,6 +658,34 @@ TEST_F(JournalTest, NothingIsLostOrLeakedUnderRandomFaults) {
   EXPECT_EQ(objects_.size(), 5u);  // A commit, a checkpoint, their copies and the write check remain.
 }
 
+TEST(CatalogFeedTest, KeepsOldCommitsOnlyDuringTheDownloadOfACheckpoint) {
+  CatalogFeed feed;
+  CommitHeader last;
+  const auto add = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      ++last.sequence;
+      last.previous_id = last.id++;
+      last.age_ms += kCatalogFeedAgeMs;
+      feed.Add({last, "commit"});
+    }
+  };
+  const auto commits_after = [&](uint64_t id) {
+    CatalogRequest request;
+    request.known.id = id;
+    CatalogResponse response;
+    return feed.Fill(request, &response) ? response.commits.size() : size_t{0};
+  };
+  add(4);
+  EXPECT_EQ(commits_after(1), 0u);
+  EXPECT_EQ(commits_after(2), 2u);
+  feed.SetCheckpoint(4, "checkpoint");
+  add(5);
+  EXPECT_EQ(commits_after(4), 5u);
+  feed.DropUnusedCheckpoint();
+  add(1);
+  EXPECT_EQ(commits_after(4), 0u);
+}
+
 TEST(JournalFormatTest, AnUnknownRecordIsNotSkipped) {
   std::string object = EncodeCommit({.header = {.sequence = 0}});
   object.replace(object.size() - 4, 4, std::string{100, 0});
