@@ -69,15 +69,29 @@ Status GarbageCollector::Admit(const std::string& key, PackId id) {
 
 env::MonotonicTime GarbageCollector::next_pass() const {
   if (last_pass_checkpoint_ < 0) return last_pass_;
-  const bool busy =
-      last_pass_checkpoint_ != writer_.state().last.sequence || !garbage_since_.empty() || !damage_.ok();
+  const bool busy = last_pass_checkpoint_ != writer_.state().last.sequence || has_garbage() || !damage_.ok();
   if (busy) return last_pass_ + std::max(options_.delete_delay / 2, kMinBusyInterval);
   return last_pass_ +
          std::max({options_.delete_delay, kMinIdleInterval, kIdleIntervalPerChunk * listed_uploads_});
 }
 
-void GarbageCollector::NoteGarbage(const std::string& key) {
-  if (garbage_since_.size() < kMaxGarbage) garbage_since_.try_emplace(key, clock_.Now());
+void GarbageCollector::NoteGarbage(const std::string& key, env::MonotonicTime since) {
+  if (garbage_since_.size() < kMaxGarbage) garbage_since_.try_emplace(key, since);
+}
+
+void GarbageCollector::NoteSuperseded(std::string_view prefix, const std::multiset<int64_t>& sequences) {
+  const env::MonotonicTime now = clock_.Now();
+  if (!sequences.empty()) superseded_since_.try_emplace(std::make_pair(prefix, Newest(sequences)), now);
+  for (const int64_t sequence : sequences) {
+    DOHLE_CHECK(sequence < writer_.checkpoint());
+    const env::MonotonicTime since = superseded_since_.lower_bound(std::make_pair(prefix, sequence))->second;
+    if (now - since < options_.delete_delay) continue;
+    NoteGarbage(JournalKey(prefix, sequence), since);
+    NoteGarbage(JournalKey(prefix, sequence, true), since);
+  }
+  std::erase_if(superseded_since_, [&](const auto& entry) {
+    return entry.first.first == prefix && now - entry.second >= options_.delete_delay;
+  });
 }
 
 int64_t GarbageCollector::KeepFrom(const Pass& pass) const {
@@ -107,7 +121,7 @@ env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& p
       if (id->sequence > writer_.state().last.sequence) co_return NewerObjectError(object.key);
       if (id->sequence >= keep_from || !options_.rules.collect_orphans) continue;
       if (!(chunk ? RefersTo(pass.base->catalog, *chunk) : pass.base_packs.contains(*id)))
-        NoteGarbage(object.key);
+        NoteGarbage(object.key, clock_.Now());
     }
   } while (!page.next_token.empty());
   co_return OkStatus();
@@ -121,11 +135,7 @@ env::Task<Status> GarbageCollector::FindGarbage() {
     const int64_t end =
         std::min(writer_.checkpoint(), prefix == kCheckpointPrefix ? kEndlessSequence : start);
     DOHLE_CO_ASSIGN_OR_RETURN(const auto sequences, co_await ListSequences(store_, prefix, end));
-    for (const int64_t sequence : sequences) {
-      DOHLE_CHECK(sequence < writer_.checkpoint());
-      NoteGarbage(JournalKey(prefix, sequence));
-      NoteGarbage(JournalKey(prefix, sequence, true));
-    }
+    NoteSuperseded(prefix, sequences);
   }
   if (start != kEndlessSequence) pass.base = co_await ReadState(store_, &pool_, kBasePrefix, start);
   if (pass.base.ok()) {
@@ -140,7 +150,7 @@ env::Task<Status> GarbageCollector::FindGarbage() {
   Status status = co_await ListUploads(kChunkPrefix, pass);
   if (status.ok()) status = co_await ListUploads(kPackPrefix, pass);
   // A successor may have collected the objects that seem to be missing.
-  if (status.ok() && !(garbage_since_.empty() && pass.unlisted.empty() && pass.base.ok()))
+  if (status.ok() && (has_garbage() || !pass.unlisted.empty() || !pass.base.ok()))
     status = co_await writer_.CheckOwnership();
   if (!status.ok()) co_return status;
   damage_ = pass.before.catalog.point == nullptr ? OkStatus() : pass.base.status();

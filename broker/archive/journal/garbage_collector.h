@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "broker/archive/journal/journal_rules.h"
@@ -57,7 +58,11 @@ class GarbageCollector {
   env::Task<Status> ListUploads(std::string_view prefix, Pass& pass);
   // Returns the sequence from which on the window may need objects that the base of `pass` does not name.
   int64_t KeepFrom(const Pass& pass) const;
-  void NoteGarbage(const std::string& key);
+  bool has_garbage() const { return !garbage_since_.empty() || !superseded_since_.empty(); }
+  void NoteGarbage(const std::string& key, env::MonotonicTime since);
+  // Records a listing of the unneeded objects below `prefix`, which is a constant of journal_reader.h. Calls
+  // NoteGarbage() for those whose delay has passed.
+  void NoteSuperseded(std::string_view prefix, const std::multiset<int64_t>& sequences);
   // Returns whether the object is to be deleted now. If so, Admit() refuses it from then on.
   bool Condemn(const std::string& key);
   // Deletes the object if it is due, unless `result` already holds an error.
@@ -70,6 +75,9 @@ class GarbageCollector {
   env::BlockingPool& pool_;
   const MayDelete may_delete_;
   std::map<std::string, env::MonotonicTime> garbage_since_;
+  // The journal's objects become garbage in order. One entry for each listing therefore stands for all objects
+  // with that prefix up to that sequence.
+  std::map<std::pair<std::string_view, int64_t>, env::MonotonicTime> superseded_since_;
   std::set<PackId> condemned_;  // The recently deleted chunks and packs.
   int64_t min_sequence_;        // Any upload with a lower sequence may have been deleted.
   env::MonotonicTime last_pass_;

@@ -6,6 +6,7 @@
 #include "broker/archive/journal/catalog_feed.h"
 #include "broker/archive/journal/testing/journal_fixture.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/heap.h"
 #include "lib/kafka/endian.h"
 #include "lib/recovery/messages.h"
 
@@ -459,6 +460,22 @@ TEST_F(JournalTest, CollectsAfterTheDelayUnlessRecordsAreMissing) {
   Wait(30);
   EXPECT_FALSE(objects_.contains(key));
   EXPECT_TRUE(objects_.contains("chunks/notes.txt"));
+}
+
+TEST_F(JournalTest, CommitsWaitForTheirDeletionWithoutUsingMemory) {
+  options_.delete_delay = absl::Seconds(1000);  // A pass then runs every 500 seconds.
+  FailOver();
+  const env::MonotonicTime began = world_.now();
+  const auto wait_until = [&](int seconds) { world_.RunFor(began + absl::Seconds(seconds) - world_.now()); };
+  for (int i = 0; i < 900; ++i) ASSERT_EQ(Commit(Change()), OkStatus());
+  ASSERT_LT(world_.now() - began, absl::Seconds(490));
+  const std::string key = JournalKey(kCommitPrefix, 800);
+  const int64_t before = AllocatedHeapBytes();
+  wait_until(1400);
+  EXPECT_LT(AllocatedHeapBytes() - before, 150'000);  // The keys of the commits would take 240 KB.
+  EXPECT_TRUE(objects_.contains(key));
+  wait_until(1900);
+  EXPECT_FALSE(objects_.contains(key));
 }
 
 TEST_F(JournalTest, ChunksThatAreSetAsideStayUntilTheyAreReleased) {
