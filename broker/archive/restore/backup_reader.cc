@@ -75,6 +75,28 @@ std::optional<std::string_view> BatchesBetween(std::string_view bytes, Offset fr
   return cursor.rest().empty() ? std::optional(selected) : std::nullopt;
 }
 
+// Removes and returns a buffer for a download of `size` bytes. The result has no memory if no buffer fits.
+std::string TakeSpareBuffer(std::vector<std::string>& spares, uint64_t size) {
+  // The budget counts the whole buffer, so a much larger one would displace other downloads.
+  const auto found = std::ranges::find_if(spares, [size](const std::string& spare) {
+    return size <= spare.capacity() && spare.capacity() / 2 <= size;
+  });
+  if (found == spares.end()) return {};
+  std::string buffer = std::move(*found);
+  spares.erase(found);
+  return buffer;
+}
+
+// Keeps only the spare buffers that `budget` would admit as downloads.
+void TrimSpareBuffers(const DownloadBudget& budget) {
+  const auto spares = budget.spare_buffers.lock();
+  if (spares == nullptr) return;
+  size_t kept = 0;
+  for (uint64_t bytes = budget.used_bytes; kept < spares->size() && bytes < budget.limit_bytes; ++kept)
+    bytes += std::max<uint64_t>((*spares)[kept].capacity(), budget.limit_bytes / kMaxDownloads);
+  spares->resize(kept);
+}
+
 }  // namespace
 
 std::optional<std::string> UnusableObjectOf(const Status& error) {
@@ -257,9 +279,14 @@ BackupReader::BackupReader(DownloadContext context, PartitionBackup backup, Offs
     : context_(std::move(context)),
       backup_(std::move(backup)),
       end_(std::min(until, backup_.log->end_offset)),
-      planned_(std::max(from, backup_.log->start_offset)) {}
+      planned_(std::max(from, backup_.log->start_offset)),
+      spare_buffers_(context_.budget->spare_buffers.lock()) {
+  if (spare_buffers_ == nullptr) spare_buffers_ = std::make_shared<std::vector<std::string>>();
+  context_.budget->spare_buffers = spare_buffers_;
+}
 
-Status BackupReader::StartDownload(std::string spare) {
+Status BackupReader::StartDownload() {
+  DOHLE_CHECK(spare_buffers_ != nullptr);
   const BackupLog& log = *backup_.log;
   const bool in_chunks = planned_ < log.chunks_end;
   DOHLE_CHECK(planned_ < end_ && (in_chunks || footer_ == nullptr));
@@ -270,9 +297,7 @@ Status BackupReader::StartDownload(std::string spare) {
                          planned_.value());
   const uint64_t size =
       in_chunks ? std::min(kChunkPieceBytes, chunk->record_bytes - chunk_position_) : extent->range.bytes;
-  // The budget counts the whole buffer, so a much larger one would displace other downloads.
-  if (spare.capacity() / 2 > size) std::string().swap(spare);
-  const auto piece = std::make_shared<Piece>(context_, size, std::move(spare));
+  const auto piece = std::make_shared<Piece>(context_, size, TakeSpareBuffer(*spare_buffers_, size));
   piece->from = planned_;
   piece->end = std::min(in_chunks ? std::min(chunk->end_offset, log.chunks_end) : extent->end_offset, end_);
   DOHLE_CHECK(piece->from < piece->end);
@@ -299,14 +324,13 @@ Status BackupReader::StartDownload(std::string spare) {
 env::Task<StatusOr<std::string_view>> BackupReader::Next() {
   DownloadBudget& budget = *context_.budget;
   for (;;) {
-    {
-      // The allocator would return memory of this size to the kernel. The buffer is not in the budget, so it must not
-      // be kept during a wait.
-      std::string spare = returned_ == nullptr ? std::string() : std::move(returned_->bytes);
-      returned_ = nullptr;
-      while (planned_ < end_ && budget.used_bytes < budget.limit_bytes && budget.released == nullptr)
-        DOHLE_CO_RETURN_IF_ERROR(StartDownload(std::exchange(spare, {})));
-    }
+    if (const auto spares = budget.spare_buffers.lock(); spares != nullptr && returned_ != nullptr)
+      spares->insert(spares->begin(), std::move(returned_->bytes));
+    returned_ = nullptr;
+    while (planned_ < end_ && budget.used_bytes < budget.limit_bytes && budget.released == nullptr)
+      DOHLE_CO_RETURN_IF_ERROR(StartDownload());
+    if (planned_ >= end_) spare_buffers_ = nullptr;
+    TrimSpareBuffers(budget);
     if (pieces_.empty()) {
       if (planned_ >= end_) co_return std::string_view();
       if (budget.released == nullptr) budget.released = std::make_shared<env::StopSignal>();

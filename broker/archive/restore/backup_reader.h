@@ -6,7 +6,9 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/archive/chunk/chunk_footer.h"
 #include "lib/env/blocking_pool.h"
@@ -37,6 +39,9 @@ struct DownloadBudget {
   uint64_t used_bytes = 0;
   // It is set while readers without any download wait for memory. The other readers must not read ahead then.
   std::shared_ptr<env::StopSignal> released = nullptr;
+  // The buffers of consumed downloads, newest first, because the page faults of new memory cost more than a transfer.
+  // They occupy only the room that `used_bytes` leaves. The readers that have downloads to start own them together.
+  std::weak_ptr<std::vector<std::string>> spare_buffers = {};
 };
 
 // The references must stay valid until `running` is idle.
@@ -89,8 +94,8 @@ class BackupReader {
   struct SharedFooter;
   struct Piece;
 
-  // Starts the download that follows the previous one. It reuses the memory of `spare` if the size fits.
-  Status StartDownload(std::string spare);
+  // Starts the download that follows the previous one.
+  Status StartDownload();
 
   const DownloadContext context_;
   const PartitionBackup backup_;
@@ -100,6 +105,8 @@ class BackupReader {
   uint64_t chunk_position_ = 0;           // The position in that chunk of the next download.
   std::deque<std::shared_ptr<Piece>> pieces_;
   std::shared_ptr<Piece> returned_;
+  // It is null after the last download has started.
+  std::shared_ptr<std::vector<std::string>> spare_buffers_;
 };
 
 }  // namespace dohle::archive

@@ -60,12 +60,15 @@ class RestoreTest : public replica::LeadTest {
   }
 
   env::Task<StatusOr<std::string>> ReadAll(PartitionBackup source, Offset from) {
-    BackupReader reader(downloads_, source, from);
+    return ReadAllWith(downloads_, std::move(source), from);
+  }
+  env::Task<StatusOr<std::string>> ReadAllWith(DownloadContext context, PartitionBackup source, Offset from) {
+    BackupReader reader(context, source, from);
     for (std::string bytes;;) {
       const StatusOr<std::string_view> batches = co_await reader.Next();
       if (!batches.ok()) co_return batches.status();
       if (batches->empty()) co_return bytes;
-      peak_bytes_ = std::max(peak_bytes_, downloads_.budget->used_bytes);
+      peak_bytes_ = std::max(peak_bytes_, context.budget->used_bytes);
       bytes += *batches;
     }
   }
@@ -168,6 +171,42 @@ TEST_F(RestoreTest, ReadersShareTheirMemory) {
   for (const auto& read : reads) EXPECT_EQ(read->value().value(), all_);
   EXPECT_LE(peak_bytes_, 2500 + all_.size() / 20);
   EXPECT_EQ(downloads_.budget->used_bytes, 0u);
+}
+
+// Counts the downloads whose buffer has never been used.
+struct BufferCountingStore final : object_store::ObjectStore {
+  explicit BufferCountingStore(object_store::ObjectStore& wrapped) : inner(wrapped) {}
+
+  env::Task<StatusOr<std::string>> GetInto(std::string key, uint64_t position, uint64_t max_bytes,
+                                           std::string buffer) override {
+    if (buffer.empty()) ++new_buffers;
+    return inner.GetInto(std::move(key), position, max_bytes, std::move(buffer));
+  }
+  env::Task<Status> Create(std::string key, object_store::ObjectContent content) override {
+    return inner.Create(std::move(key), std::move(content));
+  }
+  env::Task<StatusOr<object_store::ObjectPage>> List(std::string prefix, std::string token) override {
+    return inner.List(std::move(prefix), std::move(token));
+  }
+  env::Task<Status> Delete(std::string key) override { return inner.Delete(std::move(key)); }
+  void Stop() override { inner.Stop(); }
+
+  object_store::ObjectStore& inner;
+  int new_buffers = 0;
+};
+
+TEST_F(RestoreTest, ReadersPassTheirBuffersToEachOther) {
+  for (int i = 0; i < 20; ++i) AddExtent(SimpleBatch(1, 1000, 1000));
+  BufferCountingStore counting(*archive_.store);
+  const DownloadContext context{counting, downloads_.executor, downloads_.pool, running_,
+                                std::make_shared<DownloadBudget>(DownloadBudget{all_.size() / 20 * 4})};
+  const PartitionBackup source(AtPoint(), kSource);
+  std::vector<Result<StatusOr<std::string>>> reads;
+  for (int i = 0; i < 8; ++i) reads.push_back(Begin(ReadAllWith(context, source, Offset(0))));
+  world_.RunFor(absl::Seconds(10));
+  for (const auto& read : reads) EXPECT_EQ(read->value().value(), all_);
+  EXPECT_EQ(counting.new_buffers, 4);
+  EXPECT_TRUE(context.budget->spare_buffers.expired());
 }
 
 TEST_F(RestoreTest, ReportsDamagedObjectsAndHolesInTheCatalog) {
