@@ -135,7 +135,7 @@ struct Restorer::Driver {
         if (std::exchange(checkpoints_due, false) && options.write_checkpoints)
           co_await options.write_checkpoints();
         co_await options.report(std::move(report));
-        co_await stop.SleepFor(kMinReportInterval + kReportPausePerJob * std::ssize(jobs));
+        co_await end_of_pause.WaitFor(kMinReportInterval + kReportPausePerJob * std::ssize(jobs));
       }
       const absl::Duration timeout = sources.empty() ? absl::InfiniteDuration() : kReportInterval;
       co_await wake.WaitFor(timeout);
@@ -214,6 +214,7 @@ struct Restorer::Driver {
   }
 
   env::Task<void> RunJob(std::shared_ptr<RestoreJob> job, env::RunningTasks::Hold) {
+    ++active_jobs;
     env::MonotonicTime failing_since;
     for (int64_t failures = 0; !job->stop.stopped(); ++failures) {
       Status status = co_await Attempt(*job);
@@ -235,6 +236,8 @@ struct Restorer::Driver {
       co_await job->stop.SleepFor(kRestoreBackoff.JitteredDelay(failures, env.random.Next()));
     }
     if (job->backup && job->backup->log->start_offset > Offset(0)) checkpoints_due = true;
+    // The pause between reports only collects the results of further jobs, and clients wait for the last result.
+    if (--active_jobs == 0 && job->report.done) end_of_pause.Notify();
     wake.Notify();
   }
 
@@ -337,6 +340,7 @@ struct Restorer::Driver {
   std::atomic<bool> metadata_changed{false};
   std::atomic<bool> settings_changed{false};  // Only a change of the settings can begin a restore.
   env::AutoResetEvent wake;
+  env::AutoResetEvent end_of_pause;
   env::StopSignal stop;
   env::RunningTasks running;
   const std::shared_ptr<DownloadBudget> budget =
@@ -345,6 +349,7 @@ struct Restorer::Driver {
   TransferSlots import_slots{kMaxConcurrentJobs};
   std::map<TopicId, std::shared_ptr<RestoreSource>> sources;  // The key of a cluster restore is zero.
   std::map<JobKey, std::shared_ptr<RestoreJob>> jobs;
+  int active_jobs = 0;  // The number of calls of RunJob() that are in progress.
   bool checkpoints_due = false;
 };
 
@@ -358,6 +363,7 @@ void Restorer::Start() { env::Spawn(*driver_->env.executors.front(), driver_->Ru
 
 env::Task<void> Restorer::Stop() {
   driver_->stop.Stop();
+  driver_->end_of_pause.Notify();
   driver_->wake.Notify();
   co_await driver_->running.WaitUntilIdle();
 }
