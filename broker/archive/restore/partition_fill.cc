@@ -12,7 +12,8 @@
 namespace dohle::archive {
 namespace {
 
-constexpr int32_t kMaxFillBytes = 1 << 20;
+// Each append costs a round trip to an I/O thread, and wakes the thread for the write-back.
+constexpr int32_t kMaxFillBytes = 4 << 20;
 // A follower stays in sync only if it regularly reaches the log end, so the leader pauses after this many bytes.
 constexpr size_t kMaxUnreplicatedBytes = 8 << 20;
 constexpr absl::Duration kFollowerTimeout = absl::Seconds(15);
