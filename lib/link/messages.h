@@ -118,7 +118,7 @@ struct CopyReport {
   std::vector<LedPartition> partitions;
   int64_t end_offsets = 0;   // The sum of the local high watermarks, without the markers of a failover.
   int64_t lag_records = -1;  // The offsets up to the source's high watermarks, as they were last seen.
-  bool current = false;      // True if the source has recently responded for every partition.
+  bool current = false;      // True if a confirmed leader has recently responded for every partition.
   int64_t behind_ms = -1;    // Every record that the source had this long ago is committed here.
   // The source's responses prove that for this long, its end has not moved and has equalled the local high
   // watermark. It is -1 while a partition is behind, has a problem, or is not known to be a prefix of the source's.

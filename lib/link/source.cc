@@ -33,6 +33,10 @@ SourceTopic ToSourceTopic(const kafka::MetadataResponse::MetadataResponseTopic& 
       return {.status = UnavailableError("the source omits a partition"), .id = topic.id, .partitions = {}};
     const int32_t leader = partition.leader_id >= 0 ? partition.leader_id : partition.closed_leader_id;
     topic.partitions[index] = {NodeId(std::max(leader, -1)), std::max(partition.leader_epoch, -1)};
+    std::vector<NodeId>& followers = topic.partitions[index].followers;
+    for (const int32_t node : partition.isr_nodes) {
+      if (node != leader && followers.size() < kMaxSourceFollowers) followers.push_back(NodeId(node));
+    }
   }
   return topic;
 }
@@ -40,7 +44,7 @@ SourceTopic ToSourceTopic(const kafka::MetadataResponse::MetadataResponseTopic& 
 }  // namespace
 
 env::Task<StatusOr<SourceListing>> ListSource(kafka::client::ClusterClient& source,
-                                              std::optional<std::vector<std::string>> names) {
+                                              std::optional<std::vector<std::string>> names, NodeId broker) {
   constexpr kafka::VersionRange kWithoutCreation{4, 13};
   SourceListing listing;
   kafka::MetadataRequest request;
@@ -50,8 +54,9 @@ env::Task<StatusOr<SourceListing>> ListSource(kafka::client::ClusterClient& sour
     request.topics->emplace_back().name = (*names)[i];
     listing.topics[(*names)[i]].status = UnavailableError("the source's response omits the topic");
   }
-  const auto response = co_await source.Call<kafka::MetadataResponse>(kafka::client::Route::Any(),
-                                                                      std::move(request), kWithoutCreation);
+  const auto route = broker == kNoNode ? kafka::client::Route::Any() : kafka::client::Route::Broker(broker);
+  const auto response =
+      co_await source.Call<kafka::MetadataResponse>(route, std::move(request), kWithoutCreation);
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(kafka::client::StatusFromKafka(response->message.error_code));
   listing.cluster_id = kafka::client::CopyTopicName(kafka::client::View(response->message.cluster_id));

@@ -15,10 +15,12 @@ namespace dohle::link {
 
 // A listing that exceeds one of these totals fails with kInvalidArgument.
 inline constexpr size_t kMaxSourceTopics = 100'000, kMaxSourcePartitions = 1'000'000;
+inline constexpr size_t kMaxSourceFollowers = 16;
 
 struct SourcePartition {
   NodeId leader = kNoNode;
-  int32_t leader_epoch = -1;  // It is -1 if the source does not report epochs.
+  int32_t leader_epoch = -1;           // It is -1 if the source does not report epochs.
+  std::vector<NodeId> followers = {};  // The other in-sync replicas, up to kMaxSourceFollowers.
 };
 
 struct SourceTopic {
@@ -36,8 +38,10 @@ struct SourceListing {
 
 // Describes the topics `names`, each of which gets an entry. Without `names`, it lists all topics that the user may
 // describe and that have legal names. Route::Broker() and ClusterClient::View() lead to the leaders.
+// The request goes to `broker`, or by default to any broker.
 env::Task<StatusOr<SourceListing>> ListSource(kafka::client::ClusterClient& source,
-                                              std::optional<std::vector<std::string>> names = std::nullopt);
+                                              std::optional<std::vector<std::string>> names = std::nullopt,
+                                              NodeId broker = kNoNode);
 
 // Returns the effective settings of each of the distinct `topics`, including the defaults. MirrorSettings() takes them.
 env::Task<std::vector<StatusOr<kafka::ConfigMap>>> DescribeSourceSettings(

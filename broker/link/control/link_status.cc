@@ -24,7 +24,7 @@ void DescribeMirror(const metadata::MetadataImage& image, const LinkState& state
   if (total.current && !mirror.stopped && mirror.phase != Phase::kFailingOver &&
       !LacksPartitions(*topic, *state.source)) {
     status->lag_records = total.lag_records;
-    status->lag_ms = total.behind_ms;
+    status->lag_ms = total.behind_ms < 0 ? -1 : AddCount(total.behind_ms, progress.age_ms);
   }
   if (const auto memory = state.memory.find(topic->id); memory != state.memory.end()) {
     status->last_known_lag_records = memory->second.last_known_lag_records;

@@ -39,6 +39,10 @@ constexpr absl::Duration kCopyCommitTimeout = absl::Milliseconds(500);
 constexpr absl::Duration kLookupDelay =
     absl::Milliseconds(50);  // The partitions that fail together share a lookup.
 constexpr absl::Duration kLeaderCheckInterval = absl::Seconds(5);
+// The published lag includes the pause between two confirmations, which grows with the size of their responses.
+constexpr absl::Duration kMinConfirmationPause = absl::Seconds(1);
+constexpr absl::Duration kConfirmationPausePerPartition = absl::Milliseconds(2);
+constexpr size_t kMaxPendingConfirmations = 1000;
 constexpr int32_t kMaxCopyAppendBytes = 1 << 20;
 constexpr size_t kMaxInlineCheckBytes = 64 << 10, kMaxInlineCheckDecompressedBytes = 256 << 10;
 constexpr int kMaxProblemsPerReason = 3;
@@ -143,6 +147,8 @@ struct Copier::Driver {
       if (reconfigured || has_mirrors) Reconcile(*latest_metadata.Current());
       if (!jobs.empty() && !std::exchange(watching, true))
         env::Spawn(context.executor, WatchLeaders(running.Take()));
+      if (!jobs.empty() && !std::exchange(confirming, true))
+        env::Spawn(context.executor, ConfirmLeaders(running.Take()));
       co_await wake.WaitFor(absl::InfiniteDuration());
     }
     Reconcile(metadata::MetadataImage());
@@ -278,15 +284,64 @@ struct Copier::Driver {
     watching = false;
   }
 
+  // Asks the in-sync replicas in the source for their leaders (see CopyState::SetLeader()). Each broker has its own
+  // task, so that a silent one affects only its partitions.
+  env::Task<void> ConfirmLeaders(env::RunningTasks::Hold) {
+    while (!jobs.empty()) {
+      const absl::Duration interval = std::clamp(kConfirmationPausePerPartition * std::ssize(jobs),
+                                                 kMinConfirmationPause, kLeaderCheckInterval);
+      const bool stopped = co_await stop.SleepFor(interval);
+      if (stopped) break;
+      std::map<NodeId, std::vector<std::shared_ptr<CopyJob>>> by_broker;
+      for (const auto& [key, job] : jobs) {
+        const SourcePartition& led = job->state.leader();
+        if (!job->copies() || led.leader == kNoNode) continue;
+        by_broker[led.leader].push_back(job);
+        for (const NodeId follower : led.followers) by_broker[follower].push_back(job);
+      }
+      for (auto& [broker, hosted] : by_broker) {
+        if (asked_brokers.size() < kMaxPendingConfirmations && asked_brokers.insert(broker).second)
+          env::Spawn(context.executor, AskReplica(broker, std::move(hosted), running.Take()));
+      }
+    }
+    if (replica_client != nullptr) std::exchange(replica_client, nullptr)->Close();
+    confirming = false;
+  }
+
+  env::Task<void> AskReplica(NodeId broker, std::vector<std::shared_ptr<CopyJob>> hosted,
+                             env::RunningTasks::Hold) {
+    if (replica_client == nullptr) replica_client = NewLookupClient();
+    const std::shared_ptr<kafka::client::ClusterClient> used = replica_client;
+    if (stop.stopped()) used->Close();
+    std::vector<std::string> names;
+    for (const auto& job : hosted) {
+      if (names.empty() || names.back() != job->name.topic) names.push_back(job->name.topic);
+    }
+    const int64_t sent_ms = context.NowMs();
+    const StatusOr<SourceListing> listing = co_await ListSource(*used, std::move(names), broker);
+    asked_brokers.erase(broker);
+    if (!listing.ok()) co_return;
+    for (const auto& job : hosted) {
+      const SourceTopic& topic = listing->topics.at(job->name.topic);
+      if (listing->cluster_id != job->mirror->cluster_id) {
+        // The client would stay with the brokers of that cluster.
+        if (replica_client == used) std::exchange(replica_client, nullptr)->Close();
+      } else if (topic.status.ok()) {
+        job->state.OnDescribed(broker, LeaderIn(topic, job->name), sent_ms);
+      }
+    }
+  }
+
+  std::shared_ptr<kafka::client::ClusterClient> NewLookupClient() {
+    return context.source.NewClient(context.executor, {.connection = {.request_timeout = absl::Seconds(10)},
+                                                       .max_in_flight = 100,
+                                                       .max_backoff = absl::Seconds(1)});
+  }
+
   env::Task<void> RunLookup(std::shared_ptr<SourceLookup> lookup, env::RunningTasks::Hold) {
     co_await env::Sleep(kLookupDelay);
     next_lookup = nullptr;
-    if (client == nullptr) {
-      client =
-          context.source.NewClient(context.executor, {.connection = {.request_timeout = absl::Seconds(10)},
-                                                      .max_in_flight = 100,
-                                                      .max_backoff = absl::Seconds(1)});
-    }
+    if (client == nullptr) client = NewLookupClient();
     if (stop.stopped()) client->Close();
     lookup->client = client;
     lookup->view = co_await lookup->client->RefreshView();
@@ -343,6 +398,7 @@ struct Copier::Driver {
     if (!job.copies()) co_return std::nullopt;
     if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), *source, context.NowMs()))
       co_return refused;
+    job.state.SetLeader(leader, context.NowMs());
     job.committed = local->end_offset;
     job.source_epoch = leader.leader_epoch;
     job.has_old_leader = false;
@@ -455,7 +511,7 @@ struct Copier::Driver {
         if (slice.IsOver()) co_await slice.Pause();
         CopyJob& job = *entry->second;
         co_await AddTo(report, job);
-        heard_since_step = heard_since_step && job.state.heard_ms() >= job.step_seen_ms;
+        heard_since_step = heard_since_step && job.state.ConfirmedMs() >= job.step_seen_ms;
       }
       // The last phase of a promotion must not end on the evidence with which it began.
       if (mirror->phase == Phase::kFinishing && report.quiet_ms >= 0 && !heard_since_step) --report.step;
@@ -514,11 +570,15 @@ struct Copier::Driver {
 
   bool has_mirrors = false;
   bool watching = false;
+  bool confirming = false;
   const std::shared_ptr<std::set<SkipEntry>> skips = std::make_shared<std::set<SkipEntry>>();
   std::map<JobKey, std::shared_ptr<CopyJob>> jobs;
   std::map<std::tuple<std::string, bool, int>, std::shared_ptr<SourceFetcher>> fetchers;
   std::shared_ptr<kafka::client::ClusterClient> client;  // It serves the lookups.
   std::shared_ptr<SourceLookup> next_lookup;
+  // AskReplica() has its own client, because its requests would direct the lookups to silent or outdated brokers.
+  std::shared_ptr<kafka::client::ClusterClient> replica_client;
+  std::set<NodeId> asked_brokers;  // The brokers for which AskReplica() is in progress.
 };
 
 Copier::Copier(CopierOptions options, env::Env& env, const replica::PartitionRegistry& partitions,

@@ -21,7 +21,7 @@ constexpr int64_t kProbeIntervalMs = 250;
 // A slow read also yields an empty response, so a gap at the end needs this many probes and this much time.
 constexpr int kProbesForGap = 3, kProbesForProblem = 40;
 constexpr int64_t kTimeForGapMs = 5000;
-constexpr int64_t kCurrentForMs = 5000;
+constexpr int64_t kCurrentForMs = 5000, kConfirmedForMs = 10'000;
 
 bool LacksRecords(const RecordBatchView& batch) { return batch.record_count() <= batch.last_offset_delta(); }
 
@@ -130,6 +130,32 @@ std::optional<Problem> CopyState::Begin(const replica::RestoredLog::State& local
   progress_ms_ = now_ms;
   probes_ = 0;
   return std::nullopt;
+}
+
+void CopyState::SetLeader(SourcePartition leader, int64_t now_ms) {
+  if (leader.leader == leader_.leader && leader.leader_epoch == leader_.leader_epoch) return;
+  leader_ = std::move(leader);
+  leader_since_ms_ = now_ms;
+  confirmations_.clear();
+  for (const NodeId follower : leader_.followers) confirmations_[follower] = kNever;
+}
+
+void CopyState::OnDescribed(NodeId broker, const SourcePartition& described, int64_t sent_ms) {
+  if (described.leader_epoch > leader_.leader_epoch) return;
+  if (const auto found = confirmations_.find(broker); found != confirmations_.end()) found->second = sent_ms;
+  // A leader that is cut off cannot shrink its ISR, so its own list includes its successor.
+  if (broker != leader_.leader || described.leader_epoch != leader_.leader_epoch) return;
+  const int64_t confirmed_ms = std::min(ConfirmedMs(), sent_ms);
+  leader_.followers = described.followers;
+  std::erase_if(confirmations_,
+                [&](const auto& entry) { return std::ranges::count(described.followers, entry.first) == 0; });
+  for (const NodeId follower : leader_.followers) confirmations_.try_emplace(follower, confirmed_ms);
+}
+
+int64_t CopyState::ConfirmedMs() const {
+  int64_t oldest_ms = heard_ms_;
+  for (const auto& [follower, time_ms] : confirmations_) oldest_ms = std::min(oldest_ms, time_ms);
+  return oldest_ms;
 }
 
 void CopyState::SetSourceEnd(Offset end, int64_t now_ms) {
@@ -251,14 +277,18 @@ void CopyState::OnCommitted(Offset high_watermark, int64_t now_ms) {
 void CopyState::AddTo(CopyReport& report, const replica::RestoredLog::State& local, int64_t now_ms) {
   OnCommitted(local.high_watermark, now_ms);
   const bool first = report.partitions.empty();
-  const bool current = now_ms - heard_ms_ <= kCurrentForMs;
+  const int64_t confirmed_ms = ConfirmedMs();
+  // The confirmation of this leader proves nothing about the last responses of the previous one.
+  if (complete_ms_ >= leader_since_ms_)
+    proven_ms_ = std::max(proven_ms_, std::min(complete_ms_, confirmed_ms));
+  const bool current = now_ms - heard_ms_ <= kCurrentForMs && now_ms - confirmed_ms <= kConfirmedForMs;
   const bool quiet = current && at_end() && local.replicated && local.end_offset == end_ && equal_since_ms_;
-  const int64_t quiet_ms = quiet ? std::max<int64_t>(0, heard_ms_ - *equal_since_ms_) : -1;
+  const int64_t quiet_ms = quiet ? std::max<int64_t>(0, confirmed_ms - *equal_since_ms_) : -1;
   if (first) report.lag_records = report.behind_ms = 0;
   const int64_t lag = std::max<int64_t>(0, source_end_ - std::max(source_start_, local.high_watermark));
   report.lag_records = report.lag_records < 0 || source_end_ == kNoOffset ? -1 : report.lag_records + lag;
   report.behind_ms =
-      report.behind_ms < 0 || complete_ms_ == kNever ? -1 : std::max(report.behind_ms, now_ms - complete_ms_);
+      report.behind_ms < 0 || proven_ms_ == kNever ? -1 : std::max(report.behind_ms, now_ms - proven_ms_);
   report.current = current && (first || report.current);
   report.quiet_ms = first ? quiet_ms : std::min(report.quiet_ms, quiet_ms);
   report.end_offsets += local.high_watermark.value();

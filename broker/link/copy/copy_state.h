@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "broker/replica/partition/restored_log.h"
 #include "lib/link/messages.h"
+#include "lib/link/source.h"
 
 namespace dohle::link {
 
@@ -64,14 +66,21 @@ class CopyState {
   // Records that the source's responses no longer arrive, so that the logs may differ from now on.
   void Interrupt() { compared_ = false; }
 
+  // Names the source's leader whose responses follow. A deposed leader responds as if nothing were written, so a
+  // report trusts it only up to the time at which none of its in-sync followers knew a later one.
+  void SetLeader(SourcePartition leader, int64_t now_ms);
+  const SourcePartition& leader() const { return leader_; }
+  // Handles the metadata that the source's `broker` has returned for a request at `sent_ms`.
+  void OnDescribed(NodeId broker, const SourcePartition& described, int64_t sent_ms);
+
   Offset fetch_offset() const {
     return std::max(source_start_, compared_ || last_.empty() ? end_ : end_ - 1);
   }
   bool at_end() const { return compared_ && end_ == source_end_; }
   // Returns true if the partition should be fetched alone, because shared requests have brought no progress.
   bool Stalled(int64_t now_ms) const;
-  // Returns the time at which the source has last confirmed its end.
-  int64_t heard_ms() const { return heard_ms_; }
+  // Returns the last time at which the leader has responded and is known to have had no successor.
+  int64_t ConfirmedMs() const;
 
   // Handles the response to a request at fetch_offset(). The step points into it, and needs PrepareBatches().
   CopyStep OnResponse(const FetchedRecords& fetched, const CompactionPolicy& policy, int64_t now_ms);
@@ -109,6 +118,10 @@ class CopyState {
   // An earlier end of the source, and its time. It lets `complete_ms_` advance in a log that never reaches the end.
   std::pair<Offset, int64_t> target_{Offset(0), kNever};
   std::optional<int64_t> equal_since_ms_;  // The time since which both high watermarks are equal.
+  SourcePartition leader_;
+  int64_t leader_since_ms_ = kNever;
+  std::map<NodeId, int64_t> confirmations_;  // The last time at which each follower knew no later leader.
+  int64_t proven_ms_ = kNever;  // It is `complete_ms_` without the responses of unconfirmed leaders.
 };
 
 struct PreparedBatches {

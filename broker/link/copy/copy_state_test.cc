@@ -218,6 +218,37 @@ TEST_F(CopyStateTest, ReportsOnlyWhatTheResponsesProve) {
   EXPECT_TRUE(!report.current && report.behind_ms == 11'000);
 }
 
+TEST_F(CopyStateTest, TrustsALeaderOnlyWhileItsFollowersKnowNoSuccessor) {
+  const SourcePartition deposed{NodeId(0), 5, {NodeId(1), NodeId(2)}}, successor{NodeId(1), 6, {NodeId(2)}};
+  ASSERT_FALSE(Begin("", 0, 4));
+  state_.SetLeader(deposed, now_ms_);
+  Respond(0, 4, SourceBatch(0, 4));
+  state_.OnDescribed(NodeId(1), deposed, now_ms_);
+  EXPECT_EQ(Report(4, 4).behind_ms, -1);
+  state_.OnDescribed(NodeId(2), deposed, now_ms_);
+  EXPECT_EQ(Report(4, 4).behind_ms, 0);
+
+  now_ms_ += 6000;
+  state_.OnUnchanged(now_ms_);
+  state_.OnDescribed(NodeId(0), deposed, now_ms_);
+  state_.OnDescribed(NodeId(1), successor, now_ms_);
+  state_.OnDescribed(NodeId(2), deposed, now_ms_);
+  EXPECT_EQ(Report(4, 4).behind_ms, 6000);
+  EXPECT_EQ(Report(4, 4).quiet_ms, 0);
+  now_ms_ += 5000;
+  state_.OnUnchanged(now_ms_);
+  EXPECT_FALSE(Report(4, 4).current);
+
+  now_ms_ += 1000;
+  ASSERT_FALSE(Begin(SourceBatch(0, 4), 0, 6));
+  state_.SetLeader(successor, now_ms_);
+  Respond(0, 6, SourceBatch(0, 4) + SourceBatch(4, 6));
+  // The follower has left the ISR, so it need not respond.
+  state_.OnDescribed(NodeId(1), {NodeId(1), 6}, now_ms_);
+  EXPECT_EQ(Report(6, 4).behind_ms, 12'000);
+  EXPECT_EQ(Report(6, 6).behind_ms, 0);
+}
+
 TEST_F(CopyStateTest, MeasuresTheDelayOfALogThatNeverReachesTheEnd) {
   ASSERT_FALSE(Begin("", 0, 2));
   for (int64_t offset = 0; offset < 10; ++offset, now_ms_ += 100) {
