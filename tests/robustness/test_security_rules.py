@@ -143,6 +143,21 @@ def test_invalid_stored_settings_readmit_no_user(new_node, tmp_path):
         check(_logs_in(node, port, "alice"), f"The static user cannot log in after the removal of {stored}.")
 
 
+def test_conflicting_stored_settings_readmit_no_user(new_node):
+    node = new_node()
+    port = _add_plain_listener(node, "alice")
+    node.start()
+    stored = {
+        "listener.name.apps.plain.sasl.jaas.config": sasl.jaas("PLAIN", user_bob="secret"),
+        "max.connections.per.ip": "0",  # This value needs max.connections.per.ip.overrides.
+    }
+    equal(0, _replace_all(node, "1", stored, node.controller_port), "the error of the controller")
+    node.restart()
+    contains(node.log_path.read_text(), "settings conflict", "the log")
+    check(not _logs_in(node, port, "alice"), "The removed user logs in.")
+    check(_logs_in(node, port, "bob"), "The stored user cannot log in.")
+
+
 def test_huge_stored_numbers_of_threads_stop_no_listener(new_node):
     node = new_node().start()
     stored = {"num.recovery.threads.per.data.dir": str(2**31 - 1), "num.replica.fetchers": str(2**31 - 1)}

@@ -9,6 +9,7 @@
 #include "broker/server/config/config_providers.h"
 #include "broker/server/config/config_view.h"
 #include "broker/server/config/listener_changes.h"
+#include "broker/server/config/sasl_config.h"
 #include "broker/server/config/setting_effect.h"
 #include "lib/base/check.h"
 #include "lib/env/blocking_pool.h"
@@ -28,6 +29,20 @@ void WarnAboutLockedSettings(const ConfigMap& static_values, const ConfigMap& st
     if (refusal && !DynamicSettingRefusal({}, name))
       log::LimitedWarning("config", "A stored setting is ignored. {}", Abbreviate(*refusal));
   }
+}
+
+// Returns `base` with the SASL settings of `source` instead of its own.
+EffectiveValues WithSaslSettingsOf(const EffectiveValues& source, const EffectiveValues& base) {
+  ConfigMap settings;
+  for (const auto& [name, value] : base.set()) {
+    if (!IsSaslKey(name)) settings.emplace(name, value);
+  }
+  for (const auto& [name, value] : source.set()) {
+    if (IsSaslKey(name)) settings.emplace(name, value);
+  }
+  StatusOr<EffectiveValues> merged = EffectiveValues::Parse(settings);
+  DOHLE_CHECK(merged.ok());  // Each value has been parsed before.
+  return *std::move(merged);
 }
 
 }  // namespace
@@ -112,20 +127,22 @@ env::Task<void> LiveConfig::Publish(const metadata::MetadataUpdate& update) {
     log::LimitedWarning("config", "The stored definition of the listeners is ignored. {}",
                         Abbreviate(*refusal));
   const ConfigView view(startup_config_->static_values, own, shared);
+  EffectiveValues values = view.values();
+  const ConfigMap problems = co_await ResolvePlaceholders(&values);
   auto config = MakeBrokerConfig(view.values());
   if (!config.ok()) {
     ++errors_;
-    log::LimitedError("config",
-                      "The dynamic broker settings conflict, so only the defaults for topics are applied: {}",
-                      Abbreviate(Message(config.status())));
+    log::LimitedError(
+        "config", "The dynamic broker settings conflict, so only those for topics and SASL are applied: {}",
+        Abbreviate(Message(config.status())));
     // The static defaults might delete records that the dynamic defaults keep.
     auto partial = std::make_shared<LoadedConfig>(*current_.Current());
     partial->config.topic_defaults = DefaultTopicConfig(view.values());
+    // The static SASL settings might admit a user whom the dynamic ones have removed.
+    partial->values = WithSaslSettingsOf(values, partial->values);
     current_.Set(std::move(partial));
     co_return;
   }
-  EffectiveValues values = view.values();
-  const ConfigMap problems = co_await ResolvePlaceholders(&values);
   if (!problems.empty()) ++errors_;
   for (const auto& [key, problem] : problems)
     log::LimitedError("config", "The dynamic setting {} keeps its placeholder. {}", Abbreviate(key), problem);

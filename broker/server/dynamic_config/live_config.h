@@ -25,8 +25,8 @@ class LiveConfig : public metadata::MetadataPublisher {
   // Returns the current configuration, which is never null. Read-only keys keep their values from startup,
   // and so do the keys whose stored value WithoutRefusedSettings() removes.
   //
-  // If the dynamic settings conflict, only `config.topic_defaults` is updated, and the rest of the result
-  // keeps its previous values.
+  // If the dynamic settings conflict, only `config.topic_defaults` and the SASL keys in `values` are updated,
+  // and the rest of the result keeps its previous values.
   std::shared_ptr<const LoadedConfig> Current() const { return current_.Current(); }
   // Returns the static configuration with which the broker started.
   const LoadedConfig& startup_config() const { return *startup_config_; }
