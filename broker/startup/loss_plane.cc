@@ -48,7 +48,7 @@ void LossPlane::Start() {
 env::Task<void> LossPlane::Stop() {
   stop_.Stop();
   co_await checking_.WaitUntilIdle();
-  // The volumes of a drained broker are deleted next, and an unreported loss would disappear with them.
+  // The operator keeps the volumes of a drained broker only for the findings that it has seen in DescribeLogDirs.
   const env::MonotonicTime deadline = env_.clock.Now() + kLastReportTimeout;
   while (reporting_ && env_.clock.Now() < deadline) co_await env::Sleep(absl::Milliseconds(10));
   link_.Stop();
@@ -75,7 +75,11 @@ env::Task<void> LossPlane::Report(std::vector<kafka::Loss> losses) {
       static_cast<size_t>(std::clamp<int64_t>(room, 0, std::min(kMaxLossesPerRequest, std::ssize(losses)))));
   std::string request;
   for (const kafka::Loss& loss : losses) request += FormatLoss(loss) + "\n";
-  if (request.empty()) co_return;
+  if (request.empty()) {
+    log::LimitedWarning("replica",
+                        "Further lost records cannot be reported until the listed losses are acknowledged.");
+    co_return;
+  }
   // The response does not matter, because the watcher repeats a loss until the metadata has it.
   const StatusOr<std::string> response = co_await link_.Send(std::move(request));
   if (absl::IsUnimplemented(response.status())) {

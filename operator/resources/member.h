@@ -26,6 +26,7 @@ enum class Removal {
 
 // States whether a broker's volumes hold former replicas of tiered topics whose objects it has not verified yet. They
 // may be the last copy of records. A stopped broker cannot report them, so its claims record its last report.
+// The evidence of a loss that a drained broker has yet to report counts as such a copy, even without object storage.
 enum class UnverifiedCopies {
   kNotTiered,  // The Cluster has no object storage, or the node is a dedicated controller.
   kUnknown,    // The broker does not report, and nothing suggests that it has copies.

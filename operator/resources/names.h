@@ -43,7 +43,7 @@ inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/initial
 inline constexpr std::string_view kInternalTlsAnnotation = "dohle.dev/internal-tls";
 // On claims: the progress of the node's removal (see member.h).
 inline constexpr std::string_view kRemovalAnnotation = "dohle.dev/removal";
-// On the claims of a broker with object storage: "none" or "possible" (see UnverifiedCopies in member.h).
+// On the claims of a broker: "none" or "possible" (see UnverifiedCopies in member.h).
 inline constexpr std::string_view kUnverifiedCopiesAnnotation = "dohle.dev/unverified-copies";
 
 // On claims: the size from the spec that was last applied, and the size to which the claim has since grown

@@ -9,6 +9,7 @@
 #include "broker/storage/set_aside.h"
 #include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/run_on.h"
 #include "lib/env/sleep.h"
 
 namespace dohle::replica {
@@ -507,6 +508,30 @@ env::Task<void> LossWatcher::Save() {
   ++failed_saves_;
   unsaved_ = true;
   log::LimitedWarning("replica", "The update of {} will be retried: {}", kSuspicionsFile, Message(written));
+}
+
+env::Task<int32_t> LossWatcher::CountUnreported() {
+  return env::RunOn(*env_.executors.front(), CountOnFirstExecutor());
+}
+
+env::Task<int32_t> LossWatcher::CountOnFirstExecutor() {
+  if (image_ == nullptr) co_return 1;
+  int32_t count = 0;
+  const std::vector<std::string> paths = co_await OnlinePaths();
+  for (const std::string& path : paths) {
+    auto list = [&] { return storage::ListUnsettledDirectories(env_.file_system, path); };
+    const auto listed = co_await OnIoThread(env_.blocking_pool, list);
+    const auto is_new = [this](const storage::StrayDirectory& directory) {
+      return directory.marked && !suspicions_.contains(directory.path);
+    };
+    count += listed.ok() ? static_cast<int32_t>(std::ranges::count_if(*listed, is_new)) : 1;
+  }
+  if (count > 0) next_search_ = env_.clock.Now();
+  const metadata::ConfigMap& entries = metadata::LossEntries(*image_);
+  for (const auto& [key, suspicion] : suspicions_) {
+    if (suspicion.kind != SuspicionKind::kLost || !entries.contains(LossIdOf(suspicion.loss))) ++count;
+  }
+  co_return count + static_cast<int32_t>(reported_->size());
 }
 
 env::Task<std::vector<Loss>> LossWatcher::Check() {

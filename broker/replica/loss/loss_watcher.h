@@ -5,7 +5,8 @@
 // every log directory stores in the file kSuspicionsFile. A directory with records stays unsettled, and therefore does
 // not expire, until its suspicion is cleared or its loss is acknowledged.
 //
-// All methods must run on the first executor. The owner registers the object as a publisher after the ReplicaSet.
+// All methods but CountUnreported() must run on the first executor.
+// The owner registers the object as a publisher after the ReplicaSet.
 #pragma once
 
 #include <map>
@@ -45,6 +46,9 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the
   // controller. It returns them again until the metadata has them. Call it about once a second, one call at a time.
   env::Task<std::vector<kafka::Loss>> Check();
+  // Counts the findings that would disappear with this broker's volumes, because they are neither cleared nor in the
+  // metadata. In doubt, the result is positive. It lists all log directories, and may be awaited on any executor.
+  env::Task<int32_t> CountUnreported();
 
  private:
   // The state of a replica at the start of this process. It is kept until the replica is in sync again.
@@ -57,6 +61,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   };
 
   env::Task<std::vector<std::string>> OnlinePaths();
+  env::Task<int32_t> CountOnFirstExecutor();
   env::Task<void> ExamineStart(metadata::ImagePtr image);
   // `used` holds the log directories that an earlier process has used.
   env::Task<void> ExamineReplica(const metadata::MetadataImage& image, const std::set<DirectoryId>& used,

@@ -150,6 +150,15 @@ TEST_F(LossWatcherTest, RecordsStayAsideUntilTheirLossIsAcknowledged) {
   EXPECT_FALSE(KeepsDirectory());
 }
 
+TEST_F(LossWatcherTest, AFindingIsUnreportedUntilTheMetadataHasIt) {
+  CrashWithADamagedSecondBatch();
+  EXPECT_GT(Run(watcher_->CountUnreported()), 0);
+  ASSERT_EQ(Check(), "log-shortened 3 to 8;");
+  EXPECT_EQ(Run(watcher_->CountUnreported()), 1);
+  Store(losses_[0]);
+  EXPECT_EQ(Run(watcher_->CountUnreported()), 0);
+}
+
 TEST_F(LossWatcherTest, AProducerContinuesAfterItsLostBatch) {
   ASSERT_TRUE(Produce(0).ok());
   // The current timestamp of that batch has started a new segment.

@@ -9,7 +9,7 @@ dohle_library(broker_admin_handlers PROFILE broker_compact
   SRCS acl_apis.cc alter_config_apis.cc client_metrics_apis.cc client_quota_apis.cc cluster_apis.cc controller_apis.cc
        cordon_changes.cc delegation_token_apis.cc describe_config_apis.cc log_dir_apis.cc quorum_apis.cc security_apis.cc
        private_services.cc share_group_apis.cc stored_records.cc streams_group_apis.cc topic_apis.cc topic_mutations.cc
-  DEPS broker_client_metrics broker_handlers)
+  DEPS broker_client_metrics broker_handlers broker_replica_loss)
 
 dohle_test(broker_handlers_test
   SRCS metadata_test.cc replication_test.cc served_replication_test.cc throttled_fetch_test.cc

@@ -158,7 +158,8 @@ env::Task<PartitionNameMap<bool>> RequestedPartitions(const DescribeLogDirsReque
 env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context,
                                                          const DescribeLogDirsRequest& request,
                                                          replica::ReplicaSet& replicas,
-                                                         const LiveConfig& live_config) {
+                                                         const LiveConfig& live_config,
+                                                         replica::LossWatcher& losses) {
   DescribeLogDirsResponse response;
   const bool all = !request.topics;
   PartitionNameMap<bool> wanted;
@@ -205,15 +206,20 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     for (auto& [name, topic] : topics) result.topics.push_back(std::move(topic));
     response.results.push_back(std::move(result));
   }
+  for (DescribeLogDirsResponse::DescribeLogDirsResult& result : response.results) {
+    if (!result.is_cordoned) continue;
+    result.unreported_losses = co_await losses.CountUnreported();
+    break;
+  }
   co_return response;
 }
 
 }  // namespace
 
 void AddLogDirApis(ApiTable& table, replica::ReplicaSet& replicas, const LiveConfig& live_config,
-                   const metadata::MetadataCache& metadata) {
+                   const metadata::MetadataCache& metadata, replica::LossWatcher& losses) {
   table.Add(Route::kLocal, {1, 5}, OnCluster(AclOperation::kDescribe), &HandleDescribeLogDirs, replicas,
-            live_config);
+            live_config, losses);
   table.Add(Route::kLocal, {1, 2}, {OnCluster(AclOperation::kAlter), &RefuseMoves},
             &HandleAlterReplicaLogDirs, replicas, live_config, metadata);
 }

@@ -52,6 +52,7 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.usable_bytes = result.usable_bytes;
   dir.cordoned = result.is_cordoned;
   dir.unverified_copies = result.unverified_copies;
+  dir.unreported_losses = result.unreported_losses;
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
       (partition.is_future_key ? dir.future_replicas : dir.replicas)

@@ -38,6 +38,8 @@ struct LogDirDescription {
   // The number of former replicas that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
   // reports it, and only with object storage or for a cordoned directory.
   int32_t unverified_copies = -1;
+  // The broker's suspected losses that the metadata lacks. Dohle reports them with the first cordoned directory.
+  int32_t unreported_losses = 0;
 };
 struct LogDirs {
   std::vector<LogDirDescription> dirs;

@@ -75,6 +75,7 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
     if (broker->log_dirs.size() == 1) copies = 0;
     if (!dir.status.ok() || dir.unverified_copies < 0) copies.reset();
     if (copies) *copies += dir.unverified_copies;
+    if (dir.unreported_losses > 0) broker->has_unreported_losses = true;
     for (const client::ReplicaSize& replica : dir.replicas) {
       broker->bytes += replica.bytes;
       log_dir.bytes += replica.bytes;

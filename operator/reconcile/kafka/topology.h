@@ -62,6 +62,8 @@ struct BrokerInfo {
   std::optional<int32_t> unverified_copies;
   // True if the broker is fenced, and the operator has seen that no replica left it between its last report and then.
   bool kept_replicas = false;
+  // True if the broker is cordoned, and suspects a loss of records that the metadata does not list yet.
+  bool has_unreported_losses = false;
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
   int64_t available_bytes() const { return disk_free_bytes + droppable_bytes; }

@@ -76,6 +76,31 @@ TEST_F(UnverifiedCopiesTest, ARemovedBrokerRunsUntilItReportsNoCopy) {
   EXPECT_TRUE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, AnUnreportedLossKeepsTheVolumeWithoutObjectStorage) {
+  cluster_.spec.object_storage.reset();
+  live_ = ConvergedObjects(cluster_);
+  cluster_.spec.brokers = 3;
+  topology_.Broker(3).has_unreported_losses = true;
+  EXPECT_THAT(Settle(), testing::HasSubstr("has yet to report a suspected loss"));
+  // The claim remembers the report while the broker restarts.
+  topology_.Broker(3) = {.id = NodeId(3), .fenced = true};
+  Settle();
+  EXPECT_TRUE(FindPod(cluster_, live_, 3) != nullptr);
+  EXPECT_FALSE(lost_volume_);
+  topology_.Broker(3).fenced = false;
+  topology_.Broker(3).cordoned = true;
+  topology_.Broker(3).log_dirs.emplace_back();
+  topology_.Broker(3).failed_directories = {"/second"};
+  Settle();
+  EXPECT_TRUE(FindPod(cluster_, live_, 3) != nullptr);
+  topology_.Broker(3).failed_directories.clear();
+  Settle();
+  GoDown();
+  topology_->brokers.pop_back();
+  Settle();
+  EXPECT_TRUE(lost_volume_);
+}
+
 TEST_F(UnverifiedCopiesTest, AStoppedBrokerKeepsItsReportUntilItIsFenced) {
   cluster_.spec.brokers = 3;
   Report(0);

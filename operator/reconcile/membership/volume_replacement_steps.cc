@@ -49,7 +49,9 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
     // The balance planner drains the broker and reports its progress.
     if (DrainBlocker(*topology, node.id)) return {};
     obstacle = Judge(Intent::kStopDrained, node, topology).value_or(Obstacle{});
-    if (MayExist(node.copies)) obstacle->text += "; see its log and the condition ObjectStorageReady";
+    if (MayExist(node.copies))
+      obstacle->text += cluster.spec.object_storage ? "; see its log and the condition ObjectStorageReady"
+                                                    : "; see its log";
   }
   if (obstacle) return {WaitingReplacement(member.id, plan.reason, *obstacle)};
   const char* safety =

@@ -19,8 +19,8 @@ namespace dohle::reconcile {
 inline constexpr int64_t kHungGraceSeconds = 5;
 
 inline constexpr char kCopiesNotVerified[] =
-    "the broker has not reported that the object store has intact copies of the tiered records that it has "
-    "set aside";
+    "the broker has yet to report a suspected loss of records (acknowledge the listed losses to make room), "
+    "or has not reported that the object store has intact copies of the tiered records that it has set aside";
 
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.

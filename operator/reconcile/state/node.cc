@@ -106,6 +106,17 @@ void ReadOfflineState(const BrokerInfo& broker, Claim* claim) {
   }
 }
 
+// Without object storage, only the report of a suspected loss keeps the volumes, until the broker withdraws it.
+UnverifiedCopies UntieredCopiesOf(const Member& recorded, const BrokerInfo* broker) {
+  using enum UnverifiedCopies;
+  if (recorded.copies == kNotTiered) return kNotTiered;
+  // The evidence may be in a failed directory, and only a cordoned broker counts it.
+  const bool responds = broker != nullptr && !broker->log_dirs.empty() &&
+                        broker->failed_directories.empty() &&
+                        (broker->cordoned || recorded.removal == resources::Removal::kNone);
+  return recorded.copies == kPossible && !responds ? kPossible : kNone;
+}
+
 UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   using enum UnverifiedCopies;
   if (broker != nullptr && broker->unverified_copies)
@@ -205,8 +216,13 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     std::ranges::sort(node.claims, {},
                       [](const Claim& claim) { return std::pair(claim.index < 0, claim.index); });
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
-    if (cluster.spec.object_storage && !resources::IsDedicated(id))
-      node.copies = CopiesOf(node.recorded.value_or(Member{}), broker);
+    if (broker != nullptr && broker->has_unreported_losses) {
+      node.copies = UnverifiedCopies::kPossible;
+    } else if (!resources::IsDedicated(id)) {
+      const Member recorded = node.recorded.value_or(Member{});
+      node.copies =
+          cluster.spec.object_storage ? CopiesOf(recorded, broker) : UntieredCopiesOf(recorded, broker);
+    }
     node.zone = ObservedZone(cluster.spec, node, broker);
   }
   RecallZones(cluster, &nodes);

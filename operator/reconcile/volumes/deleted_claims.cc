@@ -132,7 +132,8 @@ std::optional<PlannedStep> RetainUnverifiedCopies(const StorageInput& input, con
     return std::nullopt;
   return PatchVolume(
       *volume, PolicyPatch("Retain", RetainedVolumeOwner(input.cluster, input.nodes), "Retain"),
-      "RetainVolume", "the volume may hold tiered records that are not verified, so it stays retained");
+      "RetainVolume",
+      "the volume may hold unverified tiered records or an unreported loss, so it stays retained");
 }
 
 // Returns true if the deleted `claim` may hold data that the Cluster would use.

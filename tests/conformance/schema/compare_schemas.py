@@ -26,6 +26,7 @@ EXTENSIONS = {
     ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("CreateTopicsRequest", "automatic"),
+    ("DescribeLogDirsResponse", "unreported_losses"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("DescribeConfigsResponse", "known_view"),
     ("MetadataResponse", "closed_leader_id"),
