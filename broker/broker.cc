@@ -536,6 +536,7 @@ env::Task<Status> Broker::Parts::Start() {
     status = co_await membership->WaitForMetadata();
     if (!status.ok()) co_return status;
     authorization.MarkLoaded();
+    if (admin != nullptr) admin->ServeSaslWait(&security.waits_for_sasl());
     co_await security.ApplyStoredSettings();
     if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));

@@ -44,12 +44,19 @@ env::Task<void> NodeSecurity::ReloadSasl() {
   if (status.ok()) {
     applied_ = now;
   } else if (!watches_sasl_) {
+    const bool lacks_listener = now->config.controller_role && now->config.listeners.controller.empty();
+    const char* preparation =
+        lacks_listener
+            ? " That command needs a controller listener, so first add CONTROLLER://localhost:9093 to "
+              "listeners, set controller.listener.names=CONTROLLER, give it a protocol in "
+              "listener.security.protocol.map, and restart the broker."
+            : "";
     log::LimitedError(
         "sasl",
         "The broker waits, because its dynamic SASL settings are invalid. {} Remove them with `dohle "
         "cluster config unset KEY --broker {} --controllers -b CONTROLLER`, or correct the file "
-        "that they name and restart the broker.",
-        Message(status), ToString(now->config.node_id));
+        "that they name and restart the broker.{}",
+        Message(status), ToString(now->config.node_id), preparation);
   } else {
     log::LimitedError("sasl", "The dynamic SASL settings are rejected, so the previous ones stay in use. {}",
                       Message(status));
@@ -70,10 +77,12 @@ env::Task<void> NodeSecurity::ApplyStoredSettings() {
   co_await ReloadSasl();
   // The static settings are no substitute, because they may admit a user whom the stored ones have removed.
   while (applied_ == nullptr) {
+    waits_for_sasl_ = true;
     const bool stopped = co_await stop_.SleepFor(server::kTlsReloadInterval);
     if (stopped) co_return;
     co_await ReloadSasl();
   }
+  waits_for_sasl_ = false;
   watches_sasl_ = true;
   env::Spawn(*env_.executors.front(), WatchSasl(running_.Take()));
 }

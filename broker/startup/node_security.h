@@ -4,6 +4,7 @@
 // returns connections that are already encrypted and authenticated, as the listener's protocol demands.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,8 @@ class NodeSecurity {
   // stored SASL settings are valid, or until Interrupt() is called. The listeners must not be opened after Interrupt().
   env::Task<void> ApplyStoredSettings();
   void Interrupt() { stop_.Stop(); }
+  // The flag is true during that wait. Any thread may read it.
+  const std::atomic<bool>& waits_for_sasl() const { return waits_for_sasl_; }
   // Prepares TLS and SASL for a broker listener of the current configuration that is about to be opened. Call
   // RemoveListener() after an error too. This function and the next one must follow ApplyStoredSettings() on
   // the first executor, and their calls must not overlap.
@@ -71,6 +74,7 @@ class NodeSecurity {
   // The SASL listeners of AddListener() that the static configuration lacks.
   std::vector<std::string> added_sasl_;
   bool watches_sasl_ = false;
+  std::atomic<bool> waits_for_sasl_{false};
   env::StopSignal stop_;
   env::RunningTasks running_;
 };

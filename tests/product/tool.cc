@@ -7,6 +7,7 @@
 #include "cli/core/session.h"
 #include "cli/kubernetes/broker_access.h"
 #include "cli/subjects.h"
+#include "operator/api/cluster.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
 #include "operator/reconcile/kafka/secure_transport.h"
@@ -39,8 +40,8 @@ class RecordingTerminal final : public cli::Terminal {
 
 class SimulatedTarget final : public cli::Target {
  public:
-  SimulatedTarget(ApiServer& api, env::Env& own, k8s::ObjectName cluster)
-      : api_(api), env_(own), cluster_(std::move(cluster)) {}
+  SimulatedTarget(ApiServer& api, env::Env& own, k8s::ObjectName cluster, bool controllers)
+      : api_(api), env_(own), cluster_(std::move(cluster)), controllers_(controllers) {}
 
   StatusOr<cli::Access> Open() override {
     const Object cluster = api_.Get(k8s::kClusters, cluster_);
@@ -64,9 +65,11 @@ class SimulatedTarget final : public cli::Target {
     }
     cli::Access access{.tcp = &env_.transport,
                        .tls = listener.tls ? transport_.get() : nullptr,
-                       .transport = transport_.get()};
+                       .transport = transport_.get(),
+                       .controllers = controllers_};
     for (const cli::BrokerPod& pod : cli::BrokerPodsOf(pods, listener.name))
-      access.bootstrap.push_back(pod.advertised);
+      access.bootstrap.push_back(
+          controllers_ ? env::Endpoint{pod.ip, static_cast<uint16_t>(api::kControllerPort)} : pod.advertised);
     if (access.bootstrap.empty())
       return UnavailableError("no broker of the Cluster {} is running", cluster_.name);
     return access;
@@ -79,6 +82,8 @@ class SimulatedTarget final : public cli::Target {
   ApiServer& api_;
   env::Env& env_;
   const k8s::ObjectName cluster_;
+  // If true, the target stands for a forwarded controller port of the brokers' Pods.
+  const bool controllers_;
   std::unique_ptr<env::Transport> transport_;
 };
 
@@ -92,7 +97,8 @@ Status RunToolCommand(const Surroundings& surroundings, env::Env& own, std::vect
   line.invocation.flags["--namespace"] = {ns};
   line.options.yes = true;
   line.options.api = &surroundings.api.store();
-  target.emplace(surroundings.api, own, k8s::ObjectName{ns, line.invocation.Value("--cluster", "main")});
+  target.emplace(surroundings.api, own, k8s::ObjectName{ns, line.invocation.Value("--cluster", "main")},
+                 line.invocation.Has("--controllers"));
   cli::Session session(own, terminal, *target, line.options);
   return line.command->run(line.invocation, session);
 }

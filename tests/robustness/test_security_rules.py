@@ -143,6 +143,23 @@ def test_invalid_stored_settings_readmit_no_user(new_node, tmp_path):
         check(_logs_in(node, port, "alice"), f"The static user cannot log in after the removal of {stored}.")
 
 
+def test_a_node_without_a_controller_listener_advises_adding_one(new_node):
+    node = new_node()
+    _add_plain_listener(node, "alice")
+    node.start()
+    stored = {"listener.name.apps.plain.sasl.jaas.config": "no entry"}
+    equal(0, _replace_all(node, "1", stored, node.controller_port), "the error of the controller")
+    node.stop()
+    node.overrides |= {
+        "listeners": f"{node.listener}://localhost:{node.port}",
+        "controller.listener.names": None,
+        "controller.quorum.bootstrap.servers": None,
+    }
+    node.launch(node.write_properties())
+    eventually(lambda: "needs a controller listener" in node.log_path.read_text(), "the broker gives advice")
+    node.stop()
+
+
 def test_conflicting_stored_settings_readmit_no_user(new_node):
     node = new_node()
     port = _add_plain_listener(node, "alice")

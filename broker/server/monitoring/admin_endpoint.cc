@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/readiness.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::server {
@@ -70,6 +71,8 @@ std::string AdminEndpoint::metrics_url() const {
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
+  if (const std::atomic<bool>* waits = waits_for_sasl_.load(); waits != nullptr && waits->load())
+    co_return Text(503, std::string(kafka::kInvalidSaslReadiness));
   const Status checked = ready_ && check_ ? check_() : OkStatus();
   if (!checked.ok())
     co_return Text(503, fmt::format("The broker is not ready, because {}.\n", Message(checked)));

@@ -43,6 +43,9 @@ class AdminEndpoint {
   // Makes /restore return the backup::ClusterRestore in `metadata`, or 404 if there is none. `metadata` must stay
   // alive until the environment has stopped.
   void ServeRestore(const metadata::MetadataCache* metadata) { metadata_ = metadata; }
+  // Makes /readyz name invalid SASL settings as the cause while `*waits` is true. The flag must stay alive until the
+  // environment has stopped.
+  void ServeSaslWait(const std::atomic<bool>* waits) { waits_for_sasl_ = waits; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
   // `scrape` returns the body of a view of /metrics. Its calls never overlap. While `check` returns an error,
   // /readyz returns 503 with its message. `check` may be empty. Both functions are called on any executor until
@@ -71,6 +74,7 @@ class AdminEndpoint {
   std::atomic<metadata::QuorumMember*> quorum_{nullptr};
   std::atomic<const ReplicaListing*> replicas_{nullptr};
   std::atomic<const metadata::MetadataCache*> metadata_{nullptr};
+  std::atomic<const std::atomic<bool>*> waits_for_sasl_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
   // These two functions may be read once `ready_` is true.

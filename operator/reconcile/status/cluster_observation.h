@@ -60,6 +60,8 @@ struct ClusterObservation {
   std::vector<PodState> pods;  // The result of NodePods().
   // The brokers that the controller has fenced although their process has served and is still running.
   std::vector<NodeId> dropped_out;
+  // The brokers that do not start because their stored SASL settings are invalid.
+  std::vector<NodeId> invalid_sasl;
   // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
   // kFailedPrecondition if no broker was ready.
   Status observe_status;
