@@ -31,16 +31,21 @@ using k8s::Json;
 constexpr const char* kConfig = "config";
 constexpr const char* kInternalTls = "internalTls";
 constexpr const char* kLinkServers = "link.bootstrapServers";
+constexpr const char* kParsedConfigPart = "parsedConfig";
 constexpr const char* kPinnedZone = "zone";
 constexpr std::string_view kNodePort = "{nodePort}";
 
-Json ConfigPart(const api::ClusterSpec& spec) {
-  Json part = Json::object();
+// Earlier operators compare the digests in kConfig, so those must not depend on the brokers' parser. If parsing
+// changes a value, kParsedConfigPart has the digest of the result.
+void AddConfigDigests(const api::ClusterSpec& spec, Json& record) {
+  record[kConfig] = Json::object();
   for (const auto& [key, value] : spec.config) {
     if (IsDynamicConfigKey(key)) continue;
-    part[key] = Digest(api::CanonicalSetting(kafka::ConfigResource::kBroker, key, value));
+    const std::string stated = api::IsSecretConfigKey(key) ? value : api::CanonicalConfigValue(value);
+    const std::string parsed = api::CanonicalSetting(kafka::ConfigResource::kBroker, key, value);
+    record[kConfig][key] = Digest(stated);
+    if (parsed != stated) record[kParsedConfigPart][key] = Digest(parsed);
   }
-  return part;
 }
 
 void SortAndDeduplicate(std::vector<std::string>& names) {
@@ -114,11 +119,16 @@ const Json& Part(const Json& record, const std::string& key) {
   return default_record == DefaultRecord().end() ? *kNone : *default_record;
 }
 
-// Returns the digest of `key` in a record, or an empty string if there is none.
-std::string DigestIn(const Json& record, const std::string& key) {
-  const Json& digests = Part(record, kConfig);
+// Returns the digest of `key` in a part of a record, or an empty string if there is none.
+std::string DigestIn(const Json& record, const std::string& part, const std::string& key) {
+  const Json& digests = Part(record, part);
   const auto found = digests.find(key);
   return found != digests.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::string ParsedDigestIn(const Json& record, const std::string& key) {
+  const std::string parsed = DigestIn(record, kParsedConfigPart, key);
+  return parsed.empty() ? DigestIn(record, kConfig, key) : parsed;
 }
 
 std::vector<std::string> ListenerNamesIn(const Json& record) {
@@ -163,7 +173,8 @@ void CompareConfig(const Json& before, const Json& wanted, std::vector<std::stri
   const std::vector<std::string> listeners = ListenerNamesIn(wanted);
   for (const std::string& key : keys) {
     if (IsDynamicConfigKey(key) || !api::IsKnownBrokerKey(key, listeners)) continue;
-    if (DigestIn(before, key) != DigestIn(wanted, key))
+    if (DigestIn(before, kConfig, key) != DigestIn(wanted, kConfig, key) &&
+        ParsedDigestIn(before, key) != ParsedDigestIn(wanted, key))
       changes->push_back(fmt::format("{} {}", kConfig, key));
   }
 }
@@ -175,7 +186,7 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
   const api::ClusterSpec& spec = subject.spec;
   Json record = RestartFieldsOf(subject, member.role());
   record[api::kTrialFieldsKey] = PodTemplateDigest(subject, member.role());
-  record[kConfig] = ConfigPart(spec);
+  AddConfigDigests(spec, record);
   record[kInternalTls] = api::Name(subject.internal_tls.stage);
   record["defaultReplicas"] = DefaultReplicas(spec);
   record["quorum"] = QuorumPart(subject.quorum, member);
@@ -208,6 +219,7 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   if (!before.is_object()) return std::nullopt;
   std::vector<std::string> changes;
   for (const auto& [key, value] : wanted.items()) {
+    if (key == kParsedConfigPart) continue;  // CompareConfig() reads it.
     const Json& was = Part(before, key);
     // A running Pod that was not pinned is in the wanted zone already, because that zone was observed.
     if (key == kPinnedZone && was.is_null()) continue;

@@ -6,6 +6,7 @@
 
 #include "operator/api/decode.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/pod_parts.h"
 
 namespace dohle::resources {
 namespace {
@@ -215,6 +216,21 @@ TEST(PodSettingsTest, AnotherSpellingRestartsNoBroker) {
   EXPECT_EQ(Changes(Made(R"({"config":{"auto.create.topics.enable":"False"}})"),
                     Made(R"({"config":{"auto.create.topics.enable":"True"}})")),
             "config auto.create.topics.enable");
+}
+
+TEST(PodSettingsTest, AListWithSpacesRestartsNoBrokerWhenTheOperatorChanges) {
+  const Json spaced = Made(R"({"config":{"group.consumer.assignors":"uniform, range"}})");
+  Json earlier = Made("{}");
+  earlier["config"]["group.consumer.assignors"] = Digest("uniform, range");
+  EXPECT_EQ(Changes(earlier, spaced), "");
+  // An earlier operator compares only this part.
+  EXPECT_EQ(k8s::WriteJson(spaced["config"]), k8s::WriteJson(earlier["config"]));
+
+  const Json compact = Made(R"({"config":{"group.consumer.assignors":"uniform,range"}})");
+  EXPECT_EQ(Changes(spaced, compact), "");
+  EXPECT_EQ(Changes(compact, spaced), "");
+  EXPECT_EQ(Changes(spaced, Made(R"({"config":{"group.consumer.assignors":"range, uniform"}})")),
+            "config group.consumer.assignors");
 }
 
 std::string InPodSpec(const std::string& fields) { return R"("podTemplate":{"spec":{)" + fields + "}}"; }
