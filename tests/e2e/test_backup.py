@@ -10,7 +10,7 @@ import time
 import pytest
 
 from e2e import deadlines
-from e2e.world import LAB_HOST, ROOT, SAMPLES
+from e2e.world import LAB_HOST, ROOT, SAMPLES, sum_of
 from harness.object_stores import Minio, minio_program
 from harness.process import Child, run
 from harness.scenario import check, contains, equal, eventually
@@ -98,7 +98,10 @@ class Bank:
         since, address = time.time() + 1, self.world.broker_pod()["status"]["podIP"]
 
         def newer_point():
-            (last,) = self.world.scrape(address)["dohle_backup_last_restore_point_timestamp_seconds"].values()
+            # A broker that has just started lacks the metric until it takes part in a round.
+            last = (
+                sum_of(self.world.scrape(address), "dohle_backup_last_restore_point_timestamp_seconds") or 0
+            )
             return last > since and datetime.datetime.fromtimestamp(last + 0.001, datetime.UTC).isoformat()
 
         return eventually(newer_point, "the cluster makes a restore point", 90, 0.5)

@@ -135,9 +135,8 @@ def world(kubernetes):
 def shop(world, tmp_path_factory):
     with Minio(tmp_path_factory.mktemp("minio"), LAB_HOST) as store:
         bank = Bank(world, store)
-        spec = bank.cluster["spec"]
-        spec["config"] |= {"dohle.object.storage.segment.bytes": 16384}
-        spec["roll"] = {"clientReconnectSeconds": 0}
+        # The manifest may use only the fields that the previous CRD has.
+        bank.cluster["spec"]["config"] |= {"dohle.object.storage.segment.bytes": 16384}
         access = [acl("*", "All", kind=kind) for kind in ("Topic", "Group", "TransactionalID")]
         tiered = {"remote.storage.enable": "true", "local.retention.ms": "1000"}
         bank.create(
