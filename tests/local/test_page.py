@@ -8,7 +8,9 @@ import urllib.request
 
 from demo.processes import http_get
 from harness.broker import free_port
-from harness.scenario import check, equal, eventually
+from harness.process import run
+from harness.scenario import check, contains, equal, eventually
+from harness.tool import DOHLE
 from harness.world import topic
 from local.world import LONG
 
@@ -29,7 +31,8 @@ def await_page(world, since=0):
     return origin, token
 
 
-def test_the_page_follows_the_listeners_and_ends_with_the_operator(world):
+def test_the_page_follows_the_listeners_and_ends_with_the_operator(world, monkeypatch):
+    monkeypatch.setenv("DOHLE_SCHEMA_REGISTRY", "http://127.0.0.1:1")
     world.write("all.yaml", world.cluster(internalTls=False), topic("orders"))
     world.start("--ui")
     origin, token = await_page(world)
@@ -39,6 +42,16 @@ def test_the_page_follows_the_listeners_and_ends_with_the_operator(world):
     ]
     for path in [*arguments, *world.state.glob("*")]:
         check(not path.is_file() or token.encode() not in path.read_bytes(), f"{path} contains the token")
+
+    world.ready("Topic", "orders", LONG)
+    run([DOHLE, "topic", "produce", "orders", "--local", world.directory], stdin="\0\0\0\0\1\n")
+    request = urllib.request.Request(
+        f"{origin}/api/records?topic=orders", headers={"Authorization": f"Bearer {token}"}
+    )
+    (record,) = eventually(
+        lambda: json.loads(http_get(request) or "{}").get("records"), "the page shows the record"
+    )
+    contains(record["valueError"], "cannot reach the schema registry at 127.0.0.1:1", "the reason")
 
     # The address must outlast a failure of the brokers.
     killed = world.broker_pid()
