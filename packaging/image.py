@@ -214,7 +214,7 @@ def make_tar(files):
     link.
     """
     out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as tar:
+    with tarfile.open(fileobj=out, mode="w", format=tarfile.PAX_FORMAT) as tar:
         for name, (mode, owner, content) in sorted(with_parents(files).items()):
             add(tar, name.lstrip("/"), mode, owner, content)
     return out.getvalue()

@@ -110,7 +110,7 @@ def _make_base_images(directory):
     write_image(directory / "busybox.tar", "localhost/kubelab/busybox:1", {})
 
 
-def write_image(tar, reference, executables, command="/bin/sh"):
+def write_image(tar, reference, executables, command="/bin/sh", user=None):
     """Writes an image with BusyBox and `executables`, which maps paths in the image to local files."""
     busybox = packages.command("busybox", "busybox-static")
     files = {
@@ -128,6 +128,8 @@ def write_image(tar, reference, executables, command="/bin/sh"):
     for path, file in {"/bin/busybox": busybox, **executables}.items():
         files[path] = (0o755, 0, pathlib.Path(file).read_bytes())
     settings = {"Env": ["PATH=/usr/bin:/bin"], "WorkingDir": "/", "Cmd": [command]}
+    if user is not None:
+        settings["User"] = str(user)
     tar.write_bytes(image.make_archive(reference, settings, {architectures.native(): files}))
 
 

@@ -40,12 +40,12 @@ class Inventory:
     of product 0 before the first call of change().
     """
 
-    def __init__(self, log_path):
+    def __init__(self, log_path, host="127.0.0.1"):
         found = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"))
         check(found, "PostgreSQL is not installed (Debian package postgresql)")
         self._programs, self._log_path = found[-1].parent, log_path
         self._directory = self._server = None
-        self.port = free_port()
+        self.host, self.port = host, free_port()
         self.expected = {0: [("r", 0)]}
 
     def __enter__(self):
@@ -71,7 +71,9 @@ class Inventory:
         data = self._directory / "data"
         access = ["--username=postgres", "--auth-local=trust", "--auth-host=scram-sha-256"]
         run([*as_owner, self._programs / "initdb", "--no-sync", *access, data], cwd=self._directory)
-        options = ["-h", "127.0.0.1", "-p", self.port, "-k", self._directory, "-F", "--wal_level=logical"]
+        with open(data / "pg_hba.conf", "a") as rules:
+            rules.write("host inventory debezium all scram-sha-256\n")  # initdb admits only loopback.
+        options = ["-h", self.host, "-p", self.port, "-k", self._directory, "-F", "--wal_level=logical"]
         self._server = Child(
             [*as_owner, self._programs / "postgres", "-D", data, *options],
             self._log_path,
@@ -95,7 +97,7 @@ class Inventory:
     def connector(self):
         """Returns the configuration of the connector, with the address of this database."""
         text = (packages.ROOT / "manifests/integrations/debezium-postgres.json").read_text()
-        return json.loads(text) | {"database.hostname": "127.0.0.1", "database.port": str(self.port)}
+        return json.loads(text) | {"database.hostname": self.host, "database.port": str(self.port)}
 
     def change(self, products=10):
         """Inserts and updates new products, and deletes every third one. Each has its own transaction."""

@@ -21,6 +21,15 @@ API_PATH = "/apis/ccompat/v7"
 _JAVA_VERSION = "21"  # The registry needs a newer Java than Debian 12 has.
 
 
+def application():
+    """Returns the directory that holds quarkus-run.jar and its libraries."""
+    return packages.maven_archive(f"io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all")
+
+
+def java_program():
+    return packages.conda_program("openjdk", _JAVA_VERSION, "java")
+
+
 def plaintext(bootstrap):
     """Returns the environment of a registry that creates its own topics in a cluster without security."""
     return {
@@ -56,8 +65,7 @@ class SchemaRegistry:
     """
 
     def __init__(self, directory, environment):
-        files = packages.maven_archive(f"io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all")
-        program = packages.conda_program("openjdk", _JAVA_VERSION, "java")
+        files, program = application(), java_program()
         port, self.management_port = free_port(), free_port()
         self.address = f"127.0.0.1:{port}"
         self.url = f"http://{self.address}{API_PATH}"
