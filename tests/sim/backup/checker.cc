@@ -24,12 +24,20 @@ int32_t CountPartitions(const Restored& restored, const std::string& topic) {
   return count;
 }
 
-// Returns whether the restore has reported that it has left out the record at `offset`, or may have aborted it.
+// Returns whether the restore has reported that it has left out `offset`.
 bool IsOmitted(const RestoredPartition& partition, int64_t offset) {
   return std::ranges::any_of(partition.omissions, [&](const backup::Omission& omission) {
-    const int64_t first = omission.open_transactions > 0 ? omission.first_open_offset : omission.first_offset;
-    return first <= offset && offset < omission.end_offset;
+    return omission.first_offset <= offset && offset < omission.end_offset;
   });
+}
+
+// Returns whether the producer of `transaction` has no marker in [from, end). It is false for a plain batch.
+bool StaysOpenBetween(const RestoredPartition& partition, const Transaction& transaction, int64_t from,
+                      int64_t end) {
+  return !IsPlain(transaction) && from < end &&
+         std::none_of(
+             partition.markers.lower_bound(from), partition.markers.lower_bound(end),
+             [&](const auto& marker) { return marker.second == transaction.producer_id; });
 }
 
 // It first checks that everything present is allowed, which also reveals the committed transactions. It then
@@ -41,6 +49,7 @@ class Comparison {
     for (const auto& [where, partition] : restored.partitions) {
       CheckBounds(where, partition);
       for (const RestoredRecord& record : partition.records) CheckRecord(where, partition, record);
+      for (const backup::Omission& omission : partition.omissions) CheckOmission(where, partition, omission);
       for (const auto& [group, offset] : partition.groups) CheckOffset(where, partition, group, offset);
     }
     for (int number = 0; number < std::ssize(timeline.writes.transactions); ++number) {
@@ -109,13 +118,59 @@ class Comparison {
       Report("{} starts at {} instead of {}", ToString(where), partition.start, deletable);
     if (partition.stable_end < partition.end)
       Report("{} has an open transaction at {}", ToString(where), partition.stable_end);
-    const int64_t entries = std::ssize(partition.records) + partition.markers;
-    int64_t omitted = 0;  // Abort markers can take some of these offsets.
+    int64_t explained = std::ssize(partition.records);
+    for (const auto& [offset, producer] : partition.markers) explained += !IsOmitted(partition, offset);
     for (const backup::Omission& omission : partition.omissions)
-      omitted += omission.end_offset - omission.first_offset;
-    const int64_t gap = partition.stable_end - partition.start - entries;
-    if (where.topic != kKeyed && (gap < 0 || gap > omitted))
+      explained +=
+          std::max(omission.end_offset, partition.start) - std::max(omission.first_offset, partition.start);
+    if (where.topic != kKeyed && explained != partition.stable_end - partition.start)
       Report("{} has a gap between {} and {}", ToString(where), partition.start, partition.stable_end);
+  }
+
+  // Returns the records that were sent to `where`, by offset, as far as their offsets are known.
+  std::multimap<int64_t, RecordId> SentTo(const TopicPartition& where) const {
+    std::multimap<int64_t, RecordId> sent;
+    for (int number = 0; number < std::ssize(timeline_.writes.transactions); ++number) {
+      for (RecordId id{number, 0}; id.index < std::ssize(At(number).records); ++id.index) {
+        const WrittenRecord& written = *FindWritten(timeline_, id);
+        const int64_t offset = Find(id) != nullptr ? Find(id)->offset : written.offset;
+        if (written.partition == where && offset >= 0) sent.emplace(offset, id);
+      }
+    }
+    return sent;
+  }
+
+  // The restore must abort and report exactly the transactions that are open where the omission begins.
+  void CheckOmission(const TopicPartition& where, const RestoredPartition& partition,
+                     const backup::Omission& omission) {
+    const int64_t first = omission.first_offset;
+    const bool keeps_all = where.topic != kKeyed && partition.start == 0;
+    // A producer whose abort marker does not fit into the omission gets an abort in the place of its next marker.
+    const bool lacks_room = omission.open_transactions > omission.end_offset - first;
+    std::set<int64_t> producers;
+    int64_t oldest = -1;
+    for (const auto& [offset, id] : SentTo(where)) {
+      const Transaction& transaction = At(id.transaction);
+      if (lacks_room && producers.contains(transaction.producer_id) &&
+          StaysOpenBetween(partition, transaction, first, offset))
+        aborted_by_restore_.insert(id);
+      if (!StaysOpenBetween(partition, transaction, offset, first)) continue;
+      const RestoredRecord* record = Find(id);
+      const bool reported = omission.open_transactions > 0 && offset >= omission.first_open_offset;
+      // The marker of an absent record can be absent too.
+      if (record == nullptr && (keeps_all || !reported)) continue;
+      if (record != nullptr && record->visible)
+        Report("record {} of {} is visible, although it was open at the omitted offset {}", ToValue(id),
+               ToString(where), first);
+      if (reported) aborted_by_restore_.insert(id);
+      if (producers.empty()) oldest = offset;
+      producers.insert(transaction.producer_id);
+    }
+    if (keeps_all &&
+        (std::ssize(producers) != omission.open_transactions || oldest != omission.first_open_offset))
+      Report("{} had {} open transactions from {} on at offset {}, but the restore reports {} from {} on",
+             ToString(where), producers.size(), oldest, first, omission.open_transactions,
+             omission.first_open_offset);
   }
 
   void CheckVisible(int number, const TopicPartition& where, bool stale) {
@@ -136,6 +191,7 @@ class Comparison {
     if (written == nullptr || written->partition != where) return report("was never sent there");
     if (IsLate(written->times)) return report("was sent after the point");
     if (!present_.emplace(record.id, &record).second) report("is a duplicate");
+    if (IsOmitted(partition, record.offset)) report("was reported as left out");
     if (written->offset >= 0 && written->offset != record.offset) report("had another offset");
     // Compaction rewrites batches, which changes their checksums.
     if (record.key != (written->key.empty() ? ToValue(record.id) : written->key) ||
@@ -182,22 +238,25 @@ class Comparison {
       Report("record {} at offset {} of {} is {}, although {}", ToValue(id), written.offset,
              ToString(written.partition), problem, Reason(id.transaction));
     };
-    if (IsOmitted(partition, written.offset)) return;
-    if (written.partition.topic == kKeyed) RequireKey(id.transaction, written, partition);
-    if (partition.stale) return;
-    if (record != nullptr && committed && !record->visible) report("aborted");
+    const bool omitted = IsOmitted(partition, written.offset);
+    const bool lost = omitted || aborted_by_restore_.contains(id);
+    if (written.partition.topic == kKeyed) RequireKey(id.transaction, written, partition, lost);
+    if (partition.stale || omitted) return;
+    if (record != nullptr && committed && !record->visible && !lost) report("aborted");
     const bool removable =
         written.partition.topic == kKeyed || std::max<int64_t>(written.offset, 0) < partition.start;
     if (record == nullptr && !removable && (committed || IsDue(written.times.acknowledged_ms)))
       report("missing");
   }
 
-  void RequireKey(int number, const WrittenRecord& written, const RestoredPartition& partition) {
+  // A `lost` record was omitted or aborted by the restore. Compaction may already have removed its predecessors.
+  void RequireKey(int number, const WrittenRecord& written, const RestoredPartition& partition, bool lost) {
     if (IsAborted(number) || IsLate(At(number).commit_times)) return;
     KeyState& key = keys_[written.key];
-    if (written.tombstone && written.offset < partition.end)
+    if ((written.tombstone || lost) && written.offset < partition.end)
       key.possible_tombstone =
           std::max(key.possible_tombstone, written.offset < 0 ? INT64_MAX : written.offset);
+    if (lost) return;
     // Even a stale partition must be a prefix of the original one.
     const bool in_prefix = IsPlain(At(number)) && !partition.records.empty() &&
                            written.offset <= partition.records.back().offset;
@@ -231,6 +290,7 @@ class Comparison {
   const Restored& restored_;
   std::map<RecordId, const RestoredRecord*> present_;
   std::map<int, TopicPartition> witnessed_;  // A covered partition in which each transaction is visible.
+  std::set<RecordId> aborted_by_restore_;
   std::map<std::string, KeyState> keys_;
   Violations violations_;
 };

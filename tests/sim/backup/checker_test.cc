@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
+#include "tests/sim/backup/damage.h"
 
 namespace dohle::sim::backups {
 namespace {
@@ -35,6 +36,7 @@ class BackupCheckerTest : public testing::Test {
       ++next.index;
     }
     timeline_.writes.transactions.push_back({.transactional_id = id,
+                                             .producer_id = next.transaction,
                                              .records = records,
                                              .commit = CommitState::kAcknowledged,
                                              .commit_times = {time_ms, time_ms}});
@@ -72,6 +74,35 @@ TEST_F(BackupCheckerTest, AnOmissionExcusesOnlyItsOwnOffsets) {
   ExpectViolation("has a gap");
   Log(kGrowing).omissions = {{0, 0, 2}};
   EXPECT_EQ(Check(), "");
+}
+
+TEST_F(BackupCheckerTest, AnOmissionAbortsExactlyTheOpenTransactions) {
+  for (const char* id : {"open", "", "ended"}) Commit(id, kLongAgoMs, {{.partition = {kGrowing}}});
+  RestoredPartition& growing = Log(kGrowing);
+  growing.markers = {{4, 6}, {5, 4}};
+  growing.stable_end = growing.end = 7;
+  growing.omissions = {{0, 5, 7, 1, 1}};
+  ExpectViolation("is visible, although it was open");
+  growing.records[1].visible = false;
+  EXPECT_EQ(Check(), "");
+  growing.records[3].visible = false;
+  ExpectViolation("record 6/0 at offset 3");
+  growing.records.erase(growing.records.begin() + 2);
+  ExpectViolation("record 5/0 at offset 2");
+  ExpectViolation("has a gap");
+  growing.omissions[0].open_transactions = 2;
+  ExpectViolation("but the restore reports 2");
+}
+
+TEST(BackupDamageTest, ExplainsOnlyTheOffsetsOfDamagedExtents) {
+  const archive::PackId pack{1, 1}, other{2, 2};
+  const archive::BackupLog stored{.extents = {{Offset(0), Offset(5), {pack, 0, 100}},
+                                              {Offset(5), Offset(8), {pack, 100, 100}},
+                                              {Offset(8), Offset(9), {other, 100, 100}}}};
+  const DamagedPack damage{.id = pack, .first_byte = 150};
+  EXPECT_TRUE(ExplainsOmission(damage, stored, {0, 5, 8}));
+  EXPECT_FALSE(ExplainsOmission(damage, stored, {0, 0, 8}));
+  EXPECT_FALSE(ExplainsOmission(damage, stored, {0, 5, 9}));
 }
 
 TEST_F(BackupCheckerTest, RejectsLaterRequests) {

@@ -60,9 +60,47 @@ env::Task<Status> CheckCompletePoints(object_store::SimBucket* bucket, PackVicti
   co_return needs_later_point ? DataLossError("no later point is complete") : OkStatus();
 }
 
+bool DamageHitsRange(const DamagedPack& damage, const archive::PackRange& range) {
+  return range.bytes > 0 && range.pack == damage.id && range.position < damage.end_byte &&
+         damage.first_byte < uint64_t{range.position} + range.bytes;
+}
+
 }  // namespace
 
-Status RunPackDamage(Site& site, Faults& faults) {
+bool ExplainsOmission(const DamagedPack& damage, const archive::BackupLog& stored,
+                      const backup::Omission& omission) {
+  Offset next(omission.first_offset);
+  if (next < stored.chunks_end) return false;
+  for (const archive::Extent& extent : stored.extents) {
+    if (extent.base_offset <= next && next < extent.end_offset && DamageHitsRange(damage, extent.range))
+      next = extent.end_offset;
+  }
+  return next.value() >= omission.end_offset;
+}
+
+env::Task<Status> CheckCauseOfOmissions(object_store::SimBucket* bucket, DamagedPack damage,
+                                        backup::TopicRestore origin, bool lost_group_offsets) {
+  const auto store = bucket->NewClient();
+  DOHLE_CO_ASSIGN_OR_RETURN(const archive::History history, co_await archive::History::Open(*store, nullptr));
+  DOHLE_CO_ASSIGN_OR_RETURN(const archive::Catalog catalog, co_await history.Load(origin.point));
+  bool explained = !lost_group_offsets;
+  for (const auto& [id, logs] : catalog.backups) {
+    if (id != origin.offsets_topic_id && id != origin.share_state_topic_id) continue;
+    for (const auto& [index, stored] : logs) {
+      for (const archive::Extent& extent : stored->extents)
+        explained |= DamageHitsRange(damage, extent.range);
+    }
+  }
+  for (const backup::Omission& omission : origin.omissions) {
+    const auto stored = catalog.FindBackup({origin.source_topic_id, PartitionIndex(omission.partition)});
+    if (stored == nullptr || !ExplainsOmission(damage, *stored, omission)) explained = false;
+  }
+  if (explained) co_return OkStatus();
+  co_return DataLossError("it has left out offsets that the damage of {} does not affect: {}",
+                          archive::PackKey(damage.id), backup::Encode(origin));
+}
+
+Status RunPackDamage(Site& site, Faults& faults, Audit& audit) {
   object_store::SimBucket* bucket = site.cluster.bucket();
   Xoshiro& random = site.world.random();
   PackVictim victim;
@@ -73,6 +111,11 @@ Status RunPackDamage(Site& site, Faults& faults) {
   const std::string intact = bucket->objects().at(key);
   const size_t position = victim.range.position + random.Below(victim.range.bytes);
   faults.Note(fmt::format("{} {}", key, DamageObject(*bucket, key, position, random)));
+  audit.last_damage = DamagedPack{.id = victim.range.pack};
+  if (bucket->objects().contains(key)) {
+    audit.last_damage->first_byte = position;
+    if (bucket->objects().at(key).size() == intact.size()) audit.last_damage->end_byte = position + 1;
+  }
   bool found = false;
   if (random.Chance(0.5))
     DOHLE_RETURN_IF_ERROR(site.Await(
@@ -84,6 +127,7 @@ Status RunPackDamage(Site& site, Faults& faults) {
   DOHLE_RETURN_IF_ERROR(site.Await("the repair of the backup",
                                    [&] { return CheckCompletePoints(bucket, victim, /*all_points=*/true); }));
   bucket->objects()[key] = intact;
+  audit.last_damage->repaired_at = site.world.now();
   return OkStatus();
 }
 

@@ -70,7 +70,7 @@ struct RestoredPartition {
   int64_t start = 0;
   int64_t stable_end = 0;
   int64_t end = 0;
-  int64_t markers = 0;
+  std::map<int64_t, int64_t> markers;   // The producer id of each marker, by offset.
   std::vector<RestoredRecord> records;  // They are those in [start, stable_end), in the order of the log.
   std::map<std::string, RestoredOffset> groups;
   bool stale = false;  // True if the restore has reported that the point does not cover the partition.

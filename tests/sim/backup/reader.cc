@@ -28,8 +28,10 @@ Status AddFetched(const FetchedEntries& fetched, RestoredPartition& partition) {
     for (kafka::Record record; reader.Next(&record);) {
       const int64_t offset = record.offset.value();
       if (offset < partition.stable_end) continue;
-      partition.markers += batch->is_control();
-      if (batch->is_control()) continue;
+      if (batch->is_control()) {
+        partition.markers[offset] = batch->producer_id().value();
+        continue;
+      }
       const std::vector<kafka::RecordHeader> headers = record.headers.Decode();
       partition.records.push_back(
           {.offset = offset,

@@ -12,6 +12,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/backup/checker.h"
+#include "tests/sim/backup/damage.h"
 
 namespace dohle::sim::backups {
 namespace {
@@ -76,6 +77,9 @@ env::Task<StatusOr<Restored>> ReadCluster(Site* site, int64_t point, Audit* audi
     const auto partial = std::ranges::find(status.restores, name, &backup::RestoreProgress::topic);
     backup::TopicRestore origin;
     if (partial != status.restores.end() && partial->origin.with_cluster) origin = partial->origin;
+    // No pack is damaged while a cluster is being restored.
+    if (!origin.omissions.empty())
+      co_return DataLossError("it has left out offsets without a reason: {}", backup::Encode(origin));
     origin.source_topic_id = topic.id;
     AddTopic(audit->TimelineOf(point), *content, name, origin, restored);
     if (audit->copies.contains(topic.id) && !origin.partial())
@@ -137,6 +141,7 @@ env::Task<StatusOr<backup::TopicRestore>> RequestTopic(Client* client, backup::R
 
 env::Task<Status> RestoreAndCheck(Site* site, Client* client, backup::Request request, Audit* audit,
                                   bool disturbed) {
+  const MonotonicTime requested_at = site->world.now();
   StatusOr<backup::TopicRestore> origin = co_await RequestTopic(client, request, /*complete=*/false);
   // A random time may have no usable point.
   if (!origin.ok()) co_return absl::IsUnavailable(origin.status()) ? origin.status() : OkStatus();
@@ -144,6 +149,9 @@ env::Task<Status> RestoreAndCheck(Site* site, Client* client, backup::Request re
       origin->group_offsets != request.group_offsets)
     co_return DataLossError("it has used {}", backup::Encode(*origin));
   const std::string stale_offsets = origin->stale_offsets_partitions;
+  // The point can expire as soon as the restore has ended.
+  std::map<std::string, std::string> objects;
+  if (request.allow_partial) objects = site->cluster.bucket()->objects();
   TopicList topics;
   for (const MonotonicTime began = client->now(); topics.empty();) {
     if (client->now() - began > kStepLimit) co_return UnavailableError("the topic does not appear");
@@ -154,9 +162,15 @@ env::Task<Status> RestoreAndCheck(Site* site, Client* client, backup::Request re
   const StatusOr<Content> content = co_await ReadContent(client, topics, /*with_groups=*/true);
   origin = co_await RequestTopic(client, request, /*complete=*/true);
   if (!origin.ok()) co_return origin.status();
-  const bool omits = !origin->omissions.empty() || origin->stale_offsets_partitions != stale_offsets;
-  if (omits && !(request.allow_partial && audit->has_damaged_a_pack))
-    co_return DataLossError("it has left out offsets without a reason: {}", backup::Encode(*origin));
+  const bool lost_group_offsets = origin->stale_offsets_partitions != stale_offsets;
+  if (lost_group_offsets || !origin->omissions.empty()) {
+    const std::optional<DamagedPack> damage = audit->last_damage;
+    if (!request.allow_partial || !damage || (damage->repaired_at && *damage->repaired_at < requested_at))
+      co_return DataLossError("it has left out offsets without a reason: {}", backup::Encode(*origin));
+    object_store::SimBucket earlier(site->world);
+    earlier.objects() = std::move(objects);
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckCauseOfOmissions(&earlier, *damage, *origin, lost_group_offsets));
+  }
   if (!content.ok()) co_return content.status();
   if (!CheckTopic(*content, request.target_topic, *origin, site->cluster.options().name, *audit)
            .partitions.empty()) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,14 @@ struct ExaminedPoint {
   uint64_t weight = 0;
 };
 
+// The bytes [first_byte, end_byte) of a pack, which the simulation has removed or changed for a while.
+struct DamagedPack {
+  archive::PackId id;
+  uint64_t first_byte = 0;
+  uint64_t end_byte = UINT64_MAX;
+  std::optional<MonotonicTime> repaired_at;
+};
+
 // The state that the restores of one run share.
 struct Audit {
   // Returns the history of the cluster that has committed `point`.
@@ -32,7 +41,7 @@ struct Audit {
   std::map<int64_t, int64_t> point_times;          // All points that have been seen, by sequence.
   std::map<int64_t, ExaminedPoint> examined;
   std::set<int64_t> used_points;
-  bool has_damaged_a_pack = false;  // No restore may leave out offsets before that.
+  std::optional<DamagedPack> last_damage;  // Nothing else allows a restore to leave out offsets.
   RestoreCounts counts;
   Violations violations;
 };

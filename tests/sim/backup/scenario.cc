@@ -380,10 +380,8 @@ Status Owner::Run(Timeline& timeline, bool with_faults) {
   site_.cluster.SetWatch(nullptr);
   DOHLE_CHECK(site_.cluster.RunUntil([this] { return topic_restores_ == 0; }, absl::Hours(1)));
   if (with_faults && random_.Chance(0.25)) DOHLE_RETURN_IF_ERROR(RunStalledRestore());
-  if (with_faults && random_.Chance(0.5)) {
-    audit_.has_damaged_a_pack = true;
-    DOHLE_RETURN_IF_ERROR(RunPackDamage(site_, faults_));
-  }
+  // If the last call of Watch() has spawned restores, they have not started yet, and can meet the damage.
+  if (with_faults && random_.Chance(0.5)) DOHLE_RETURN_IF_ERROR(RunPackDamage(site_, faults_, audit_));
   DOHLE_RETURN_IF_ERROR(site_.Await("reading the original", [&] { return ReadOriginal(&timeline); }));
   DOHLE_RETURN_IF_ERROR(AwaitPoint());
   CopyBucket();
