@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/cord.h"
+#include "lib/base/crc32c.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/object_store/content_reader.h"
 #include "lib/object_store/key_ring.h"
@@ -16,6 +18,7 @@ namespace {
 
 constexpr absl::Duration kKeyRereadInterval = absl::Seconds(5);
 constexpr absl::Duration kHeaderLifetime = absl::Minutes(1);
+constexpr char kDownloadChecksumPayload[] = "dohle/download-checksum";
 constexpr uint64_t kMaxKeyFileBytes = 4096;
 constexpr size_t kMaxCachedHeaders = 4096;
 constexpr uint64_t kBeyondAnyObject = uint64_t{1}
@@ -32,6 +35,14 @@ StatusOr<KeyRing> ReadKeyRing(env::FileSystem& files, const std::string& directo
     DOHLE_ASSIGN_OR_RETURN(contents[entry.name], content);
   }
   return KeyRing(contents, active);
+}
+
+// The caller gets no bytes that it could compare, so the errors of different downloads must differ.
+Status WithDownloadChecksum(Status error, std::string_view header, std::string_view bytes) {
+  if (!absl::IsDataLoss(error)) return error;
+  const std::string checksum = std::to_string(Crc32cExtend(Crc32c(header), bytes));
+  error.SetPayload(kDownloadChecksumPayload, absl::Cord(absl::string_view(checksum)));
+  return error;
 }
 
 struct ByteRange {
@@ -88,12 +99,13 @@ class EncryptingStore final : public ObjectStore {
       if (!bytes.ok()) co_return bytes;
       if (IsSealed(*header) == expect_sealed) {
         if (!expect_sealed && keys_dir_.empty()) co_return bytes;
-        const auto decrypt = [&] {
-          return expect_sealed ? Decrypt(key, *header, range, *bytes) : AcceptPlain(*std::move(bytes));
+        const auto decrypt = [&]() -> StatusOr<std::string> {
+          auto opened = expect_sealed ? Decrypt(key, *header, range, *bytes) : AcceptPlain(*bytes);
+          if (opened.ok()) return opened;
+          return WithDownloadChecksum(Explain("read", key, opened.status()), *header, *bytes);
         };
         auto plain = co_await env::RunBlocking<StatusOr<std::string>>(env_.blocking_pool, decrypt);
-        if (plain.ok()) co_return plain;
-        if (!was_cached) co_return Explain("read", key, plain.status());
+        if (plain.ok() || !was_cached) co_return plain;
       }
       expect_sealed = IsSealed(*header);
       header.reset();
@@ -173,9 +185,10 @@ class EncryptingStore final : public ObjectStore {
   }
 
   // Nothing in the bucket can prove that an archive was always encrypted, because an attacker can replace it all.
-  StatusOr<std::string> AcceptPlain(std::string bytes) {
+  // Only a success moves from `bytes`.
+  StatusOr<std::string> AcceptPlain(std::string& bytes) {
     DOHLE_ASSIGN_OR_RETURN(const KeyRing keys, Keys());
-    if (!keys.requires_encryption()) return bytes;
+    if (!keys.requires_encryption()) return std::move(bytes);
     return DataLossError(
         "the object is not encrypted, so it may be forged; if it is older than the first key, remove '{}' "
         "from the keys",

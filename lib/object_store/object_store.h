@@ -12,7 +12,8 @@
 //   kFailedPrecondition  The bucket does not exist, or the endpoint, the region or the authority is wrong.
 //   kPermissionDenied    The credentials are missing, wrong or insufficient.
 //   kUnauthenticated     An encryption key is missing, wrong or weak. This is no evidence of damage.
-//   kDataLoss            An encrypted object is damaged.
+//   kDataLoss            An encrypted object or its download is damaged. A payload holds the checksum of the
+//                        download, so only equal downloads yield equal statuses.
 //   kCancelled           Stop() was called.
 //   kUnavailable         Anything else has failed. A write may have taken effect, or may still take effect later.
 #pragma once

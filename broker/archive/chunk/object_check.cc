@@ -103,16 +103,26 @@ env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const Sto
   co_return check.verdict;
 }
 
-env::Task<ObjectVerdict> ConfirmObject(object_store::ObjectStore& store, const StoredObject& object) {
-  ObjectVerdict verdict = co_await CheckObject(store, object, /*full=*/true);
-  for (int attempt = 1; attempt < kConfirmingAttempts && verdict.unusable(); ++attempt) {
-    ObjectVerdict next = co_await CheckObject(store, object, /*full=*/true);
+env::Task<ObjectVerdict> ConfirmDamage(std::string_view key,
+                                       absl::FunctionRef<env::Task<ObjectVerdict>()> download) {
+  ObjectVerdict verdict;
+  bool differ = false;
+  for (int attempt = 0; attempt < kConfirmingAttempts; ++attempt) {
+    ObjectVerdict next = co_await download();
     next.downloaded_bytes += verdict.downloaded_bytes;
-    if (next.unusable() && (next.status != verdict.status || next.evidence != verdict.evidence))
-      next.status = UnavailableError("The downloads of {} differ from each other.", object.key());
+    if (!next.unusable() || absl::IsNotFound(next.status)) co_return next;
+    if (attempt > 0 && (next.status != verdict.status || next.evidence != verdict.evidence)) differ = true;
     verdict = std::move(next);
   }
+  if (differ) verdict.status = UnavailableError("The downloads of {} differ from each other.", key);
   co_return verdict;
+}
+
+env::Task<ObjectVerdict> ConfirmObject(object_store::ObjectStore& store, const StoredObject& object,
+                                       bool full) {
+  const std::string key = object.key();
+  const auto download = [&] { return CheckObject(store, object, full); };
+  co_return co_await ConfirmDamage(key, download);
 }
 
 }  // namespace dohle::archive

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "broker/archive/catalog/catalog.h"
 #include "lib/object_store/object_store.h"
 
@@ -37,7 +38,14 @@ using ChunkVisitor = std::function<env::Task<void>(std::string_view piece)>;
 env::Task<ObjectVerdict> CheckObject(object_store::ObjectStore& store, const StoredObject& object, bool full,
                                      const ChunkVisitor* visit = nullptr);
 
-// Checks `object` fully, and calls it unusable only if three attempts have the same result.
-env::Task<ObjectVerdict> ConfirmObject(object_store::ObjectStore& store, const StoredObject& object);
+// Repeats `download`, which reads and checks the object `key`, while it finds damage. A transfer can be damaged
+// although the object is intact, so only three attempts with the same status and evidence prove damage. If they
+// differ, the status is kUnavailable. Any other result, including kNotFound, is returned at once.
+env::Task<ObjectVerdict> ConfirmDamage(std::string_view key,
+                                       absl::FunctionRef<env::Task<ObjectVerdict>()> download);
+
+// Applies ConfirmDamage() to CheckObject().
+env::Task<ObjectVerdict> ConfirmObject(object_store::ObjectStore& store, const StoredObject& object,
+                                       bool full = true);
 
 }  // namespace dohle::archive

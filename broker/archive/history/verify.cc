@@ -19,9 +19,9 @@ struct PointCheck {
   env::Task<void> Check(const StoredObject& object) {
     if (!store_error.ok()) co_return;
     // A transfer can fail or be damaged although the object is intact.
-    Status status = (co_await CheckObject(store, object, options.full)).status;
-    for (int attempt = 1; attempt < kCheckAttempts && !status.ok(); ++attempt)
-      status = (co_await CheckObject(store, object, options.full)).status;
+    Status status = (co_await ConfirmObject(store, object, options.full)).status;
+    for (int attempt = 1; attempt < kCheckAttempts && !status.ok() && !IsUnreadable(status); ++attempt)
+      status = (co_await ConfirmObject(store, object, options.full)).status;
     if (IsUnreadable(status)) {
       unusable.insert(object.key());
       if (options.suspects != nullptr) options.suspects->push_back(object);

@@ -10,4 +10,4 @@ dohle_fuzz(journal_format_fuzz SRCS journal_format_fuzz.cc DEPS broker_archive_j
 
 dohle_test(broker_archive_journal_test
   SRCS journal_reader_test.cc journal_term_test.cc journal_test.cc
-  DEPS broker_archive_journal env_sim object_store_sim)
+  DEPS broker_archive_journal env_sim object_store_open object_store_sim)

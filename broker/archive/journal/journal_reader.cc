@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/archive/chunk/object_check.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/parse_number.h"
@@ -16,8 +17,6 @@ using object_store::ObjectStore;
 constexpr size_t kSequenceDigits = 20;
 constexpr size_t kBytesPerRead = 8 << 20;
 constexpr size_t kMaxObjectBytes = size_t{2} << 30;
-// A transfer can be damaged although the object is intact, so only this many equal downloads prove damage.
-constexpr int kConfirmingDownloads = 3;
 constexpr int64_t kParallelReads = 64;
 constexpr int64_t kCommitsPerGroup = 500;  // With their copies, they fill one page of a listing.
 
@@ -41,6 +40,15 @@ env::Task<StatusOr<CommitHeader>> DownloadJournalObject(ObjectStore& store, cons
   if (header.ok() && key.find(JournalKey("/", header->sequence)) == std::string::npos)
     co_return DataLossError("The object has the content of another one.");
   co_return header;
+}
+
+// Makes one attempt to read the object, and sets `object` if that succeeds.
+env::Task<ObjectVerdict> TryJournalObject(ObjectStore& store, const std::string& key, JournalObject& object) {
+  std::string bytes;
+  StatusOr<CommitHeader> header = co_await DownloadJournalObject(store, key, bytes);
+  if (!header.ok()) co_return ObjectVerdict{header.status(), Crc32c(bytes)};
+  object = {*std::move(header), std::move(bytes)};
+  co_return ObjectVerdict();
 }
 
 env::Task<void> ReadCommitInto(ObjectStore& store, int64_t sequence, StatusOr<JournalObject>* out) {
@@ -151,19 +159,12 @@ env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, st
 }
 
 env::Task<StatusOr<JournalObject>> ReadJournalObject(ObjectStore& store, std::string key) {
-  Status failure;
-  std::set<uint32_t> checksums;
-  for (int attempt = 0; attempt < kConfirmingDownloads; ++attempt) {
-    std::string bytes;
-    StatusOr<CommitHeader> header = co_await DownloadJournalObject(store, key, bytes);
-    if (header.ok()) co_return JournalObject{*std::move(header), std::move(bytes)};
-    failure = header.status();
-    if (absl::IsNotFound(failure)) co_return InObject(DataLossError("The object is missing."), key);
-    if (!IsUnreadable(failure)) co_return failure;
-    checksums.insert(Crc32c(bytes));
-  }
-  if (checksums.size() > 1) co_return UnavailableError("The downloads of {} differ from each other.", key);
-  co_return InObject(failure, key);
+  JournalObject object;
+  const auto download = [&] { return TryJournalObject(store, key, object); };
+  const ObjectVerdict verdict = co_await ConfirmDamage(key, download);
+  if (verdict.status.ok()) co_return object;
+  if (absl::IsNotFound(verdict.status)) co_return InObject(DataLossError("The object is missing."), key);
+  co_return InObject(verdict.status, key);
 }
 
 // The copy comes first. If an original gets lost, a stale writer can put its own in that place.
