@@ -9,6 +9,18 @@ constexpr const char* kDeviceFailure = "dohle/device-failure";
 // The distance between two probes. The kernel evicts parts of a file independently, so one probe is not enough.
 constexpr uint64_t kProbeDistanceBytes = 64 * 1024;
 
+StatusOr<std::string> ReadFileOfUnknownSize(const File& file, const std::string& path, uint64_t max_bytes) {
+  std::string content;
+  char buffer[8192];
+  for (;;) {
+    DOHLE_ASSIGN_OR_RETURN(const size_t n, file.ReadAt(content.size(), buffer, sizeof(buffer)));
+    content.append(buffer, n);
+    if (content.size() > max_bytes)
+      return MakeStatus(StatusCode::kOutOfRange, "{} exceeds the limit of {} bytes", path, max_bytes);
+    if (n < sizeof(buffer)) return content;
+  }
+}
+
 }  // namespace
 
 bool File::SeemsCached(uint64_t position, uint64_t length) const {
@@ -35,6 +47,7 @@ StatusOr<std::unique_ptr<FileSystemSyncer>> FileSystem::OpenSyncer(const std::st
 StatusOr<std::string> FileSystem::ReadFileToString(const std::string& path, uint64_t max_bytes) {
   DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<File> file, Open(path, OpenMode::kReadOnly));
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  if (size == 0) return ReadFileOfUnknownSize(*file, path, max_bytes);
   if (size > max_bytes) {
     return MakeStatus(StatusCode::kOutOfRange, "{} has {} bytes, which exceeds the limit of {} bytes", path,
                       size, max_bytes);

@@ -133,7 +133,8 @@ class FileSystem {
   virtual StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
   virtual StatusOr<SpaceInfo> Space(const std::string& path) = 0;
 
-  // Returns the content of a small file, or kOutOfRange if the file is larger than `max_bytes`.
+  // Returns the content of a small file, or kOutOfRange if the file is larger than `max_bytes`. A file that
+  // reports a size of zero, like those in /proc, is read to its end.
   StatusOr<std::string> ReadFileToString(const std::string& path, uint64_t max_bytes = uint64_t{64} << 20);
   // Replaces the file atomically. It writes and syncs `path`.tmp, renames that to `path`, and syncs the
   // directory. After a crash, the file has either its complete old content or its complete new content.

@@ -34,9 +34,7 @@ constexpr std::string_view kQuorumWasRecoveredLine = "# quorum was recovered";
 
 // Returns an id that lasts as long as the page cache, or an empty string.
 std::string ReadBootId(env::FileSystem& file_system) {
-  const auto file = file_system.Open("/proc/sys/kernel/random/boot_id", env::OpenMode::kReadOnly);
-  std::string id(64, '\0');
-  id.resize(file.ok() ? (*file)->ReadAt(0, id.data(), id.size()).value_or(0) : 0);
+  const std::string id = file_system.ReadFileToString("/proc/sys/kernel/random/boot_id").value_or("");
   return id.substr(0, id.find('\n'));
 }
 

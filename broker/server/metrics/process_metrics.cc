@@ -15,22 +15,6 @@ namespace {
 // The units of proc(5). The code assumes 100 clock ticks per second.
 constexpr double kTicksPerSecond = 100;
 
-// Reads a whole file. ReadFileToString() cannot be used, because files in /proc report a size of zero.
-std::optional<std::string> ReadProc(env::FileSystem& file_system, const std::string& path) {
-  const auto file = file_system.Open(path, env::OpenMode::kReadOnly);
-  if (!file.ok()) return std::nullopt;
-  constexpr size_t kChunkBytes = 8192;
-  std::string text;
-  while (true) {
-    const size_t position = text.size();
-    text.resize(position + kChunkBytes);
-    const auto n = (*file)->ReadAt(position, text.data() + position, kChunkBytes);
-    if (!n.ok()) return std::nullopt;
-    text.resize(position + *n);
-    if (*n < kChunkBytes) return text;
-  }
-}
-
 std::optional<int64_t> Number(std::string_view text) {
   while (text.starts_with(' ') || text.starts_with('\t')) text.remove_prefix(1);
   int64_t value = 0;
@@ -52,8 +36,8 @@ std::optional<int64_t> NumberAfter(std::string_view text, std::string_view key) 
 // Fields are numbered from 1, as in proc(5). Parsing starts after field 2, because that is the process name and
 // may contain spaces.
 void WriteProcessStat(env::FileSystem& file_system, metrics::Exposition& out) {
-  const auto stat = ReadProc(file_system, "/proc/self/stat");
-  const size_t name_end = stat ? stat->rfind(')') : std::string::npos;
+  const auto stat = file_system.ReadFileToString("/proc/self/stat");
+  const size_t name_end = stat.ok() ? stat->rfind(')') : std::string::npos;
   if (name_end == std::string::npos) return;
   std::vector<int64_t> fields(3, 0);
   std::string_view rest = std::string_view(*stat).substr(name_end + 2);
@@ -67,11 +51,11 @@ void WriteProcessStat(env::FileSystem& file_system, metrics::Exposition& out) {
   WriteMetric(out, "process_cpu_seconds_total",
               static_cast<double>(field(kUserTime) + field(kSystemTime)) / kTicksPerSecond);
   // /proc/self/stat counts resident memory in pages, whose size depends on the kernel. VmRSS is in KiB.
-  if (const auto status = ReadProc(file_system, "/proc/self/status")) {
+  if (const auto status = file_system.ReadFileToString("/proc/self/status"); status.ok()) {
     if (const auto kib = NumberAfter(*status, "VmRSS:"))
       WriteMetric(out, "process_resident_memory_bytes", *kib * 1024);
   }
-  if (const auto system = ReadProc(file_system, "/proc/stat")) {
+  if (const auto system = file_system.ReadFileToString("/proc/stat"); system.ok()) {
     if (const auto boot = NumberAfter(*system, "btime ")) {
       WriteMetric(out, "process_start_time_seconds",
                   static_cast<double>(*boot) + static_cast<double>(field(kStart)) / kTicksPerSecond);
@@ -82,12 +66,12 @@ void WriteProcessStat(env::FileSystem& file_system, metrics::Exposition& out) {
 }
 
 std::optional<int64_t> MaxOpenFiles(env::FileSystem& file_system) {
-  const auto limits = ReadProc(file_system, "/proc/self/limits");
-  return limits ? NumberAfter(*limits, "Max open files") : std::nullopt;
+  const auto limits = file_system.ReadFileToString("/proc/self/limits");
+  return limits.ok() ? NumberAfter(*limits, "Max open files") : std::nullopt;
 }
 
 void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out) {
-  if (const auto io = ReadProc(file_system, "/proc/self/io")) {
+  if (const auto io = file_system.ReadFileToString("/proc/self/io"); io.ok()) {
     if (const auto read = NumberAfter(*io, "read_bytes:")) {
       WriteMetric(out, "kafka_server_kafkaserver_linux_disk_read_bytes", *read);
     }

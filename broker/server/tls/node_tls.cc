@@ -18,10 +18,7 @@ int HandshakeThreads(int io_threads) { return io_threads > 0 ? std::max(1, io_th
 
 // Asking for a missing module would make the kernel search for it during every handshake.
 bool KernelHasTls(env::FileSystem& file_system) {
-  const auto file = file_system.Open("/proc/sys/net/ipv4/tcp_available_ulp", env::OpenMode::kReadOnly);
-  if (!file.ok()) return false;
-  std::string names(256, '\0');
-  names.resize((*file)->ReadAt(0, names.data(), names.size()).value_or(0));
+  std::string names = file_system.ReadFileToString("/proc/sys/net/ipv4/tcp_available_ulp").value_or("");
   std::ranges::replace(names, '\n', ' ');
   return std::ranges::count(NonEmptyParts(names, ' '), "tls") > 0;
 }

@@ -149,6 +149,9 @@ TEST_F(PosixFileSystemTest, DirectoriesAndNames) {
   EXPECT_EQ((*entries)[2].name, "deep");
   EXPECT_FALSE((*entries)[1].is_directory);
   EXPECT_TRUE((*entries)[2].is_directory);
+  EXPECT_EQ(*fs_.ReadFileToString(Path("t-0/a")), "");
+  EXPECT_TRUE(fs_.ReadFileToString("/proc/self/status").value_or("").starts_with("Name:"));
+  EXPECT_EQ(fs_.ReadFileToString("/dev/zero", 20'000).status().code(), StatusCode::kOutOfRange);
   EXPECT_EQ(*fs_.ReadFileToString(Path("t-0/b")), "content");
   EXPECT_EQ(fs_.ReadFileToString(Path("t-0/b"), 3).status().code(), StatusCode::kOutOfRange);
   EXPECT_TRUE(fs_.Rename(Path("t-0/b"), Path("t-0/a")).ok());
