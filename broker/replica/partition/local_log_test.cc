@@ -55,6 +55,19 @@ TEST_F(LocalLogTest, OnlyATruncationLowersTheHighWatermarkAndTheCleanerOffset) {
   EXPECT_EQ(local_.Checkpoint().cleaned_to, Offset(3));
 }
 
+TEST_F(LocalLogTest, AFetchedBatchAcrossTheLogEndIsNoStorageFailure) {
+  const auto partition =
+      std::make_shared<Partition>(NodeId(2), LoadLog(2), Offset(0), node_.env().blocking_pool,
+                                  storage::FlushTimes{}, &listener_, &context_);
+  Lead(*partition, {1, 2}, 1, 3);
+  ASSERT_TRUE(Run(partition->follower().RestartAt(LeaderEpoch(3), Offset(2))).ok());
+  const std::string bytes = storage::testing::SimpleBatch(5, 1000);
+  const Status appended =
+      Run(partition->follower().Append(LeaderEpoch(3), bytes, Offset(5), Offset(2), 1000));
+  EXPECT_TRUE(absl::IsInvalidArgument(appended)) << appended;
+  EXPECT_EQ(listener_.reports, "");
+}
+
 TEST_F(LocalLogTest, OnlyADeviceFailureTakesTheLogOffline) {
   Append(1);
   local_.ReportFailure("append", MakeStatus(StatusCode::kResourceExhausted, "the disk is full"));

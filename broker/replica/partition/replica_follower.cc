@@ -55,6 +55,12 @@ bool StartsWithGap(std::span<const char> batches, const storage::Log& log) {
   return first.plausible() && first.base_offset > log.log_end_offset();
 }
 
+bool FirstBatchStraddles(std::span<const char> batches, Offset offset) {
+  if (batches.size() < storage::kBatchHeaderBytes) return false;
+  const storage::BatchHeader first = storage::DecodeBatchHeader(batches.data());
+  return first.plausible() && first.base_offset < offset && offset <= first.last_offset();
+}
+
 // Checks an offset that comes from the leader.
 Status CheckNotNegative(Offset offset) {
   if (offset >= Offset(0)) return OkStatus();
@@ -182,6 +188,9 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
+  // The leader's log can start within a batch. The caller then moves the log end, or reports that it cannot.
+  if (absl::IsInvalidArgument(appended.status()) && FirstBatchStraddles(batches, old_end))
+    co_return appended.status();
   // A rebuild needs the leader's high watermark and log start offset.
   if (!appended.ok() && !absl::IsAborted(admitted)) {
     local_.ReportFailure("append of fetched records", appended.status());
