@@ -104,8 +104,8 @@ struct Balance {
   BalanceMode mode = BalanceMode::kAuto;
   // The percentage by which the load of a broker may differ from the mean of all brokers.
   int32_t tolerance_percent = 10;
-  // The largest number of partitions that are copied at the same time.
-  int32_t max_moves_in_flight = 50;
+  // The largest number of partitions that are copied at the same time. If it is unset, it follows the number of brokers.
+  std::optional<int32_t> max_moves_in_flight;
   // The limit for each broker's reassignment traffic. It is kAutoThrottle, kNoThrottle, or a Kubernetes
   // quantity of bytes per second.
   std::string throttle = kAutoThrottle;

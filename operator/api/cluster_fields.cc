@@ -232,7 +232,8 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
             .maximum = 100},
            b.tolerance_percent);
   v.Scalar({.name = "maxMovesInFlight",
-            .doc = "The largest number of partitions that are copied at the same time.",
+            .doc = "The largest number of partitions that are copied at the same time. By default, it grows "
+                   "with the number of brokers.",
             .minimum = 1,
             .maximum = 10000},
            b.max_moves_in_flight);

@@ -22,6 +22,8 @@ REVIEWED = {
     "self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])",
     "!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')",
 }
+# The operator now chooses these values. A stored resource keeps the earlier default.
+REMOVED_DEFAULTS = {"spec.balance.maxMovesInFlight"}
 
 
 def _add_defaults_in_lists(schema):
@@ -68,6 +70,8 @@ def incompatibilities(released, current):
             yield f"{path} was removed"
             continue
         for keyword in sorted(old.keys() | new.keys()):
+            if keyword == "default" and path in REMOVED_DEFAULTS and keyword not in new:
+                continue
             if not _is_compatible(keyword, old.get(keyword), new.get(keyword)):
                 yield f"{keyword} of {path} changed from {old.get(keyword)} to {new.get(keyword)}"
         if old.get("x-kubernetes-preserve-unknown-fields"):

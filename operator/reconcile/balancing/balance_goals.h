@@ -26,6 +26,9 @@ struct PendingMove {
 };
 using PendingMoves = absl::flat_hash_map<std::pair<std::string, int32_t>, PendingMove>;
 
+// The number of concurrent copies with which a balance starts by default.
+inline constexpr int32_t kInitialCopyWindow = 50;
+
 struct BalanceGoals {
   // The brokers that should hold replicas, including ones that have not registered yet. An empty list means
   // all registered brokers.
@@ -46,6 +49,8 @@ struct BalanceGoals {
   // If true, and at least kMinFollowedMoves of `pending` are still possible, the planner seeks no further moves for
   // load. That search is nearly all of its work in a large cluster. The hard goals still apply.
   bool follow_pending = false;
+  // The number of concurrent copies if the spec sets none. Only PlanBalance() reads it.
+  int32_t copy_window = kInitialCopyWindow;
   // If true, only replication factors are changed, and all other goals are ignored.
   bool only_factors = false;
   // If true, the drained brokers will return, and all other goals are ignored. They are drained as far as

@@ -40,8 +40,12 @@ class BalanceHistory {
   // Returns the value for BalanceGoals::follow_pending as of that call. It is true while the moves make progress,
   // except once in every kBalanceSearchIntervalMs.
   bool follows_pending() const { return searched_ms_ != seen_ms_; }
+  // Returns the value for BalanceGoals::copy_window as of that call. As in TCP's slow start, each finished copy widens
+  // the window by one, up to a limit that grows with the brokers. Each sign of overload halves it.
+  int32_t copy_window() const { return copy_window_; }
 
  private:
+  void AdjustCopyWindow(const Topology& topology, int32_t finished_copies);
   void Add(const Topology& topology, const PartitionInfo& info, const Replicas& added);
 
   std::vector<NodeId> brokers_, drained_;
@@ -50,6 +54,9 @@ class BalanceHistory {
   int64_t seen_ms_ = 0;      // The time of the last call to Observe().
   int64_t active_ms_ = 0;    // The time when a copy was last started or seen.
   int64_t searched_ms_ = 0;  // The time when follows_pending() was last false.
+  int32_t copies_ = 0;       // The copies that were in progress at `seen_ms_`, or have started since then.
+  int32_t copy_window_ = kInitialCopyWindow;
+  int32_t quorum_epoch_ = -1;
 };
 
 }  // namespace dohle::reconcile

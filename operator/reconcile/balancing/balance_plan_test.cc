@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/reconcile/balancing/balance_history.h"
+#include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/balancing/placement.h"
 #include "operator/reconcile/balancing/testing/test_topology.h"
 #include "operator/reconcile/common/testing/test_plan_cases.h"
@@ -73,6 +74,43 @@ Topology GrownCluster(int32_t filled, int32_t brokers) {
     topology.partitions.push_back({.index = i, .leader = id, .replicas = {id}, .in_sync = {id}});
   }
   return topology;
+}
+
+TEST(BalancePlanTest, DefaultWaveFillsTheWindowButNotOnOneBroker) {
+  const auto copied = [](int32_t filled, int32_t brokers, std::optional<int32_t> limit = std::nullopt) {
+    const Topology topology = GrownCluster(filled, brokers);
+    return NextWave(topology, MakeBalancePlan(topology, {}), LimitsOf(limit, 450)).copied;
+  };
+  EXPECT_EQ(copied(12, 20), 450U);
+  EXPECT_EQ(copied(19, 20), 250U);
+  EXPECT_EQ(copied(1, 20), 250U);
+  EXPECT_EQ(copied(19, 20, 300), 300U);
+}
+
+TEST(BalancePlanTest, WindowGrowsWithFinishedCopiesAndShrinksUnderOverload) {
+  Topology topology = GrownCluster(1, 12);
+  BalanceHistory history;
+  int64_t now_ms = 0;
+  const auto window_with = [&](int32_t copies) {
+    for (PartitionInfo& partition : topology.partitions)
+      partition.adding = partition.index < copies ? Replicas{NodeId(1)} : Replicas();
+    history.Observe(topology, {}, now_ms += 1000);
+    return history.copy_window();
+  };
+  EXPECT_EQ(window_with(50), 50);
+  EXPECT_EQ(window_with(50), 50);
+  EXPECT_EQ(window_with(20), 80);
+  EXPECT_EQ(window_with(600), 80);
+  now_ms += kBalanceSettledMs;
+  EXPECT_EQ(window_with(10), 450);
+  ++topology.quorum.leader_epoch;
+  EXPECT_EQ(window_with(5), 225);
+  topology.brokers[3].silent = true;
+  EXPECT_EQ(window_with(0), 112);
+  topology.brokers[3].silent = false;
+  EXPECT_EQ(window_with(0), 112);
+  now_ms += kBalanceSettledMs;
+  EXPECT_EQ(window_with(0), 50);
 }
 
 TEST(BalancePlanTest, FollowsManyPendingMovesButCompletesFewAndKeepsTheHardGoals) {

@@ -375,7 +375,8 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   }
   const BalancePlan& plan = approval.plan;
   DOHLE_CHECK(spec.mode != api::BalanceMode::kDisabled || !MovesForLoad(plan));
-  BalanceWave wave = NextWave(topology, plan, {.partitions = spec.max_moves_in_flight});
+  const int32_t copy_window = goals ? goals->copy_window : kInitialCopyWindow;
+  BalanceWave wave = NextWave(topology, plan, LimitsOf(spec.max_moves_in_flight, copy_window));
 
   Steps steps(cluster);
   steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));

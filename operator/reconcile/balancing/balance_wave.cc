@@ -15,6 +15,13 @@
 namespace dohle::reconcile {
 namespace {
 
+constexpr int32_t kDefaultCopiesPerBroker = 250;
+
+// The copies that one broker sends, or that it receives.
+struct Copies {
+  int32_t all = 0, large = 0;
+};
+
 class Wave {
  public:
   Wave(const Topology& topology, const MoveLimits& limits) : topology_(topology), limits_(limits) {
@@ -97,10 +104,13 @@ class Wave {
     copied_ += sign;
     DOHLE_CHECK(copied_ >= 0);
     bytes_ += sign * BytesOf(partition, added);
-    const int32_t counts = partition.bytes > limits_.small_bytes ? sign : 0;
-    sending_[partition.leader] += counts;
+    const auto count = [&](Copies& copies) {
+      copies.all += sign;
+      if (partition.bytes > limits_.small_bytes) copies.large += sign;
+    };
+    count(sending_[partition.leader]);
     for (const NodeId id : added) {
-      receiving_[id] += counts;
+      count(receiving_[id]);
       // Reserve the full size, although the part that was already copied is then counted twice.
       const auto room = free_space_index_.find(id);
       if (room == free_space_index_.end()) continue;
@@ -121,7 +131,11 @@ class Wave {
     if (partition.leader == kNoNode || copied_ >= limits_.partitions) return false;
     if (copied_ > 0 && bytes_ + BytesOf(partition, added) > limits_.bytes) return false;
     const bool small = partition.bytes <= limits_.small_bytes;
-    if (!small && sending_[partition.leader] >= limits_.partitions_per_broker) return false;
+    const auto has_capacity = [&](const Copies& copies) {
+      return copies.all < limits_.copies_per_broker &&
+             (small || copies.large < limits_.partitions_per_broker);
+    };
+    if (!has_capacity(sending_[partition.leader])) return false;
     return std::all_of(added.begin(), added.end(), [&](NodeId id) {
       if (!HasRoom(id, partition.bytes, reason)) {
         wave_.wait_reason =
@@ -129,7 +143,7 @@ class Wave {
                         NameOf(topology_, partition), BytesText(static_cast<double>(partition.bytes)));
         return false;
       }
-      return small || receiving_[id] < limits_.partitions_per_broker;
+      return has_capacity(receiving_[id]);
     });
   }
 
@@ -137,7 +151,7 @@ class Wave {
   const MoveLimits limits_;
   int32_t copied_ = 0;
   int64_t bytes_ = 0;
-  absl::flat_hash_map<NodeId, int32_t> sending_, receiving_;
+  absl::flat_hash_map<NodeId, Copies> sending_, receiving_;
   struct FreeSpace {
     // The number of bytes that the disk can still take under MinFreeBytes() and under kDiskLimitMoving.
     double for_required_moves = 0, for_optional_moves = 0;
@@ -148,6 +162,15 @@ class Wave {
 };
 
 }  // namespace
+
+MoveLimits LimitsOf(std::optional<int32_t> max_moves_in_flight, int32_t copy_window) {
+  if (max_moves_in_flight) return {.partitions = *max_moves_in_flight};
+  DOHLE_CHECK(copy_window >= kInitialCopyWindow);
+  MoveLimits limits{.partitions = copy_window, .copies_per_broker = kDefaultCopiesPerBroker};
+  limits.bytes = limits.bytes / kInitialCopyWindow * copy_window;
+  limits.reordered = std::max(limits.reordered, copy_window);
+  return limits;
+}
 
 std::set<std::string> CopiedTopicsAfterStart(const Topology& topology, const BalancePlan& plan,
                                              const BalanceWave& wave) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,14 +16,20 @@
 namespace dohle::reconcile {
 
 struct MoveLimits {
-  int32_t partitions = 50;  // The maximum number of partitions that are copied at once.
+  int32_t partitions = kInitialCopyWindow;  // The maximum number of partitions that are copied at once.
   // The maximum total size of the concurrent copies. A single copy may be larger.
   int64_t bytes = int64_t{100} << 30;
   // The maximum number of partitions that one broker receives, or sends, at once. Small ones do not count.
   int32_t partitions_per_broker = 10;
   int64_t small_bytes = 16 << 20;  // The size up to which a partition is small.
   int32_t reordered = 500;         // The maximum number of moves without copying in one wave.
+  // The maximum number of partitions of any size that one broker receives, or sends, at once.
+  int32_t copies_per_broker = INT32_MAX;
 };
+
+// Returns the limits for a value of spec.balance.maxMovesInFlight. If it is unset, the limits for the whole cluster
+// follow BalanceGoals::copy_window, and those for one broker stay the same.
+MoveLimits LimitsOf(std::optional<int32_t> max_moves_in_flight, int32_t copy_window);
 
 struct BalanceWave {
   ReassignPartitions reassign;  // The reassignments to start. It may be empty.

@@ -94,6 +94,7 @@ BalanceSteps ContinueBalance(const ClusterResource& cluster, const Topology& top
   goals.moves_settled = history.settled();
   goals.pending = history.pending();
   goals.follow_pending = history.follows_pending();
+  goals.copy_window = history.copy_window();
   BalanceSteps planned = PlanBalance(cluster, topology, std::move(goals), throttle);
   if (planned.pending) history.set_pending(*std::move(planned.pending));
   for (const PlannedStep& step : planned.steps) {

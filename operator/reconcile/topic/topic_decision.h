@@ -41,7 +41,7 @@ struct KafkaCluster {
   int32_t brokers = 0;
   int32_t ready_brokers = 0;
   int32_t default_replicas = 0;
-  // The Cluster's spec.balance.maxMovesInFlight. Unset if `external`.
+  // The Cluster's spec.balance.maxMovesInFlight. It is unset if the spec omits it, or if `external`.
   std::optional<int32_t> max_moves_in_flight;
   // The credentials for `bootstrap`, or null for plaintext.
   std::shared_ptr<const ClientSecurity> security;

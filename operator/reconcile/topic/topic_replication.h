@@ -75,7 +75,7 @@ struct ReplicationStep {
 };
 
 // Returns the next reassignments towards the targets in `wanted`, which is keyed by topic name. At most
-// `max_moves_in_flight` partitions are copied at once. If it is unset, the default of a Cluster applies.
+// `max_moves_in_flight` partitions are copied at once. If it is unset, kInitialCopyWindow applies.
 ReplicationStep PlanReplication(const Topology& observed, const StringMap<ReplicaTarget>& wanted,
                                 std::optional<int32_t> max_moves_in_flight = std::nullopt);
 // Returns the part of `step` that may start while copying is not allowed.

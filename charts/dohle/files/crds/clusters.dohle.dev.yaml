@@ -144,8 +144,7 @@ spec:
                   description: Configures how the operator moves replicas between brokers.
                   properties:
                     maxMovesInFlight:
-                      default: 50
-                      description: The largest number of partitions that are copied at the same time.
+                      description: The largest number of partitions that are copied at the same time. By default, it grows with the number of brokers.
                       format: int32
                       maximum: 10000
                       minimum: 1
