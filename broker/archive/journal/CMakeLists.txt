@@ -9,5 +9,5 @@ dohle_library(broker_archive_journal PROFILE broker_compact
 dohle_fuzz(journal_format_fuzz SRCS journal_format_fuzz.cc DEPS broker_archive_journal)
 
 dohle_test(broker_archive_journal_test
-  SRCS journal_reader_test.cc journal_term_test.cc journal_test.cc
+  SRCS journal_format_test.cc journal_reader_test.cc journal_term_test.cc journal_test.cc
   DEPS broker_archive_journal env_sim object_store_open object_store_sim)
