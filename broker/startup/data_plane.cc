@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/metadata/endpoint_of.h"
+#include "broker/metadata/replica_sync.h"
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/dynamic_config/topic_log_config.h"
@@ -99,6 +100,16 @@ void DataPlane::MakeMaintenance() {
 void DataPlane::MakeFetchers() {
   replica::FetcherOptions options{{config_, config_.node_id}};
   options.endpoint_of = [this](NodeId leader) { return InterBrokerEndpoint(leader); };
+  options.dohle_epoch_of = [this](NodeId leader) -> std::optional<BrokerEpoch> {
+    const metadata::ImagePtr image = components_.metadata.Current();
+    const metadata::BrokerRegistration* broker = image->cluster.Broker(leader);
+    if (broker == nullptr || broker->fenced || !broker->features.contains(metadata::kReplicaSyncFeature))
+      return std::nullopt;
+    return broker->epoch;
+  };
+  options.count_brokers = [this] {
+    return static_cast<int64_t>(components_.metadata.Current()->cluster.brokers.size());
+  };
   options.broker_epoch = [this] { return components_.broker_epoch.Get(); };
   options.metadata_version = [this] { return components_.metadata.Current()->features.metadata_version(); };
   options.on_leader_lost = [this](NodeId leader) { components_.suspected_brokers.OnConnectionLost(leader); };

@@ -1,4 +1,7 @@
 #include "broker/replica/fetcher/fetch_plan.h"
+
+#include <algorithm>
+
 #include "lib/base/backoff.h"
 
 namespace dohle::replica {
@@ -13,6 +16,8 @@ using kafka::FetchResponse;
 constexpr int64_t kFirstDelayMs = 10;
 // The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
 constexpr int32_t kWaitWhileTruncatingMs = 10;
+constexpr int64_t kBrokersPerUsualWait = 4;
+constexpr int64_t kIdleWaitsPerTimeout = 6;
 // An empty follower of a tiered topic discards its first response if that shows committed records, so it
 // requests little.
 constexpr int32_t kFirstTieredFetchBytes = 16 << 10;
@@ -106,6 +111,7 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
   request.replica_id = options_.node_id.value();
   request.replica_state.replica_id = options_.node_id.value();
   request.replica_state.replica_epoch = broker_epoch.value();
+  if (session_epoch_ == 0 || !changed_.empty()) changed_ms_ = now_ms;
   request.max_wait_ms = MaxWaitMs(now_ms);
   request.min_bytes = options_.replica_fetch_min_bytes;
   request.max_bytes = options_.replica_fetch_response_max_bytes;
@@ -121,8 +127,26 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
   return request;
 }
 
+int64_t FetchPlan::IdleWaitMs(int64_t now_ms) const {
+  const int64_t usual_ms = options_.replica_fetch_wait_max_ms;
+  // Records below replica.fetch.min.bytes would wait too.
+  if (brokers_ <= kBrokersPerUsualWait || now_ms - changed_ms_ <= usual_ms ||
+      options_.replica_fetch_min_bytes > 1)
+    return usual_ms;
+  // Neither a new high watermark nor the end of a rebuild, which has a negative start offset, would end the wait.
+  const auto is_committed = [](const Entries::value_type& entry) {
+    return entry.second.state == kReady && entry.second.position.log_start_offset >= Offset(0) &&
+           entry.second.leader_high_watermark == entry.second.position.fetch_offset;
+  };
+  if (!std::ranges::all_of(entries_, is_committed)) return usual_ms;
+  const int64_t timeout_ms =
+      std::min<int64_t>(options_.replica_lag_time_max_ms, options_.replica_socket_timeout_ms);
+  return std::max(usual_ms, std::min({now_ms - changed_ms_, usual_ms * brokers_ / kBrokersPerUsualWait,
+                                      timeout_ms / kIdleWaitsPerTimeout}));
+}
+
 int32_t FetchPlan::MaxWaitMs(int64_t now_ms) const {
-  int64_t wait_ms = options_.replica_fetch_wait_max_ms;
+  int64_t wait_ms = IdleWaitMs(now_ms);
   if (counts_[kHeld] > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
   if (!delayed_.empty()) wait_ms = std::min(wait_ms, std::max<int64_t>(1, delayed_.begin()->first - now_ms));
   return static_cast<int32_t>(wait_ms);

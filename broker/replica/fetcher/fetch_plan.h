@@ -101,6 +101,11 @@ class FetchPlan {
   // Returns the time at which the next delayed partition becomes ready, or nothing if none is delayed.
   std::optional<int64_t> next_due_ms() const;
 
+  // Lets an idle session wait longer than replica.fetch.wait.max.ms in a cluster of so many `brokers`, whose empty
+  // fetches would otherwise grow with the square of that number. New records end the wait as usual. The caller must be
+  // able to interrupt the fetch. Zero turns that off.
+  void AllowLongWaits(int64_t brokers) { brokers_ = brokers; }
+
   // Updates the fetch session from the top-level fields of `response`.
   SessionResult OnResponse(const kafka::FetchResponse& response);
   // Records that the connection was lost, so that the next request starts a new session.
@@ -167,6 +172,7 @@ class FetchPlan {
   void SetDelayed(const TopicIdPartition& key, Entry& entry, int64_t until_ms);
   void Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms);
   int32_t MaxWaitMs(int64_t now_ms) const;
+  int64_t IdleWaitMs(int64_t now_ms) const;
 
   FetchPlanOptions options_;
   Entries entries_;
@@ -174,6 +180,8 @@ class FetchPlan {
   std::vector<TopicIdPartition> changed_;     // The partitions that may differ from the leader's session.
   std::set<TopicIdPartition> forgotten_;  // The removed partitions that are still in the leader's session.
   std::set<std::pair<int64_t, TopicIdPartition>> delayed_;
+  int64_t brokers_ = 0;
+  int64_t changed_ms_ = 0;  // The time of the last request that followed a change of any partition.
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;  // If this is 0, the next fetch starts a new session.
   // The last partition that received records. The leader fills a response in the order of the request, so a

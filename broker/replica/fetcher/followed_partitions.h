@@ -23,6 +23,12 @@ struct FetcherOptions : FetchPlanOptions {
   //
   // Returns the address of `leader` in the current metadata.
   std::function<std::optional<env::Endpoint>(NodeId leader)> endpoint_of;
+  // Returns the broker epoch of `leader` if it runs Dohle and is not fenced, and otherwise nothing.
+  std::function<std::optional<BrokerEpoch>(NodeId leader)> dohle_epoch_of = [](NodeId) {
+    return std::optional<BrokerEpoch>();
+  };
+  // Returns the number of registered brokers.
+  std::function<int64_t()> count_brokers = [] { return int64_t{0}; };
   // Returns the epoch of this broker, or -1 if it is not registered yet. In that case, nothing is fetched
   // until ReplicaFetchers::WakeAll() is called.
   std::function<BrokerEpoch()> broker_epoch;

@@ -14,6 +14,11 @@ namespace {
 constexpr int64_t kFirstReconnectMs = 20;
 // The fetcher closes the connection if the leader has not ended an interrupted fetch after this time.
 constexpr absl::Duration kInterruptTimeout = absl::Milliseconds(200);
+// A leader that runs Dohle always ends the fetch, so a late response means that it is overloaded, and a handshake would
+// make that worse. The connection counts as broken only if the response is overdue by this time.
+constexpr int64_t kOverdueFetchMs = 5000;
+// The batches of a reassignment would otherwise repeat the handshakes between all pairs of brokers.
+constexpr int64_t kUnusedConnectionMs = 60'000;
 
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
@@ -98,6 +103,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     while (!changes_.empty()) {
       const std::vector<Change> changes = std::exchange(changes_, {});
       for (const Change& change : changes) co_await partitions_.Apply(change);
+      plan.AllowLongWaits(options_.dohle_epoch_of(id_.first) ? options_.count_brokers() : 0);
     }
     if (stopped_) break;
     MaybeRunSyncs();
@@ -106,9 +112,12 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
       if (std::exchange(quota_version_, version) != version) plan.EndDelays();
     }
     const int64_t now_ms = NowMs();
+    // An abandoned attempt would be reported as the loss of the leader.
+    if (plan.empty() && !connecting_ && !copying_times_) {
+      co_await WaitForPartitions();
+      continue;
+    }
     if (!plan.AnyReady(now_ms)) {
-      // An abandoned attempt would be reported as the loss of the leader.
-      if (plan.empty() && !connecting_ && !copying_times_) leader_.Disconnect();
       co_await WaitForChange(plan.next_due_ms());
       continue;
     }
@@ -131,8 +140,27 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     std::optional<kafka::FetchRequest> request = plan.Next(broker_epoch, now_ms);
     DOHLE_CHECK(request.has_value());
     request->max_bytes = std::min(request->max_bytes, partitions_.MaxResponseBytes());
+    response_due_ms_ = now_ms + request->max_wait_ms;
     co_await FetchOnce(std::move(*request));
   }
+}
+
+env::Task<void> ReplicaFetcher::WaitForPartitions() {
+  partitions_.plan().OnConnectionLost();  // The leader may evict the session meanwhile.
+  const int64_t until_ms = response_due_ms_ + kUnusedConnectionMs;
+  const auto is_reusable = [&] { return NowMs() < until_ms && IsConnectedToDohle(); };
+  if (is_reusable()) {
+    co_await WaitForChange(until_ms);
+    was_unused_ = is_reusable();
+    if (!was_unused_) leader_.Disconnect();
+  } else {
+    leader_.Disconnect();
+    co_await WaitForChange(std::nullopt);
+  }
+}
+
+bool ReplicaFetcher::IsConnectedToDohle() const {
+  return leader_.connected() && connected_epoch_ && connected_epoch_ == options_.dohle_epoch_of(id_.first);
 }
 
 void ReplicaFetcher::Wake() {
@@ -151,16 +179,21 @@ env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
 
 // Dohle ends the long poll when another request arrives on the connection. For Apache Kafka, the connection must be
 // closed, which costs the fetch session and a new handshake.
-env::Task<void> ReplicaFetcher::InterruptFetch(std::shared_ptr<ReplicaFetcher> self) {
+env::Task<void> ReplicaFetcher::InterruptFetch([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
   if (!waiting_at_leader_ || !leader_.connected() || std::exchange(fetch_interrupted_, true)) co_return;
-  executor_.RunAfter(kInterruptTimeout, [this, self, requests = requests_] {
-    if (stopped_ || !waiting_at_leader_ || !fetch_interrupted_ || requests_ != requests) return;
+  WatchFetch();
+  const kafka::VersionRange oldest{0, 0};
+  (void)co_await leader_.Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest(), oldest);
+}
+
+void ReplicaFetcher::WatchFetch() {
+  executor_.RunAfter(kInterruptTimeout, [this, self = shared_from_this(), watched = sent_fetches_] {
+    if (stopped_ || !waiting_at_leader_ || sent_fetches_ != watched) return;
     DOHLE_CHECK(!connecting_);
+    if (IsConnectedToDohle() && NowMs() < response_due_ms_ + kOverdueFetchMs) return WatchFetch();
     fetch_aborted_ = true;
     leader_.Disconnect();
   });
-  const kafka::VersionRange oldest{0, 0};
-  (void)co_await leader_.Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest(), oldest);
 }
 
 env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
@@ -170,6 +203,9 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   DOHLE_CHECK(!waiting_at_leader_ && !connecting_);
   waiting_at_leader_ = true;
   fetch_interrupted_ = fetch_aborted_ = false;
+  ++sent_fetches_;
+  // The network may have dropped the connection silently while it was unused.
+  if (std::exchange(was_unused_, false)) WatchFetch();
   auto reply = co_await leader_.Call<kafka::FetchResponse>(std::move(request), only_version);
   waiting_at_leader_ = false;
   if (!reply.ok()) {
@@ -250,6 +286,7 @@ env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<
   partitions_.plan().OnConnectionLost();
   const std::optional<env::Endpoint> endpoint = options_.endpoint_of(id_.first);
   leader_.SetEndpoint(endpoint);
+  connected_epoch_ = options_.dohle_epoch_of(id_.first);
   connecting_ = true;
   const Status connected = co_await leader_.Connect();
   connecting_ = false;

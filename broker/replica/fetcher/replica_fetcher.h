@@ -56,6 +56,12 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   void Wake();
   // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
   env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
+  // Waits for a change while no partition is followed, and keeps the connection for a while.
+  env::Task<void> WaitForPartitions();
+  // Closes the connection soon if the current fetch has not ended, unless the leader may only be slow.
+  void WatchFetch();
+  // Returns true if the connection leads to the current process of a leader that runs Dohle.
+  bool IsConnectedToDohle() const;
   kafka::client::NodeClientOptions ClientOptions() const;
   void OnConnectionLost(std::string_view what, const Status& cause);
   void ReportLeaderLost();
@@ -75,6 +81,11 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   // It exists while RunStarts() runs. The leader reads files for those requests, which must not delay the
   // fetches.
   std::optional<kafka::client::NodeClient> start_client_;
+  // The result of `dohle_epoch_of` when the connection was opened.
+  std::optional<BrokerEpoch> connected_epoch_;
+  int64_t response_due_ms_ = 0;  // The time at which the wait of the latest fetch ends.
+  int64_t sent_fetches_ = 0;
+  bool was_unused_ = false;  // True if the connection was kept without partitions since that fetch.
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
   bool waiting_at_leader_ = false;

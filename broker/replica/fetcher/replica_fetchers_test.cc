@@ -127,6 +127,53 @@ TEST_F(ReplicaFetchersTest, NewPartitionKeepsTheConnectionIfTheLeaderEndsTheLong
   EXPECT_EQ(leader_.full_fetches, 1);
 }
 
+TEST_F(ReplicaFetchersTest, SlowLeaderKeepsItsConnectionUnlessItHasRestarted) {
+  const auto epoch = std::make_shared<BrokerEpoch>(7);
+  options_.dohle_epoch_of = [epoch](NodeId) { return *epoch; };
+  leader_.broker.delay = absl::Seconds(2);
+  for (int i = 0; i < 3; ++i) AppendTo(Lead(i), LeaderEpoch(0), 3);
+  Follow({0});
+  world_.RunFor(absl::Seconds(1));
+  Follow({1});
+  EXPECT_TRUE(CatchesUp(1, absl::Seconds(10)));
+  EXPECT_EQ(leader_.broker.connections, 1);
+
+  world_.RunFor(absl::Milliseconds(100));
+  *epoch = BrokerEpoch(8);
+  leader_.broker.delay = absl::Milliseconds(5);
+  Follow({2});
+  EXPECT_TRUE(CatchesUp(2, absl::Milliseconds(250)));
+}
+
+TEST_F(ReplicaFetchersTest, CopiesShareAConnectionIfTheyFollowEachOtherSoon) {
+  options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
+  leader_.broker.delay = absl::Milliseconds(500);
+  const auto connections_after_copy = [this](int32_t i, absl::Duration pause) {
+    AppendTo(Lead(i), LeaderEpoch(0), 3);
+    leader_.led[Key(i)].high_watermark = Offset(3);
+    Follow({i}, 0, kLeader, /*copies=*/true);
+    world_.RunFor(pause);
+    return leader_.broker.connections;
+  };
+  EXPECT_EQ(connections_after_copy(0, absl::Seconds(10)), 2);
+  EXPECT_EQ(connections_after_copy(1, absl::Seconds(70)), 2);
+  EXPECT_EQ(connections_after_copy(2, absl::Seconds(10)), 3);
+}
+
+TEST_F(ReplicaFetchersTest, IdleFetchesOfALargeClusterWaitLongerOnceAllIsCommitted) {
+  options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
+  options_.count_brokers = [] { return 80; };
+  options_.replica_socket_timeout_ms = 30'000;
+  leader_.broker.delay = absl::Milliseconds(500);
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  Follow({0});
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(leader_.max_wait_ms, 500);
+  leader_.led[Key(0)].high_watermark = Offset(3);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(leader_.max_wait_ms, 5000);
+}
+
 TEST_F(ReplicaFetchersTest, AnIdleClusterIsCheap) {
   leader_.broker.delay = absl::Milliseconds(500);
   for (int i = 0; i < 20; ++i) Lead(i);

@@ -363,7 +363,9 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
   if (const Offset low = leader->LowWatermark(); low >= target) co_return low;
   const CommitWaiter waiter{target};
   leader->deletions().Add(waiter);
-  in_lane.Leave();
+  Notifications notifications;
+  notifications.to_wake = leader->followers().Live();
+  LeaveAndNotify(in_lane, std::move(notifications));
 
   const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
   env::LaneGuard in_lane_again = co_await local_.EnterLane();
@@ -584,7 +586,10 @@ env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
   if (leader == nullptr) co_return;
   LeaderState::Proposal proposal = leader->replication().ProposeExpansionAfterUnfencing(
       broker, leader->View(), role_.context().broker_state);
-  in_lane.Leave();
+  // The follower needs a recent fetch, but its current one may have begun a long wait while it was still in sync.
+  Notifications notifications;
+  if (!proposal) notifications.to_wake = leader->followers().Live();
+  LeaveAndNotify(in_lane, std::move(notifications));
   Send(std::move(proposal));
 }
 

@@ -119,6 +119,8 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   Produce(3, 1);
   Settle();
   for (const int32_t follower : {2, 3}) Fetch(NewFollowerFetch(follower, 3));
+  const auto idle = Fetch(NewFollowerFetch(2, 3, 5000));
+  ASSERT_FALSE(idle->response);
   auto call = std::make_shared<Call<kafka::DeleteRecordsRequest, kafka::DeleteRecordsResponse>>();
   call->request.timeout_ms = 30'000;
   auto& topic = call->request.topics.emplace_back();
@@ -126,9 +128,20 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
   for (const int64_t offset : {1, 2}) topic.partitions.emplace_back().offset = offset;
   Begin(call, 2, &HandleDeleteRecords, local_partitions_, env_.clock);
   Settle();
-  EXPECT_FALSE(call->response) << "The followers have not seen the new log start offset.";
+  EXPECT_TRUE(idle->response) << "The deletion must end the long poll.";
+  EXPECT_FALSE(call->response) << "The followers have not confirmed the new log start offset.";
   EXPECT_EQ(Only(*Fetch(NewFetch(3))).log_start_offset, 2)
       << "The second request did not wait for the first.";
+}
+
+TEST_F(ReplicationHandlersTest, OnlyAFollowerInTheIsrMayWaitLong) {
+  Elect(kNode, {1, 2}, 0, 1);
+  const auto in_sync = Fetch(NewFollowerFetch(2, 0, 5000));
+  const auto joining = Fetch(NewFollowerFetch(3, 0, 5000));
+  world_.RunFor(absl::Milliseconds(600));
+  EXPECT_FALSE(in_sync->response);
+  EXPECT_TRUE(joining->response);
+  world_.RunFor(absl::Seconds(5));
 }
 
 TEST_F(ReplicationHandlersTest, AFollowersLongPollEndsWithTheNextAppend) {
