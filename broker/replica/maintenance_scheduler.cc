@@ -12,6 +12,7 @@ namespace {
 constexpr absl::Duration kMaxSleep = absl::Seconds(1);
 // While producers wait for disk space, a shorter retention must take effect quickly.
 constexpr absl::Duration kUrgentRetentionInterval = absl::Seconds(5);
+constexpr int kReplicasPerUsualPause = 250;
 
 env::Task<void> WriteAllCheckpoints(LogDirectories& directories) {
   co_await directories.TryWriteCheckpoints();
@@ -60,8 +61,15 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairFromBackup(); });
   every(absl::Milliseconds(250), [this] { return rebuilder_.StartRebuilds(); });
-  after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
-  every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });
+  // These jobs open every log, so their pauses grow with the number of replicas.
+  const auto scaled = [this](absl::Duration usual, absl::Duration longest) -> Interval {
+    return
+        [=, this] { return std::clamp(usual * replicas_.size() / kReplicasPerUsualPause, usual, longest); };
+  };
+  const Interval scrubs = scaled(absl::Seconds(30), absl::Minutes(10));
+  const Interval key_scans = scaled(absl::Seconds(5), absl::Seconds(30));
+  start([this] { return scrubber_.ScrubAll(); }, [] { return absl::Seconds(10); }, scrubs);
+  start([this] { return scrubber_.FindKeys(); }, key_scans, key_scans);
   if (settings_.log_cleaner_enable)
     start([this] { return replicas_.compactor().CleanLogs(); }, cleaning_interval_, cleaning_interval_);
 }

@@ -73,6 +73,9 @@ class ReplicaSet : public metadata::MetadataPublisher {
   ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogRegistry& logs,
              PartitionRegistry& partitions, LogConfigOf log_config_of);
 
+  // Returns the number of replicas. It may be called from any thread.
+  size_t size() const { return partitions_.size(); }
+
   // Sets the fetchers that replicate the partitions of which this broker is a follower. It must be called
   // before the first Publish(), and `fetchers` must outlive the last one. Without fetchers, nothing is
   // replicated.

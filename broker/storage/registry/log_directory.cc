@@ -151,10 +151,14 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
   OffsetCheckpoint log_starts;
   OffsetCheckpoint high_watermarks;
   OffsetCheckpoint cleaned;
+  // The partitions are usually sorted, so the hint saves the search.
+  const auto set = [](OffsetCheckpoint& offsets, const TopicPartition& name, std::optional<Offset> offset) {
+    if (offset) offsets.insert_or_assign(offsets.end(), name, *offset);
+  };
   const auto add = [&](const PartitionCheckpoint& partition) {
-    if (partition.log_start_offset) log_starts[partition.partition] = *partition.log_start_offset;
-    if (partition.high_watermark) high_watermarks[partition.partition] = *partition.high_watermark;
-    if (partition.cleaned_to) cleaned[partition.partition] = *partition.cleaned_to;
+    set(log_starts, partition.partition, partition.log_start_offset);
+    set(high_watermarks, partition.partition, partition.high_watermark);
+    set(cleaned, partition.partition, partition.cleaned_to);
   };
   // Logs that could not be loaded get no recovery point, so that the next start recovers them.
   std::vector<const PartitionCheckpoint*> listed;
@@ -164,7 +168,7 @@ Status LogDirectory::WriteCheckpoints(const std::vector<PartitionCheckpoint>& pa
   }
   for (const PartitionCheckpoint& partition : partitions) {
     if (partition.directory_id != properties_.directory_id) continue;
-    recovery_points[partition.partition] = partition.recovery_point;
+    set(recovery_points, partition.partition, partition.recovery_point);
     add(partition);
     listed.push_back(&partition);
   }

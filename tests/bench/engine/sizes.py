@@ -37,7 +37,7 @@ class Sizes:
         self.clusters = 4 if quick else 20
         self.broker_counts = (3, 10) if quick else (3, 10, 30, 60)
         self.grown_brokers = 6 if quick else 30  # The growth of a larger cluster overloads two cores.
-        # With 2,500 small logs, a pass of the scrubber and its pause take this time together.
+        # With 2,500 small logs, a window can miss the scrubber, which runs for 20 s every five minutes.
         self.idle_window_s = seconds or (10 if quick else 50)
         self.scaled_bytes = GB // 2 if quick else 10 * GB
         self.restored_bytes = GB // 4 if quick else 2 * GB
