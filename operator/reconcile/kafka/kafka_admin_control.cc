@@ -13,6 +13,7 @@
 #include "lib/kafka/client/loss_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/health/observer.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -42,6 +43,11 @@ PartitionInfo* Find(Topology& topology, const TopicStartIndexes& start_indexes, 
   if (start_index == start_indexes.end()) return nullptr;
   const auto first = topology.partitions.begin() + static_cast<ptrdiff_t>(start_index->second);
   const uint32_t topic_index = first == topology.partitions.end() ? 0 : first->topic;
+  // The partitions of a topic usually have no gaps.
+  if (index >= 0 && index < topology.partitions.end() - first) {
+    PartitionInfo& expected = first[index];
+    if (expected.topic == topic_index && expected.index == index) return &expected;
+  }
   const auto it = std::lower_bound(first, topology.partitions.end(), std::pair(topic_index, index),
                                    [](const PartitionInfo& partition, const auto& wanted) {
                                      return std::pair(partition.topic, partition.index) < wanted;
@@ -203,6 +209,13 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(description, topics, reassignments, quorum, dirs);
+  // A leader also lacks its log if the partition was moved or deleted after the topics were listed.
+  const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
+  if (std::ranges::count(lacking, true) > 0) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const auto later_moves, co_await kafka->cluster_admin.ListReassignments());
+    DOHLE_CO_ASSIGN_OR_RETURN(const auto later_topics, co_await kafka->admin.ListTopics());
+    topology = TopologyOf(description, later_topics, later_moves, quorum, dirs);
+  }
   const std::shared_ptr<Cache> cache = CacheOf(bootstrap, topology.cluster_id);
   cache->moves.Observe(clock_.Now(), &topology);
   if (WantsTopicConfigs(topology)) {

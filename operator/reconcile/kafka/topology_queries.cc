@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/container/flat_hash_set.h"
+
 namespace dohle::reconcile {
 
 const BrokerInfo* FindBroker(const Topology& topology, NodeId id) {
@@ -36,6 +38,24 @@ int64_t ReplicasOn(const Topology& topology, NodeId id) {
 
 bool IsRemovable(const Topology& topology, NodeId id) {
   return RejectsNewReplicas(topology, id) && !IsVoter(topology, id) && ReplicasOn(topology, id) == 0;
+}
+
+std::vector<bool> FindLeadersWithoutLog(const Topology& topology) {
+  absl::flat_hash_set<NodeId> listed;
+  for (const BrokerInfo& broker : topology.brokers) {
+    if (!broker.log_dirs.empty()) listed.insert(broker.id);
+  }
+  std::vector<bool> lacking;
+  for (const PartitionInfo& partition : topology.partitions)
+    lacking.push_back(listed.contains(partition.leader));
+  for (const BrokerInfo& broker : topology.brokers) {
+    for (const LogDirInfo& dir : broker.log_dirs) {
+      for (const LogDirInfo::Replica& replica : dir.replicas) {
+        if (topology.partitions[replica.partition].leader == broker.id) lacking[replica.partition] = false;
+      }
+    }
+  }
+  return lacking;
 }
 
 }  // namespace dohle::reconcile

@@ -1,7 +1,8 @@
-// Pure queries about the role of one node in a Topology.
+// Pure queries about the roles of the nodes in a Topology.
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
 
@@ -31,5 +32,9 @@ inline size_t Majority(size_t voters) { return voters / 2 + 1; }
 int64_t ReplicasOn(const Topology& topology, NodeId id);
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsRemovable(const Topology& topology, NodeId id);
+
+// Marks the partitions whose leader has listed its logs without them. The controller does not know that a broker has
+// failed to load a log, so it can elect that broker.
+std::vector<bool> FindLeadersWithoutLog(const Topology& topology);
 
 }  // namespace dohle::reconcile

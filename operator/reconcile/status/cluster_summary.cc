@@ -6,30 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
-
-// Marks the partitions whose leader has listed its logs without them. The controller does not know that a broker has
-// failed to load a log, so it can elect that broker.
-std::vector<bool> FindLeadersWithoutLog(const Topology& topology) {
-  absl::flat_hash_set<NodeId> listed;
-  for (const BrokerInfo& broker : topology.brokers) {
-    if (!broker.log_dirs.empty()) listed.insert(broker.id);
-  }
-  std::vector<bool> lacking;
-  for (const PartitionInfo& partition : topology.partitions)
-    lacking.push_back(listed.contains(partition.leader));
-  for (const BrokerInfo& broker : topology.brokers) {
-    for (const LogDirInfo& dir : broker.log_dirs) {
-      for (const LogDirInfo::Replica& replica : dir.replicas) {
-        if (topology.partitions[replica.partition].leader == broker.id) lacking[replica.partition] = false;
-      }
-    }
-  }
-  return lacking;
-}
 
 // The diagnosis names the missing voters itself, so the result has none.
 kafka::health::Observation HealthObservationOf(const Topology& topology) {
