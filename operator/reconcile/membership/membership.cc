@@ -165,6 +165,7 @@ void AddMissingMembers(const ClusterResource& cluster, const Members& recorded, 
     // This holds even if it is about to be removed. The operator assigns only IDs below kMaxBrokers, so a
     // broker with another ID does not belong to the Cluster.
     for (const BrokerInfo& broker : topology->brokers) {
+      if (members->contains(broker.id.value())) continue;
       if (broker.id.value() < api::kMaxBrokers && ReplicasOn(*topology, broker.id) > 0)
         add(broker.id.value(), false);
     }
