@@ -382,7 +382,7 @@ env::Task<void> LossWatcher::FindDirectories(metadata::ImagePtr image, bool at_s
 }
 
 void LossWatcher::NoteComparisons(const std::vector<AssignedPartition>& changed) {
-  std::map<TopicIdPartition, bool> was_in_sync;
+  std::set<TopicIdPartition> compared;
   for (const AssignedPartition& each : changed) {
     const PartitionRegistration& state = *each.registration;
     const bool incomplete = metadata::HasNoCompleteReplica(state);
@@ -407,14 +407,14 @@ void LossWatcher::NoteComparisons(const std::vector<AssignedPartition>& changed)
     }
     if (!incomplete) continue;
     if (start != starts_.end()) start->second.compared = true;
-    was_in_sync[key] = start != starts_.end() && start->second.in_sync;
+    compared.insert(key);
   }
-  if (was_in_sync.empty()) return;
+  if (compared.empty()) return;
+  // These suspicions do not become outvoted, because their records were set aside before this comparison.
   for (auto& [key, suspicion] : suspicions_) {
-    const auto found = was_in_sync.find({suspicion.loss.topic_id, PartitionIndex(suspicion.loss.partition)});
-    if (found == was_in_sync.end() || suspicion.kind != SuspicionKind::kShortened) continue;
-    suspicion.in_doubt = unsaved_ = true;
-    suspicion.outvoted = suspicion.outvoted || found->second;
+    const TopicIdPartition id{suspicion.loss.topic_id, PartitionIndex(suspicion.loss.partition)};
+    if (compared.contains(id) && suspicion.kind == SuspicionKind::kShortened)
+      suspicion.in_doubt = unsaved_ = true;
   }
 }
 
