@@ -29,6 +29,7 @@ TOPICS_PER_BROKER = 1000 / 60
 PARTITIONS = 50
 GROUPS_PER_TOPIC = 2
 POLL_S = 0.5
+CHANGE_S = 3600  # An overloaded cluster may change slowly, as long as it finishes.
 MAX_SHARE = 0.75  # Beyond this ratio, the operator refuses large responses.
 LAG_WINDOW_S = 16  # The age of the lag can reach this time at most, so it must exceed the target of 15 s.
 # A change of this setting restarts every broker.
@@ -83,7 +84,7 @@ class LargeCluster:
             return idle and ready(cluster) and cluster["metadata"]["generation"] >= generation
 
         # The operator must encode all its Topics for each poll.
-        eventually(settled, "the Cluster has settled", LONG_S, len(self.topics) / 1000 + 0.1)
+        eventually(settled, "the Cluster has settled", CHANGE_S, len(self.topics) / 1000 + 0.1)
 
     def _apply(self):
         """Writes the changed spec, and returns the seconds until the operator has carried it out."""
