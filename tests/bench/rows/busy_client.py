@@ -19,7 +19,6 @@ from harness.scenario import eventually
 
 REQUESTS_PER_S = 200
 MAX_BYTES = 14 * GB  # The heavy writer of a single node stops here, so that a fast disk does not fill up.
-WARMUP_S = 10
 EVENT_DEADLINE_S = 120
 POLL_S = 0.25
 TOPIC_RESOURCE, SET = 2, 0
@@ -49,6 +48,30 @@ def _other_clients(trial, ports, **small):
     result["errors"] = records["errors"]
 
 
+@contextlib.contextmanager
+def _timer_lateness():
+    """Yields a dictionary that receives the lateness of a thread that only sleeps.
+
+    A virtual machine can stall while its page cache grows, and no server responds faster than this thread.
+    """
+    result, late_s, ending = {}, [], threading.Event()
+
+    def tick():
+        due = time.monotonic()
+        while not ending.wait(max(0, due - time.monotonic())):
+            late_s.append(time.monotonic() - due)
+            due += 1 / REQUESTS_PER_S
+
+    thread = threading.Thread(target=tick)
+    thread.start()
+    try:
+        yield result
+    finally:
+        ending.set()
+        thread.join()
+    result["timer_p99_ms"] = 1000 * sorted(late_s)[int(0.99 * len(late_s))]
+
+
 def _one_node(trial):
     with trial.new_node() as node:
         node.start()
@@ -60,14 +83,15 @@ def _one_node(trial):
                 return writer, others
 
             warmup = trial.warm_up(
-                lambda: window(seconds=1, rate=1000)[0]["cpu_s_per_gb"], [node.pid], WARMUP_S
+                lambda: window(seconds=1, rate=1000)[0]["cpu_s_per_gb"], [node.pid], trial.sizes.node_warmup_s
             )
             os.sync()
             began = time.monotonic()
-            writer, others = window(seconds=trial.sizes.busy_window_s, bytes=MAX_BYTES)
+            with _timer_lateness() as timer:
+                writer, others = window(seconds=trial.sizes.busy_window_s, bytes=MAX_BYTES)
             os.sync()
             written = writer["bytes"] / 1e6 / (time.monotonic() - began)
-    return [{**others, "mb_per_s": writer["mb_per_s"], "written_mb_per_s": written, **warmup}]
+    return [{**others, **timer, "mb_per_s": writer["mb_per_s"], "written_mb_per_s": written, **warmup}]
 
 
 class _Events:
@@ -216,6 +240,7 @@ BENCHMARKS = [
             _latency_row("One node: p99.9 of ApiVersions", "versions_p999_ms"),
             _latency_row("One node: p99 of small records", "small_p99_ms"),
             _latency_row("One node: p99.9 of small records", "small_p999_ms"),
+            Row("One node: p99 of the lateness of a sleeping thread", "timer_p99_ms", "ms"),
             _throughput_row("One node: the heavy writer", "mb_per_s"),
             _throughput_row("One node: the heavy writer, until the disk has everything", "written_mb_per_s"),
         ],
