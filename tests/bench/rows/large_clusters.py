@@ -107,6 +107,18 @@ class LargeCluster:
             raise Failure(f"Producing to broker {leader} failed with the errors {errors}.")
         return True
 
+    def _produce_except(self, written):
+        """Writes to the current leaders of the partitions that are not in `written`, and adds those."""
+        led = collections.defaultdict(lambda: collections.defaultdict(list))
+        for name, partitions in self._state.topics(self.topics).items():
+            for index, partition in partitions.items():
+                if (name, index) not in written:
+                    led[partition.leader][name].append(index)
+        for leader in led.keys() & self._doors.keys():
+            self._produce(leader, led[leader])
+            written.update((name, index) for name, indexes in led[leader].items() for index in indexes)
+        return len(written) == len(self.topics) * PARTITIONS
+
     def _commit(self, group, topic):
         """Commits the offset 0 for all partitions of the topic."""
         found = self._state.ask(self._bootstrap, "FindCoordinator", 3, {"key": group})
@@ -146,12 +158,8 @@ class LargeCluster:
         self._create_scattered() if scattered else self._create_from_manifests()
         for broker in self._state.metadata([])["brokers"]:
             self._doors[broker["nodeId"]] = Door(broker["port"], broker["host"])
-        led = collections.defaultdict(lambda: collections.defaultdict(list))
-        for name, partitions in self._state.topics(self.topics).items():
-            for index, partition in partitions.items():
-                led[partition.leader][name].append(index)
-        for leader, partitions in led.items():
-            eventually(lambda a=(leader, partitions): self._produce(*a), "all partitions have a record")
+        written = set()
+        eventually(lambda: self._produce_except(written), "all partitions have a record", LONG_S)
         for topic in self.topics:
             for number in range(GROUPS_PER_TOPIC):
                 eventually(lambda a=(f"{topic}-group-{number}", topic): self._commit(*a), "a group commits")
