@@ -146,7 +146,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
 }
 
 env::Task<void> ReplicaFetcher::WaitForPartitions() {
-  partitions_.plan().OnConnectionLost();  // The leader may evict the session meanwhile.
+  partitions_.plan().OnConnectionLost();  // The leader may evict an unused session.
   const int64_t until_ms = response_due_ms_ + kUnusedConnectionMs;
   const auto is_reusable = [&] { return NowMs() < until_ms && IsConnectedToDohle(); };
   if (is_reusable()) {

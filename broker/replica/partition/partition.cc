@@ -586,7 +586,7 @@ env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
   if (leader == nullptr) co_return;
   LeaderState::Proposal proposal = leader->replication().ProposeExpansionAfterUnfencing(
       broker, leader->View(), role_.context().broker_state);
-  // The follower needs a recent fetch, but its current one may have begun a long wait while it was still in sync.
+  // The follower can rejoin the ISR only after a recent fetch, so its current long poll must end.
   Notifications notifications;
   if (!proposal) notifications.to_wake = leader->followers().Live();
   LeaveAndNotify(in_lane, std::move(notifications));
