@@ -13,6 +13,18 @@ namespace {
 constexpr int32_t kBrokersOfSmallCluster = 4;
 constexpr int32_t kCopiesPerFurtherBroker = 50;
 
+// Returns the number of `requested` copies that `topology` shows as running or complete.
+int32_t CountStartedCopies(const Topology& topology, const MovedReplicas& requested) {
+  if (requested.empty()) return 0;
+  int32_t started = 0;
+  for (const PartitionInfo& info : topology.partitions) {
+    const auto copy = requested.find({topology.topics[info.topic].name, info.index});
+    if (copy == requested.end()) continue;
+    if (!info.adding.empty() || ReplicasExcept(copy->second, info.replicas).empty()) ++started;
+  }
+  return started;
+}
+
 }  // namespace
 
 void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals, int64_t now_ms) {
@@ -23,6 +35,8 @@ void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals
   if (other_brokers) pending_.clear();
   brokers_ = goals.brokers;
   drained_ = goals.drained;
+  copies_ += CountStartedCopies(topology, requested_);
+  requested_.clear();
   // The reconciliation of a large cluster can take longer than kBalanceSettledMs.
   if (other_brokers || (settled() && copies_ == 0)) {
     copies_ = 0;
@@ -31,6 +45,7 @@ void BalanceHistory::Observe(const Topology& topology, const BalanceGoals& goals
   const int32_t previous_copies = std::exchange(copies_, 0);
   for (const PartitionInfo& info : topology.partitions) {
     if (info.adding.empty()) continue;
+    ++copies_;
     Add(topology, info, info.adding);
   }
   AdjustCopyWindow(topology, std::max(previous_copies - copies_, 0));
@@ -56,13 +71,14 @@ void BalanceHistory::RecordStarted(const Topology& topology, const ReassignParti
     const auto move = to.find({topology.topics[info.topic].name, info.index});
     if (move == to.end()) continue;
     const Replicas added = ReplicasExcept(*move->second, info.replicas);
-    if (!added.empty()) Add(topology, info, added);
+    if (added.empty()) continue;
+    if (info.adding.empty()) requested_[move->first] = added;  // Observe() has counted a running copy.
+    Add(topology, info, added);
   }
 }
 
 void BalanceHistory::Add(const Topology& topology, const PartitionInfo& info, const Replicas& added) {
   active_ms_ = seen_ms_;
-  ++copies_;
   Replicas& moved = moved_[{topology.topics[info.topic].name, info.index}];
   for (const NodeId id : added) {
     if (!Has(moved, id)) moved.push_back(id);

@@ -50,11 +50,13 @@ class BalanceHistory {
 
   std::vector<NodeId> brokers_, drained_;
   MovedReplicas moved_;
+  MovedReplicas
+      requested_;  // The copies that were requested after `seen_ms_`. They may have failed to start.
   PendingMoves pending_;
   int64_t seen_ms_ = 0;      // The time of the last call to Observe().
   int64_t active_ms_ = 0;    // The time when a copy was last started or seen.
   int64_t searched_ms_ = 0;  // The time when follows_pending() was last false.
-  int32_t copies_ = 0;       // The copies that were in progress at `seen_ms_`, or have started since then.
+  int32_t copies_ = 0;       // The copies that were in progress at `seen_ms_`.
   int32_t copy_window_ = kInitialCopyWindow;
   int32_t quorum_epoch_ = -1;
 };

@@ -113,6 +113,24 @@ TEST(BalancePlanTest, WindowGrowsWithFinishedCopiesAndShrinksUnderOverload) {
   EXPECT_EQ(window_with(0), 50);
 }
 
+TEST(BalancePlanTest, WindowDoesNotGrowWithCopiesThatFailedToStart) {
+  Topology topology = GrownCluster(1, 12);
+  ReassignPartitions batch;
+  for (int32_t i = 0; i < 50; ++i) batch.moves.push_back({"t", i, Replicas{NodeId(1)}});
+  BalanceHistory history;
+  history.Observe(topology, {}, 1000);
+  history.RecordStarted(topology, batch);
+  history.Observe(topology, {}, 2000);
+  EXPECT_EQ(history.copy_window(), 50);
+
+  // Ten copies of the second attempt finish during a slow pass, five still run, and the others do not start.
+  history.RecordStarted(topology, batch);
+  for (size_t i = 0; i < 10; ++i) topology.partitions[i].replicas = Replicas{NodeId(1)};
+  for (size_t i = 10; i < 15; ++i) topology.partitions[i].adding = Replicas{NodeId(1)};
+  history.Observe(topology, {}, 2000 + kBalanceSettledMs);
+  EXPECT_EQ(history.copy_window(), 60);
+}
+
 TEST(BalancePlanTest, FollowsManyPendingMovesButCompletesFewAndKeepsTheHardGoals) {
   const Topology topology = GrownCluster(4, 10);
   BalancePlan first = MakeBalancePlan(topology, {});
