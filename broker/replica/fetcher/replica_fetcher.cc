@@ -148,7 +148,10 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
 env::Task<void> ReplicaFetcher::WaitForPartitions() {
   partitions_.plan().OnConnectionLost();  // The leader may evict an unused session.
   const int64_t until_ms = response_due_ms_ + kUnusedConnectionMs;
-  const auto is_reusable = [&] { return NowMs() < until_ms && IsConnectedToDohle(); };
+  // Only the fetchers that copy, which have the odd indexes, keep an unused connection. It can break silently, and
+  // producers would then wait for the next in-sync replica of any other fetcher.
+  const bool copies = id_.second % 2 == 1;
+  const auto is_reusable = [&] { return copies && NowMs() < until_ms && IsConnectedToDohle(); };
   if (is_reusable()) {
     co_await WaitForChange(until_ms);
     was_unused_ = is_reusable();

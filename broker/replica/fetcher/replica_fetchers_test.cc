@@ -160,6 +160,18 @@ TEST_F(ReplicaFetchersTest, CopiesShareAConnectionIfTheyFollowEachOtherSoon) {
   EXPECT_EQ(connections_after_copy(2, absl::Seconds(10)), 3);
 }
 
+TEST_F(ReplicaFetchersTest, InSyncReplicaDoesNotRelyOnAnUnusedConnection) {
+  options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
+  for (int i = 0; i < 2; ++i) AppendTo(Lead(i), LeaderEpoch(0), 3);
+  Follow({0});
+  ASSERT_TRUE(CatchesUp(0));
+  Follow({0}, 1, kSelf);
+  world_.RunFor(absl::Seconds(10));
+  Follow({1});
+  EXPECT_TRUE(CatchesUp(1));
+  EXPECT_EQ(leader_.broker.connections, 2);
+}
+
 TEST_F(ReplicaFetchersTest, IdleFetchesOfALargeClusterWaitLongerOnceAllIsCommitted) {
   options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
   options_.count_brokers = [] { return 80; };
