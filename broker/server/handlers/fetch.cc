@@ -154,6 +154,7 @@ struct ReadPassResult {
   bool respond_now = false;        // True if there is something other than records to report immediately.
   bool withheld_by_quota = false;  // True if the replication quota has withheld records.
   bool may_join_isr = false;       // True if a follower outside the ISR has all committed records.
+  bool log_start_lags = false;     // True if a follower still has records that the leader has deleted.
 };
 
 // Redirects a consumer to a replica in its rack (KIP-392), or from a follower that is out of sync back to the leader.
@@ -260,6 +261,9 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComp
     if (item.fetched.has_more && !item.fetched.withheld_by_quota) pass.respond_now = true;
     if (item.fetched.catching_up && item.request.fetch_offset >= item.fetched.high_watermark)
       pass.may_join_isr = true;
+    if (reader.follows() && item.request.log_start_offset >= Offset(0) &&
+        item.request.log_start_offset < item.fetched.log_start_offset)
+      pass.log_start_lags = true;
     if (item.fetched.withheld_by_quota) {
       // A throttled follower is not notified of a new high watermark, because it would then fetch again after
       // every append.
@@ -276,8 +280,10 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComp
 absl::Duration PollTimeout(const FetchComponents& components, const FetchRequest& request,
                            const ReadPassResult& pass, const RemoteReads& remote) {
   int64_t wait_ms = request.max_wait_ms;
-  // Only a fetch lets a follower join the ISR, and an idle follower may ask for a long wait.
-  if (pass.may_join_isr) wait_ms = std::min<int64_t>(wait_ms, components.config.replica_fetch_wait_max_ms);
+  // An idle follower may ask for a long wait, but only its next fetch lets it join the ISR or confirm a deletion. An
+  // immediate response would cause a busy loop with a follower that cannot do so yet.
+  if (pass.may_join_isr || pass.log_start_lags)
+    wait_ms = std::min<int64_t>(wait_ms, components.config.replica_fetch_wait_max_ms);
   if (remote.should_wait()) {
     const int64_t remote_ms = components.live_config.Current()->config.remote_fetch_max_wait_ms;
     wait_ms = wait_ms > 0 ? std::min(wait_ms, remote_ms) : remote_ms;

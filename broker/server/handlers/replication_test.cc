@@ -134,6 +134,31 @@ TEST_F(ReplicationHandlersTest, DeleteRecordsProcessesPartitionsConcurrently) {
       << "The second request did not wait for the first.";
 }
 
+TEST_F(ReplicationHandlersTest, DeletionBetweenTwoFetchesShortensTheNextWait) {
+  Produce(3, 1);
+  Settle();
+  Fetch(NewFollowerFetch(3, 3));
+  const auto first = NewFollowerFetch(2, 3);
+  first->request.session_epoch = 0;
+  ASSERT_TRUE(Fetch(first)->response);
+  env::Begin(*env_.executors.front(), partition_->DeleteRecordsBefore(Offset(2), absl::Seconds(2)));
+  Settle();
+  const auto unaware = NewFollowerFetch(2, 3, 5000);
+  unaware->request.topics.clear();
+  unaware->request.session_id = first->response->session_id;
+  unaware->request.session_epoch = 1;
+  Fetch(unaware);
+  const auto confirming = NewFollowerFetch(3, 3, 5000);
+  confirming->request.topics.front().partitions.front().log_start_offset = 2;
+  Fetch(confirming);
+  world_.RunFor(absl::Milliseconds(600));
+  EXPECT_FALSE(confirming->response);
+  ASSERT_TRUE(unaware->response);
+  ASSERT_EQ(unaware->response->responses.size(), 1U);
+  EXPECT_EQ(Only(*unaware).log_start_offset, 2);
+  world_.RunFor(absl::Seconds(5));
+}
+
 TEST_F(ReplicationHandlersTest, OnlyAFollowerInTheIsrMayWaitLong) {
   Elect(kNode, {1, 2}, 0, 1);
   const auto in_sync = Fetch(NewFollowerFetch(2, 0, 5000));
