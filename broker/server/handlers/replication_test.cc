@@ -169,6 +169,19 @@ TEST_F(ReplicationHandlersTest, OnlyAFollowerInTheIsrMayWaitLong) {
   world_.RunFor(absl::Seconds(5));
 }
 
+TEST_F(ReplicationHandlersTest, UnfencingEndsALongPollThatBeganInTheIsr) {
+  const auto idle = NewFollowerFetch(3, 0, 5000);
+  idle->request.session_epoch = 0;
+  Fetch(idle);
+  Elect(kNode, {1, 2}, 0, 1);
+  world_.RunFor(absl::Milliseconds(replica::Replication::kMaxFetchAgeMs + 1));
+  ASSERT_FALSE(idle->response);
+  ASSERT_TRUE(env::RunInWorld(world_, *env_.executors.front(), partition_->OnBrokerUnfenced(NodeId(3))));
+  Settle();
+  ASSERT_TRUE(idle->response) << "The follower needs a newer fetch to rejoin the ISR.";
+  EXPECT_EQ(Only(*idle).error_code, 0);
+}
+
 TEST_F(ReplicationHandlersTest, AFollowersLongPollEndsWithTheNextAppend) {
   auto fetch = Fetch(NewFollowerFetch(2, 0, 10'000));
   EXPECT_FALSE(fetch->response);
