@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -155,6 +156,47 @@ env::Task<void> AddBrokerThrottles(client::ClusterClient& cluster, Topology* top
   co_await env::ForEachBounded(serving.size(), kConcurrentRequests, add);
 }
 
+// Asks `leader` about the `topics` at `positions`, and adopts its description of the partitions that have left it. A
+// broker learns of its replica before it can lead, so such a description is the newer one. Any other difference may
+// mean that the leader's own metadata is stale.
+env::Task<void> AdoptMovesFromLeader(client::ClusterClient& cluster, NodeId leader,
+                                     std::set<uint32_t> positions,
+                                     std::vector<client::TopicDescription>* topics) {
+  if (positions.empty()) co_return;
+  std::vector<std::string> names;
+  for (const uint32_t position : positions) names.push_back((*topics)[position].name);
+  client::TopicAdmin admin(cluster, client::Route::Broker(leader));
+  const auto described = co_await admin.DescribeTopics(std::move(names));
+  size_t next = 0;
+  for (const uint32_t position : positions) {
+    client::TopicDescription& topic = (*topics)[position];
+    const StatusOr<client::TopicDescription>& own = described[next++];
+    if (!own.ok() || own->id != topic.id) continue;
+    for (size_t i = 0; i < std::min(topic.partitions.size(), own->partitions.size()); ++i) {
+      client::PartitionDescription& listed = topic.partitions[i];
+      const client::PartitionDescription& reported = own->partitions[i];
+      if (listed.leader == leader && listed.index == reported.index && !Has(reported.replicas, leader))
+        listed = reported;
+    }
+  }
+}
+
+// Corrects `topics`, from which `topology` was built, where a leader lacks its log because of a finished move.
+env::Task<void> AskLeadersWithoutLog(client::ClusterClient& cluster, const Topology& topology,
+                                     std::vector<client::TopicDescription>* topics) {
+  const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
+  std::map<NodeId, std::set<uint32_t>> positions;
+  for (size_t i = 0; i < lacking.size(); ++i) {
+    if (lacking[i]) positions[topology.partitions[i].leader].insert(topology.partitions[i].topic);
+  }
+  constexpr size_t kConcurrentLeaders = 4;  // Each response can be as large as the list of all topics.
+  const auto ask = [&](size_t i) {
+    const NodeId leader = topology.brokers[i].id;
+    return AdoptMovesFromLeader(cluster, leader, positions[leader], topics);
+  };
+  co_await env::ForEachBounded(topology.brokers.size(), kConcurrentLeaders, ask);
+}
+
 }  // namespace
 
 Topology TopologyOf(const client::ClusterDescription& cluster,
@@ -213,7 +255,10 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   const std::vector<bool> lacking = FindLeadersWithoutLog(topology);
   if (std::ranges::count(lacking, true) > 0) {
     DOHLE_CO_ASSIGN_OR_RETURN(const auto later_moves, co_await kafka->cluster_admin.ListReassignments());
-    DOHLE_CO_ASSIGN_OR_RETURN(const auto later_topics, co_await kafka->admin.ListTopics());
+    DOHLE_CO_ASSIGN_OR_RETURN(auto later_topics, co_await kafka->admin.ListTopics());
+    topology = TopologyOf(description, later_topics, later_moves, quorum, dirs);
+    // The broker that lists the topics can learn of a move later than the former leader.
+    co_await AskLeadersWithoutLog(kafka->client, topology, &later_topics);
     topology = TopologyOf(description, later_topics, later_moves, quorum, dirs);
   }
   const std::shared_ptr<Cache> cache = CacheOf(bootstrap, topology.cluster_id);

@@ -3,7 +3,20 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/testing/test_broker.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
+#include "lib/kafka/messages/describe_log_dirs_request.h"
+#include "lib/kafka/messages/describe_log_dirs_response.h"
+#include "lib/kafka/messages/describe_quorum_request.h"
+#include "lib/kafka/messages/describe_quorum_response.h"
+#include "lib/kafka/messages/list_partition_reassignments_request.h"
+#include "lib/kafka/messages/list_partition_reassignments_response.h"
+#include "lib/kafka/messages/metadata_request.h"
+#include "lib/kafka/messages/metadata_response.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -124,6 +137,91 @@ TEST(TopologyOfTest, KnowsTheUnverifiedCopiesOnlyIfEveryDirectoryReportsThem) {
   EXPECT_EQ(copies(), 0);
   dirs.dirs[0].replicas = {{"t", 0, 5}};
   EXPECT_EQ(copies(), 1) << "the broker still has a replica that has moved away";
+}
+
+// The topic "t" has one partition, whose only replica is on broker 1 at first. That broker lists no logs. Another
+// broker at the bootstrap address lists the topics.
+class LeaderWithoutLogTest : public ::testing::Test {
+ protected:
+  // These are ports in the simulated network.
+  static constexpr uint16_t kBootstrapPort = 9092, kLeaderPort = 9093;
+
+  LeaderWithoutLogTest() {
+    world_.network().set_partial_io(false);
+    cluster_.brokers.emplace_back().broker_id = 1;
+    quorum_.topics.emplace_back().partitions.emplace_back().leader_id = 1;
+    Serve<kafka::DescribeClusterRequest>(bootstrap_, &cluster_);
+    Serve<kafka::DescribeQuorumRequest>(bootstrap_, &quorum_);
+    Serve<kafka::ListPartitionReassignmentsRequest>(bootstrap_, &moves_);
+    Serve<kafka::MetadataRequest>(bootstrap_, &listed_);
+    Serve<kafka::MetadataRequest>(leader_, &known_to_leader_);
+    leader_.On<kafka::DescribeLogDirsRequest, kafka::DescribeLogDirsResponse>(
+        [this](const kafka::DescribeLogDirsRequest&, int16_t) {
+          listed_ = listed_later_;
+          kafka::DescribeLogDirsResponse response;
+          response.results.emplace_back();
+          return response;
+        });
+  }
+  ~LeaderWithoutLogTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
+
+  template <typename Request, typename Response>
+  static void Serve(client::TestBroker& broker, const Response* response) {
+    broker.On<Request, Response>([response](const Request&, int16_t) { return *response; });
+  }
+  static kafka::MetadataResponse WithReplicaOn(int32_t id) {
+    kafka::MetadataResponse response;
+    auto& broker = response.brokers.emplace_back();
+    broker.node_id = 1;
+    broker.host = "kafka";
+    broker.port = kLeaderPort;
+    auto& topic = response.topics.emplace_back();
+    topic.name = kafka::Text::Copy("t");
+    auto& partition = topic.partitions.emplace_back();
+    partition.leader_id = id;
+    partition.replica_nodes.push_back(id);
+    partition.isr_nodes.push_back(id);
+    return response;
+  }
+  bool BlamesLeader() {
+    const KafkaAddress address{"kafka:" + std::to_string(kBootstrapPort)};
+    const Topology topology = env::RunInWorld(world_, executor_, control_.Observe(address)).value().value();
+    return std::ranges::count(FindLeadersWithoutLog(topology), true) > 0;
+  }
+
+  kafka::DescribeClusterResponse cluster_;
+  kafka::DescribeQuorumResponse quorum_;
+  kafka::ListPartitionReassignmentsResponse moves_;
+  kafka::MetadataResponse listed_ = WithReplicaOn(1);
+  kafka::MetadataResponse listed_later_ = WithReplicaOn(1);  // It applies once the logs have been listed.
+  kafka::MetadataResponse known_to_leader_ = WithReplicaOn(1);
+  env::SimWorld world_{1};
+  env::SimNode& kafka_node_ = world_.AddNode("kafka");
+  env::SimNode& node_ = world_.AddNode("operator");
+  env::Executor& executor_ = *node_.env().executors[0];
+  client::TestBroker bootstrap_{kafka_node_, kBootstrapPort};
+  client::TestBroker leader_{kafka_node_, kLeaderPort};
+  KafkaClients clients_{node_.env().transport, node_.env().blocking_pool, executor_};
+  KafkaAdminControl control_{clients_, node_.env().clock};
+};
+
+TEST_F(LeaderWithoutLogTest, IsNotBlamedIfTheSecondListingShowsAMove) {
+  listed_later_ = WithReplicaOn(2);
+  EXPECT_FALSE(BlamesLeader());
+}
+
+TEST_F(LeaderWithoutLogTest, IsNotBlamedIfOnlyItsOwnMetadataShowsAMove) {
+  known_to_leader_ = WithReplicaOn(2);
+  EXPECT_FALSE(BlamesLeader());
+}
+
+TEST_F(LeaderWithoutLogTest, IsBlamedWithoutEvidenceOfAMove) {
+  EXPECT_TRUE(BlamesLeader());
+  known_to_leader_ = WithReplicaOn(2);
+  known_to_leader_.topics[0].topic_id = TopicId{1, 2};
+  EXPECT_TRUE(BlamesLeader()) << "the leader describes an earlier topic with the same name";
+  known_to_leader_.topics.clear();
+  EXPECT_TRUE(BlamesLeader()) << "the leader does not know the topic yet";
 }
 
 }  // namespace
