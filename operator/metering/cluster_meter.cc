@@ -32,8 +32,8 @@ StringMap<api::TopicQueue> QueuesOf(const kafka::lag::LagSnapshot& snapshot,
 void AddWithheldPartitions(const reconcile::BrokerPage& page,
                            std::vector<kafka::lag::ConsumerGroup>& groups) {
   StringMap<kafka::lag::TopicOffsets> by_group;
-  for (const auto& [name, topic] : page.topics) {
-    for (const auto& [key, parent] : topic.key_order.withheld) by_group[key.second][name][key.first] = parent;
+  for (const auto& [name, order] : page.key_orders) {
+    for (const auto& [key, parent] : order.withheld) by_group[key.second][name][key.first] = parent;
   }
   for (kafka::lag::ConsumerGroup& group : groups) {
     if (const auto found = by_group.find(group.id); found != by_group.end()) group.withheld = found->second;

@@ -51,6 +51,11 @@ BrokerPage::Problem ProblemIn(const MetricSample& sample) {
   return {std::string(sample.Label("kind")), std::move(message)};
 }
 
+bool IsKeyOrderMetric(std::string_view metric) {
+  return metric == kafka::kLateRecordsMetric || metric == kWithheldMetric || metric == kReleasedMetric ||
+         metric == kafka::kProducerAtRiskMetric || metric == kafka::kMatchingKeysMetric;
+}
+
 void AddKeyOrderValue(const MetricSample& sample, int32_t partition, KeyOrderMeasurement& order) {
   // No useful value is larger, and the limit keeps the sums from overflowing.
   const auto value = static_cast<int32_t>(
@@ -94,16 +99,16 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
 
   const std::string name(sample.Label("topic"));
   if (name.empty() || (page.topics.size() >= BrokerPage::kMaxTopics && !page.topics.contains(name))) return;
-  constexpr size_t kMapNodeBytes = 96;
-  if (!page.topics.contains(name)) page.estimated_bytes += name.size();
+  constexpr size_t kMapNodeBytes = 96, kAllocationBytes = 16;
+  if (!page.topics.contains(name))
+    page.estimated_bytes += kAllocationBytes + sizeof(std::string) + name.size() + sizeof(BrokerPage::Topic);
   const size_t group = sample.Label("consumergroup").size();
   if (group > 0 || sample.name == kGroupStartMetric || sample.name == kWithheldMetric)
     page.estimated_bytes += 3 * kMapNodeBytes + group + name.size();
   if (sample.name == kafka::kProducerAtRiskMetric) page.estimated_bytes += sample.Label("client_id").size();
   const size_t slots = page.topics.capacity();
   BrokerPage::Topic& topic = page.topics[name];
-  page.estimated_bytes +=
-      (page.topics.capacity() - slots) * (sizeof(std::string) + sizeof(BrokerPage::Topic));
+  page.estimated_bytes += (page.topics.capacity() - slots) * (sizeof(void*) + 1);
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
   if (sample.name == kRedeliveriesMetric) AddToCount(value, topic.redeliveries);
@@ -119,7 +124,11 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (sample.name == kUploadedMetric) topic.uploaded_local_bytes[index] = ReportedBytes(value);
   page.estimated_bytes +=
       kMapNodeBytes * (topic.partitions.size() + topic.uploaded_local_bytes.size() - nodes);
-  AddKeyOrderValue(sample, index, topic.key_order);
+  if (IsKeyOrderMetric(sample.name)) {
+    if (!page.key_orders.contains(name))
+      page.estimated_bytes += kMapNodeBytes + name.size() + sizeof(KeyOrderMeasurement);
+    AddKeyOrderValue(sample, index, page.key_orders[name]);
+  }
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
 }

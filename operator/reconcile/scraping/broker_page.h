@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "absl/container/node_hash_map.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/key_order.h"
 #include "operator/reconcile/scraping/metrics_parser.h"
@@ -43,6 +44,7 @@ struct BrokerPage {
     ByteCounts bytes;
     bool keyless = false;  // True if the partition is known to have no record with a key.
   };
+  // A sample can hold one of these for each pair of broker and topic, so the struct must stay small.
   struct Topic {
     ByteCounts bytes;
     std::map<int32_t, Partition> partitions;  // The partitions that the broker leads, by index.
@@ -51,7 +53,6 @@ struct BrokerPage {
     std::map<int32_t, int64_t> uploaded_local_bytes;
     // The counters of all share groups together. They are zero if no share group fetches from this broker.
     int64_t redeliveries = 0, records_at_delivery_limit = 0;
-    KeyOrderMeasurement key_order;
   };
   struct Problem {
     std::string kind;
@@ -64,10 +65,13 @@ struct BrokerPage {
 
   // The time when the process started, in milliseconds since the epoch, or 0 if it is unknown.
   int64_t start_time_ms = 0;
-  size_t estimated_bytes = 0;  // The memory that `topics` and `start_offsets` take at most.
+  size_t estimated_bytes = 0;  // The memory that the maps below take at most.
   // The totals of the broker. A field is unset if the page lacks it.
   std::optional<double> cpu_seconds, bytes_in, bytes_out;
-  StringMap<Topic> topics;
+  // More than half of the slots can be empty, so they hold only pointers.
+  absl::node_hash_map<std::string, Topic, StringHash, StringEqual> topics;
+  // The reports about the topics that keep the order of their keys, by topic.
+  std::map<std::string, KeyOrderMeasurement, std::less<>> key_orders;
   // The positions of the groups that have not committed an offset, by group, topic and partition.
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
   // The number of partitions of __consumer_offsets, and the number of those whose groups this page covers.

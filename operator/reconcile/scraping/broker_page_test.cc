@@ -23,7 +23,7 @@ dohle_partition_late_records_total{topic="t",partition="1"} 4000
 dohle_partition_producer_at_risk{topic="t",partition="1",client_id="sarama"} 1
 dohle_consumergroup_withheld_partition{consumergroup="g",topic="t",partition="3"} 1
 )");
-  const KeyOrderMeasurement& order = page.TopicOrEmpty("t").key_order;
+  const KeyOrderMeasurement& order = page.key_orders.at("t");
   EXPECT_EQ(order.partitions, 2);
   EXPECT_EQ(order.matching_keys, (std::array{0, kafka::kKeysMismatch, 12}));
   EXPECT_EQ(order.late_records, 4000);
@@ -65,6 +65,16 @@ dohle_consumergroup_start_offset{consumergroup="g",topic="t",partition="9"} 42)"
     EXPECT_EQ(topic.partitions.at(1).bytes.out, 4);
     for (const auto& [index, partition] : topic.partitions) EXPECT_EQ(partition.keyless, index == 0);
   }
+}
+
+// The operator charges two such pages for each of up to 100 brokers to a share of 256 MiB.
+TEST(BrokerPageTest, APageWith1000TopicsIsSmall) {
+  std::string text;
+  for (int i = 0; i < 1000; ++i)
+    text += "dohle_partition_keys{topic=\"topic-" + std::to_string(i) + "\",partition=\"0\"} 0\n";
+  const BrokerPage page = ParsePage(text, text.size());
+  EXPECT_GT(page.estimated_bytes, 1000 * (sizeof(BrokerPage::Topic) + sizeof(BrokerPage::Partition)));
+  EXPECT_LT(page.estimated_bytes, size_t{350'000});
 }
 
 TEST(BrokerPageTest, IgnoresMalformedLines) {

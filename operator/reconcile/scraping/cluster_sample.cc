@@ -25,7 +25,9 @@ std::optional<KeyOrderMeasurement> ClusterSample::KeyOrderOf(std::string_view to
   for (const auto& [host, broker] : brokers) {
     shards = std::max(shards, broker.page->group_shards);
     loaded_shards += broker.page->loaded_group_shards;
-    const KeyOrderMeasurement& one = broker.page->TopicOrEmpty(topic).key_order;
+    const auto found = broker.page->key_orders.find(topic);
+    if (found == broker.page->key_orders.end()) continue;
+    const KeyOrderMeasurement& one = found->second;
     all.partitions += one.partitions;
     for (size_t i = 0; i < all.matching_keys.size(); ++i)
       all.matching_keys[i] = kafka::AddMatchingKeys(all.matching_keys[i], one.matching_keys[i]);

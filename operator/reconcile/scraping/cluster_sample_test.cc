@@ -57,7 +57,7 @@ TEST(ClusterSampleTest, TheOrderOfKeysIsUnknownWhileACoordinatorIsMissing) {
   BrokerPage page;
   page.group_shards = 2;
   page.loaded_group_shards = 1;
-  page.topics["t"].key_order.partitions = 3;
+  page.key_orders["t"].partitions = 3;
   EXPECT_FALSE(TestSample({}, {{"a", page}})->KeyOrderOf("t").has_value());
   EXPECT_EQ(TestSample({}, {{"a", page}, {"b", page}})->KeyOrderOf("t")->partitions, 6);
 }
