@@ -19,6 +19,9 @@ namespace {
 constexpr double kReadBytesPerSecond = 1 << 20;
 constexpr double kMaxBudgetBytes = 16 << 20;
 constexpr int kMaxFetchesPerMeasurement = 256;
+// All leaders are read at once, so they share kFetchBytesOfAllLeaders. One Fetch stays within the other two limits.
+constexpr int64_t kFetchBytesOfAllLeaders = 16 << 20;
+constexpr int64_t kSmallestFetchLimit = 128 << 10;
 constexpr int64_t kMaxFetchBytes = 4 << 20;
 constexpr size_t kMaxHistoriesPerRequest = 1000;
 
@@ -74,11 +77,11 @@ bool ContinueSearch(const FetchedBatches& fetched, RecordSearch* search) {
 
 // Removes the reads for the next Fetch request from `pending`. A request can name a partition only once, and
 // has one isolation level.
-PendingReads TakeNextFetch(PendingReads* pending) {
+PendingReads TakeNextFetch(PendingReads* pending, int64_t max_bytes) {
   PendingReads taken;
   std::set<std::pair<std::string_view, PartitionIndex>> partitions;
   int64_t bytes = 0;
-  for (auto it = pending->begin(); it != pending->end() && bytes < kMaxFetchBytes;) {
+  for (auto it = pending->begin(); it != pending->end() && bytes < max_bytes;) {
     const auto read = it++;
     if (!taken.empty() && read->search.read_committed != taken.front().search.read_committed) continue;
     if (!partitions.emplace(read->search.partition.topic, read->search.partition.partition).second) continue;
@@ -109,6 +112,7 @@ struct LagMeter::Round {
   std::shared_ptr<State> state;
   std::shared_ptr<LogReader> reader;
   size_t running = 0;
+  int64_t fetch_bytes = 0;  // A Fetch that requests this many bytes gets no further partition.
   std::shared_ptr<env::OneShot<bool>> finished = std::make_shared<env::OneShot<bool>>();
 };
 
@@ -123,6 +127,9 @@ env::Task<std::shared_ptr<const LagSnapshot>> LagMeter::Measure(std::shared_ptr<
   round->reader = std::move(reader);
   state_->tracker.Begin(std::move(topics), std::move(groups));
   std::map<NodeId, std::vector<TopicPartition>> by_leader = state_->tracker.PartitionsByLeader();
+  const int64_t leader_count = std::max<int64_t>(std::ssize(by_leader), 1);
+  round->fetch_bytes =
+      std::clamp(kFetchBytesOfAllLeaders / leader_count, kSmallestFetchLimit, kMaxFetchBytes);
   // A leader that still owes a response to an earlier measurement gets no further request.
   std::erase_if(by_leader, [this](const auto& entry) { return state_->leaders[entry.first].busy; });
   round->running = by_leader.size();
@@ -170,7 +177,7 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
   PendingReads pending;
   for (RecordSearch& search : searches) pending.push_back({std::move(search)});
   for (int i = 0; i < kMaxFetchesPerMeasurement && !pending.empty() && budget.budget_bytes > 0; ++i) {
-    PendingReads reads = TakeNextFetch(&pending);
+    PendingReads reads = TakeNextFetch(&pending, round->fetch_bytes);
     std::vector<BatchRequest> requests;
     for (const PendingRead& read : reads) {
       requests.push_back({read.search.partition, read.search.next_offset, read.max_bytes});

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cmath>
 
 #include "lib/env/sim/run_in_world.h"
@@ -48,6 +49,7 @@ class FakeLogs : public LogReader {
                                                                     std::vector<BatchRequest> requests,
                                                                     bool read_committed) override {
     std::vector<std::optional<FetchedBatches>> results;
+    most_partitions_in_a_fetch = std::max(most_partitions_in_a_fetch, requests.size());
     for (const BatchRequest& request : requests) {
       if (is_tiered) {
         results.emplace_back(FetchedBatches{.not_local = true});
@@ -65,6 +67,7 @@ class FakeLogs : public LogReader {
 
   std::map<int32_t, Log> logs;
   size_t bytes_read = 0;
+  size_t most_partitions_in_a_fetch = 0;
   bool is_kafka = false;
   bool is_tiered = false;
 };
@@ -93,7 +96,8 @@ class LagMeterTest : public testing::Test {
   // Measures a group with these committed offsets.
   TopicLag Measure(std::map<int32_t, int64_t> committed) {
     TopicLeaders topic{"t", id_, {}};
-    for (const auto& [index, log] : logs_->logs) topic.leaders.emplace_back(one_leader_ ? 0 : index);
+    for (const auto& [index, log] : logs_->logs)
+      topic.leaders.emplace_back(one_leader_ ? 0 : std::min(index, last_leader_));
     ConsumerGroup group{"g", 1, {{"t", std::move(committed)}, {"deleted", {{0, 5}}}}};
     group.assigned_ms = assigned_ms_;
     group.clients = {kMember};
@@ -120,6 +124,7 @@ class LagMeterTest : public testing::Test {
   LagMeter meter_{node_.env().clock};
   TopicId id_{1, 1};
   bool one_leader_ = false;
+  int32_t last_leader_ = INT32_MAX;  // This broker also leads all later partitions.
   static constexpr uint32_t kMember = 7;
   std::optional<int64_t> assigned_ms_ = 0;
   std::optional<int64_t> timestamp_ms_;  // The timestamp that the producer sets instead of the current time.
@@ -386,6 +391,18 @@ TEST_F(LagMeterTest, SumsStayCompleteBeyondTheLimitOnSeries) {
   EXPECT_EQ(Samples(LagSeries::kLag).size(), 1u);
   EXPECT_EQ(Samples(LagSeries::kLagSum), (std::vector<double>{kMaxPartitionSeries + 1, 1}));
   EXPECT_EQ(Samples(LagSeries::kLeftOut), std::vector<double>{kMaxPartitionSeries + 1});
+}
+
+TEST_F(LagMeterTest, ManyLeadersShareTheBytesInFlight) {
+  last_leader_ = 63;
+  std::map<int32_t, int64_t> committed;
+  for (int32_t partition = 0; partition < 200; ++partition) {
+    Append(partition, {90});
+    committed[partition] = 0;
+  }
+  const TopicLag lag = Measure(committed);
+  EXPECT_EQ(logs_->most_partitions_in_a_fetch, 64u) << "Each of 64 leaders gets 256 KiB.";
+  for (const PartitionLag& one : lag.partitions) EXPECT_TRUE(one.record_age_seconds.has_value());
 }
 
 TEST_F(LagMeterTest, LeavesOutTheMostExpensiveGroupsBeyondTheLimitOnMeasurements) {
