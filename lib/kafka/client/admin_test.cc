@@ -169,7 +169,7 @@ TEST_F(AdminTest, SplitsElectionsThatExceedTheLimitOfTheController) {
   for (int32_t i = 0; i < 10'001; ++i) partitions.emplace_back("t", i);
   EXPECT_TRUE(Run(admin.ElectPreferredLeaders(partitions)).ok());
   EXPECT_TRUE(Run(admin.ElectPreferredLeaders({})).ok());
-  EXPECT_EQ(sizes, (std::vector{8000, 2001, -1}));
+  EXPECT_EQ(sizes, (std::vector{2000, 2000, 2000, 2000, 2000, 1, -1}));
 }
 
 TEST_F(AdminTest, FailedRequestFailsAllRemainingItems) {

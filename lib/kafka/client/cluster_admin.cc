@@ -202,8 +202,10 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
 
 env::Task<Status> ClusterAdmin::ElectLeaders(std::vector<std::pair<std::string, int32_t>> partitions,
                                              bool unclean, ElectionResults* results) {
-  // A controller rejects a request that would change more than 10,000 partitions.
-  std::vector<Slice> slices = SplitByCount(partitions.size(), kMaxRecordsPerAdminRequest);
+  // A controller rejects a request that would change more than 10,000 partitions. The limit here is much lower,
+  // so that even a busy cluster responds to each request within the timeout.
+  constexpr size_t kElectionsInOneRequest = 2000;
+  std::vector<Slice> slices = SplitByCount(partitions.size(), kElectionsInOneRequest);
   if (partitions.empty()) slices.push_back({0, 0});
   Status first;
   for (const Slice slice : slices) {
