@@ -94,6 +94,8 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   }
   const auto lag =
       co_await lag_meter_.Measure(std::move(reader), std::move(topics), std::move(groups), kLeaderTimeout);
+  measured_at_ = clock_.Now();
+  results_.expired = false;
   results_.lag = lag;
   results_.reachable = client != nullptr;
   results_.pages_read = !sample->brokers.empty();
@@ -110,6 +112,13 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
       results_.tiered_bytes[topic.topic] = {api::Observed(*sizes.remote), api::Observed(*sizes.backlog)};
   }
   if (client != nullptr) co_await ReadStoredBytes(client.get());
+}
+
+void ClusterMeter::ExpireAfter(absl::Duration max_age) {
+  if (results_.expired || clock_.Now() - measured_at_ <= max_age) return;
+  results_.expired = true;
+  results_.reachable = results_.pages_read = false;
+  for (auto& entry : results_.largest_lags) entry.second.reset();
 }
 
 env::Task<void> ClusterMeter::ReadStoredBytes(kafka::client::ClusterClient* client) {

@@ -37,6 +37,7 @@ class ClusterMeter {
     // False while some groups may never have been seen, so that the largest lags may be too small. It becomes
     // true with the first complete measurement, or after about a minute if a coordinator stays unavailable.
     bool groups_known = false;
+    bool expired = false;  // See ExpireAfter().
   };
 
   // `clock` must outlive the meter.
@@ -47,6 +48,8 @@ class ClusterMeter {
   // bytes are unknown. `admit` receives the memory that the lags need. After an error, no group is measured.
   env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client, reconcile::SampleRef sample,
                           std::function<Status(size_t bytes)> admit);
+  // If the results are older than `max_age`, the largest lags and the rates are unknown until the next measurement.
+  void ExpireAfter(absl::Duration max_age);
   // Returns true if there was exactly one measurement, so that the next one yields the first rates.
   bool AwaitsRates() const { return measurements_ == 1; }
 
@@ -61,6 +64,7 @@ class ClusterMeter {
   std::optional<std::vector<kafka::lag::TopicLeaders>> topics_;
   kafka::lag::LagMeter lag_meter_;
   int64_t measurements_ = 0;
+  env::MonotonicTime measured_at_;
   Results results_;
 };
 

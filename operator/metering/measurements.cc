@@ -29,6 +29,19 @@ constexpr double kPageBytesPerSecond = 2 << 20;
 constexpr absl::Duration kMaxPagePause = absl::Seconds(30);
 // A sample expires if its successor is late by this time.
 constexpr absl::Duration kSampleGracePeriod = absl::Seconds(5);
+constexpr absl::Duration kSlowPageTime = absl::Milliseconds(250);
+// The autoscaler of brokers discards its history if its samples are a minute apart.
+constexpr absl::Duration kMaxOverrunPause = absl::Seconds(20);
+// The lag of an overloaded cluster becomes unknown if its measurement is late by this time.
+constexpr absl::Duration kOverdueLagGracePeriod = absl::Minutes(1);
+
+// Returns when the next round may begin on an overloaded cluster. A round that overran its interval is followed by
+// a pause of its own length, so that the measurements do not feed the overload.
+env::MonotonicTime EndOfOverrunPause(env::MonotonicTime began, env::MonotonicTime ended,
+                                     absl::Duration interval) {
+  const absl::Duration length = ended - began;
+  return length > interval ? ended + std::min(length, kMaxOverrunPause) : ended;
+}
 
 // Writes the start or the end offset of each partition.
 void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot,
@@ -56,6 +69,7 @@ struct Measurements::Cluster {
   bool managed = false;
   bool busy = false;
   std::optional<env::MonotonicTime> reached_at;  // When the last measurement through a working address began.
+  env::MonotonicTime paused_until;               // It applies only while the cluster is overloaded.
   ClusterMeter meter;
 };
 
@@ -133,7 +147,10 @@ absl::Duration Measurements::SampleInterval(const KnownTarget& known) const {
 
 env::Task<void> Measurements::Poll(std::shared_ptr<KnownTarget> known, env::MonotonicTime now,
                                    absl::Duration lag_interval, env::StopSignal* stop) {
-  if (known->sampling || stop->stopped()) co_return;
+  if (stop->stopped()) co_return;
+  if (known->overloaded && known->cluster != nullptr)
+    known->cluster->meter.ExpireAfter(lag_interval + kOverdueLagGracePeriod);
+  if (known->sampling || (known->overloaded && now < known->paused_until)) co_return;
   if (known->cluster != nullptr && known->cluster->meter.AwaitsRates()) lag_interval = kPollInterval;
   const bool lag_due = !known->visited_at || now - *known->visited_at >= lag_interval;
   if (!lag_due && now - known->sample->time < SampleInterval(*known)) co_return;
@@ -142,24 +159,28 @@ env::Task<void> Measurements::Poll(std::shared_ptr<KnownTarget> known, env::Mono
   known->page_bytes = 0;
   const std::vector<env::Endpoint> pages = known->target.metrics_pages;
   const auto sample = std::make_shared<reconcile::ClusterSample>();
+  size_t slow_pages = 0;
   const auto fetch = [&](size_t i) {
-    return FetchPage(known->target.key, i, pages[i], sample.get(), &known->page_bytes);
+    return FetchPage(known->target.key, i, pages[i], sample.get(), &known->page_bytes, &slow_pages);
   };
   co_await env::ForEachBounded(pages.size(), kConcurrentPages, fetch);
   sample->time = now;
   sample->expires = options_.env.clock.Now() + SampleInterval(*known) + kSampleGracePeriod;
   sample->complete = !pages.empty() && sample->brokers.size() == pages.size();
   known->sample = sample;
+  known->overloaded = slow_pages > 1;
+  known->paused_until = EndOfOverrunPause(now, options_.env.clock.Now(), SampleInterval(*known));
   // Measuring the lag can take long, and must not delay the next sample.
   known->sampling = false;
 
   if (!lag_due || stop->stopped()) co_return;
   known->visited_at = now;
-  co_await Visit(std::move(known));
+  co_await Visit(std::move(known), lag_interval);
 }
 
 env::Task<void> Measurements::FetchPage(std::string key, size_t index, env::Endpoint endpoint,
-                                        reconcile::ClusterSample* sample, size_t* page_bytes) {
+                                        reconcile::ClusterSample* sample, size_t* page_bytes,
+                                        size_t* slow_pages) {
   const auto page = std::make_shared<reconcile::BrokerPage>();
   reconcile::MetricsParser parser = reconcile::BrokerPageParser(page.get());
   http::HttpGetOptions options;
@@ -183,12 +204,13 @@ env::Task<void> Measurements::FetchPage(std::string key, size_t index, env::Endp
   const env::MonotonicTime requested = options_.env.clock.Now();
   const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(options_.env.transport, options_.executor, endpoint, kPagePath, options);
+  if (options_.env.clock.Now() - requested > kSlowPageTime) ++*slow_pages;
   if (!response.ok() || response->status != 200) co_return;
   parser.Finish();
   sample->brokers[endpoint.host] = {requested, page};
 }
 
-env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
+env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, absl::Duration lag_interval) {
   if (std::exchange(known->identifying, true)) co_return;
   std::shared_ptr<kafka::client::ClusterClient> client;
   const reconcile::KafkaAddress address{known->target.bootstrap, known->target.security, "",
@@ -212,6 +234,8 @@ env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
   const absl::Duration interval = cluster->meter.AwaitsRates() ? kPollInterval : kMeasureInterval;
   const absl::Duration recently = client != nullptr ? interval / 2 : kMeasureInterval * 2;
   if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;
+  // The pause must not delay the report that the cluster is unreachable.
+  if (client != nullptr && known->overloaded && now < cluster->paused_until) co_return;
   if (client != nullptr) cluster->reached_at = now;
   cluster->busy = true;
   const std::function<Status(size_t)> admit = [shares = options_.shares,
@@ -219,6 +243,7 @@ env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
     return shares == nullptr ? OkStatus() : shares->ChargeResponse(owner, "lags", bytes);
   };
   co_await cluster->meter.Measure(client, known->sample, admit);
+  cluster->paused_until = EndOfOverrunPause(now, options_.executor.clock().Now(), lag_interval);
   cluster->busy = false;
 }
 
@@ -251,6 +276,7 @@ std::optional<api::TopicMetrics> Measurements::Of(const std::string& key, const 
   const Cluster* cluster = Find(key);
   if (cluster == nullptr) return std::nullopt;
   const ClusterMeter::Results& results = cluster->results();
+  if (results.expired) return api::TopicMetrics();
   const std::optional<reconcile::Throughput> rates = results.throughput.Of(topic);
   const auto lag = results.largest_lags.find(topic);
   const bool consumed = lag != results.largest_lags.end();

@@ -70,7 +70,8 @@ class Measurements {
   env::Task<void> Run(env::StopSignal* stop);
 
   // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are unknown
-  // or incomplete. While a cluster is unreachable, the last known lag and size remain in the result.
+  // or incomplete. While a cluster is unreachable, the last known lag and size remain in the result. All figures
+  // in the result are unknown if an overload has delayed the measurement by more than a minute.
   std::optional<api::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
   // Returns the latest lag in the cluster of the target `key`, or null if there is no measurement. The
   // snapshot may be old, because it is kept while the cluster is unreachable.
@@ -88,6 +89,9 @@ class Measurements {
     reconcile::SampleRef sample;
     size_t page_bytes = 0;  // The size of the pages behind `sample`.
     bool sampling = false;
+    // True if several pages of `sample` were slow. A single slow page only indicates the failure of its broker.
+    bool overloaded = false;
+    env::MonotonicTime paused_until;  // If `overloaded` is true, no sample is taken before this time.
     std::optional<env::MonotonicTime> visited_at;  // When the lag was last due.
     bool identifying = false;
     std::string cluster_id;  // The last id that was seen at this target.
@@ -100,8 +104,8 @@ class Measurements {
   env::Task<void> Poll(std::shared_ptr<KnownTarget> known, env::MonotonicTime now,
                        absl::Duration lag_interval, env::StopSignal* stop);
   env::Task<void> FetchPage(std::string key, size_t index, env::Endpoint endpoint,
-                            reconcile::ClusterSample* sample, size_t* page_bytes);
-  env::Task<void> Visit(std::shared_ptr<KnownTarget> known);
+                            reconcile::ClusterSample* sample, size_t* page_bytes, size_t* slow_pages);
+  env::Task<void> Visit(std::shared_ptr<KnownTarget> known, absl::Duration lag_interval);
   void AssignClusters();
   // Returns the clusters that have been measured, each one once.
   std::vector<const Cluster*> MeasuredClusters() const;

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "lib/env/posix/testing/test_seed.h"
+#include "lib/env/sleep.h"
 #include "operator/metering/measurements.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/runtime/metrics.h"
@@ -115,6 +116,52 @@ TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
   targets_.clear();
   EXPECT_TRUE(published(rate, {}));
   EXPECT_FALSE(measurements_.Of("default/demo", "orders").has_value());
+}
+
+env::Task<void> WithholdMetricsPage([[maybe_unused]] std::unique_ptr<env::Connection> connection) {
+  co_await env::Sleep(absl::Seconds(4));
+}
+
+TEST_F(TopicControllerTest, MeasurementsPauseOnlyIfSeveralBrokersAreSlow) {
+  const auto listener = fixture_.env().transport.Listen(
+      {"", 9404}, fixture_.env().executors, [](std::unique_ptr<env::Connection> connection) {
+        env::Spawn(*env::Executor::Current(), WithholdMetricsPage(std::move(connection)));
+      });
+  ASSERT_TRUE(listener.ok());
+  const env::Endpoint silent{"operator", 9404};
+  const std::string key = "default/demo";
+  const auto await_sample = [&] {
+    const reconcile::SampleRef before = measurements_.Sample(key);
+    EXPECT_TRUE(fixture_.RunUntil([&] { return measurements_.Sample(key) != before; }, absl::Minutes(1)));
+    return fixture_.env().clock.Now();
+  };
+  const auto seconds_between_samples = [&] {
+    fixture_.RunFor(absl::Seconds(10));
+    const env::MonotonicTime first = await_sample();
+    return absl::ToDoubleSeconds(await_sample() - first);
+  };
+  const auto await_figures = [&](bool known) {
+    const auto matches = [&] {
+      const auto figures = measurements_.Of(key, "orders");
+      return figures.has_value() && figures->records_in_per_second.known() == known;
+    };
+    return fixture_.RunUntil(matches, absl::Seconds(80));
+  };
+  fixture_.Apply("orders", 1);
+  ASSERT_TRUE(AwaitReady("orders"));
+  targets_.push_back({key, fixture_.kafka.bootstrap, /*managed=*/true});
+  targets_[0].metrics_pages.assign(1, silent);
+  env::Spawn(fixture_.executor(), measurements_.Run(&stop_));
+  EXPECT_LT(seconds_between_samples(), 7.0);
+
+  // Eight pages time out every three seconds, so a round takes nine seconds.
+  targets_[0].metrics_pages.assign(24, silent);
+  EXPECT_NEAR(seconds_between_samples(), 18.5, 1.5);
+  EXPECT_TRUE(await_figures(true));
+
+  targets_[0].metrics_pages.assign(176, silent);
+  EXPECT_TRUE(await_figures(false));
+  EXPECT_TRUE(await_figures(true));
 }
 
 }  // namespace
