@@ -115,6 +115,19 @@ env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::Objec
   co_return unusable;
 }
 
+// Makes one attempt to read `range` into `bytes`.
+env::Task<ObjectVerdict> TryPackRange(object_store::ObjectStore& store, PackRange range, std::string& bytes) {
+  const std::string key = PackKey(range.pack);
+  StatusOr<std::string> downloaded = co_await store.Get(key, range.position, range.bytes);
+  if (absl::IsNotFound(downloaded.status()))
+    co_return ObjectVerdict{DataLossError("The object {} is missing.", key)};
+  if (!downloaded.ok()) co_return ObjectVerdict{downloaded.status()};
+  bytes = *std::move(downloaded);
+  const uint32_t crc = Crc32c(bytes);
+  if (bytes.size() == range.bytes && crc == range.crc) co_return ObjectVerdict();
+  co_return ObjectVerdict{DataLossError("The object {} does not match its checksum.", key), crc};
+}
+
 }  // namespace
 
 env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env::BlockingPool* pool) {
@@ -402,10 +415,10 @@ std::vector<StoredObject> NeededObjects(const Catalog& catalog, std::optional<To
 env::Task<StatusOr<std::string>> ReadPackRange(object_store::ObjectStore& store, PackRange range) {
   if (range.bytes == 0) co_return std::string();
   const std::string key = PackKey(range.pack);
-  StatusOr<std::string> bytes = co_await store.Get(key, range.position, range.bytes);
-  if (absl::IsNotFound(bytes.status())) co_return DataLossError("The object {} is missing.", key);
-  if (bytes.ok() && (bytes->size() != range.bytes || Crc32c(*bytes) != range.crc))
-    co_return DataLossError("The object {} does not match its checksum.", key);
+  std::string bytes;
+  const auto download = [&] { return TryPackRange(store, range, bytes); };
+  const ObjectVerdict verdict = co_await ConfirmDamage(key, download);
+  if (!verdict.status.ok()) co_return verdict.status;
   co_return bytes;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/storage/segment/batch_header.h"
 #include "lib/base/check.h"
@@ -19,9 +20,8 @@ constexpr char kObjectKeyPayload[] = "dohle/object-key";
 constexpr char kBeginOffsetPayload[] = "dohle/begin-offset";
 constexpr char kEndOffsetPayload[] = "dohle/end-offset";
 constexpr char kMissingObjectPayload[] = "dohle/missing-object";
-// A faulty network can damage many downloads of an intact object, but it does not make that object seem missing.
+// A reader confirms damage itself, but reports a missing object at once.
 constexpr int kMissingAttempts = 2;
-constexpr int kDamageAttempts = 16;
 
 Status WithUnreadableOffsets(Status error, Offset begin, Offset end) {
   error.SetPayload(kBeginOffsetPayload, absl::Cord(absl::string_view(std::to_string(begin.value()))));
@@ -38,24 +38,45 @@ Status UnusableObjectError(std::string_view key, std::string_view problem) {
   return error;
 }
 
-env::Task<StatusOr<std::string>> GetExactly(object_store::ObjectStore& store, const std::string& key,
-                                            uint64_t position, uint64_t size, std::string buffer = {}) {
-  if (size == 0) co_return std::string();
-  StatusOr<std::string> bytes = co_await store.GetInto(key, position, size, std::move(buffer));
-  if (absl::IsNotFound(bytes.status())) {
-    Status error = UnusableObjectError(key, "missing");
-    error.SetPayload(kMissingObjectPayload, absl::Cord());
-    co_return error;
+// Downloads a part of an object. Every download in this file uses it, so no error reports unconfirmed damage.
+struct VerifiedDownload {
+  env::Task<Status> Run() {
+    const auto attempt = [this] { return Attempt(); };
+    const ObjectVerdict verdict = co_await ConfirmDamage(key, attempt);
+    Status status = verdict.status;
+    if (absl::IsNotFound(status)) {
+      status = UnusableObjectError(key, "missing");
+      status.SetPayload(kMissingObjectPayload, absl::Cord());
+    } else if (absl::IsUnauthenticated(status)) {
+      status.SetPayload(kObjectKeyPayload, absl::Cord(absl::string_view(key.data(), key.size())));
+    } else if (absl::IsDataLoss(status)) {
+      status = UnusableObjectError(key, "damaged");
+    }
+    co_return status;
   }
-  if (absl::IsUnauthenticated(bytes.status())) {
-    Status error = bytes.status();
-    error.SetPayload(kObjectKeyPayload, absl::Cord(absl::string_view(key.data(), key.size())));
-    co_return error;
+
+  env::Task<ObjectVerdict> Attempt() {
+    StatusOr<std::string> downloaded = std::string();
+    if (size > 0)
+      downloaded = co_await store.GetInto(key, position, size, std::exchange(bytes, std::string()));
+    if (!downloaded.ok()) co_return ObjectVerdict{downloaded.status()};
+    bytes = *std::move(downloaded);
+    absl::AnyInvocable<ObjectVerdict()> check = [this] {
+      if (bytes.size() == size && is_intact()) return ObjectVerdict();
+      return ObjectVerdict{DataLossError("The download is damaged."), Crc32c(bytes)};
+    };
+    if (pool == nullptr) co_return check();
+    co_return co_await env::RunBlocking<ObjectVerdict>(*pool, std::move(check));
   }
-  if (bytes.ok() ? bytes->size() != size : absl::IsDataLoss(bytes.status()))
-    co_return UnusableObjectError(key, "damaged");
-  co_return bytes;
-}
+
+  object_store::ObjectStore& store;
+  const std::string& key;
+  uint64_t position;
+  uint64_t size;
+  std::string& bytes;               // It receives the download, which reuses its memory.
+  std::function<bool()> is_intact;  // Checks `bytes`. It runs on `pool` unless that is null.
+  env::BlockingPool* pool = nullptr;
+};
 
 // Returns the batches that overlap [from, end), or nothing if `bytes` are malformed or a batch crosses `end`.
 std::optional<std::string_view> BatchesBetween(std::string_view bytes, Offset from, Offset end) {
@@ -123,9 +144,7 @@ env::Task<StatusOr<Offset>> FindEndOfDamage(const DownloadContext& context, cons
     const std::optional<UnreadableOffsets> unreadable = UnreadableOffsetsOf(batches.status());
     if (!unreadable || unreadable->begin > end || unreadable->end <= end) break;
     candidate = std::min(candidate, unreadable->end);
-    if (++failures <
-        (batches.status().GetPayload(kMissingObjectPayload) ? kMissingAttempts : kDamageAttempts))
-      continue;
+    if (batches.status().GetPayload(kMissingObjectPayload) && ++failures < kMissingAttempts) continue;
     end = std::exchange(candidate, until);
     failures = 0;
   }
@@ -154,16 +173,20 @@ std::span<const ProducerId> PartitionBackup::Committing() const {
 env::Task<StatusOr<ChunkFooter>> DownloadFooter(object_store::ObjectStore& store, PartitionId partition,
                                                 Chunk chunk, bool with_snapshot) {
   const std::string key = ChunkKey(partition, chunk);
-  StatusOr<std::string> bytes = co_await GetExactly(store, key, chunk.record_bytes, chunk.footer_bytes);
-  if (!bytes.ok()) co_return bytes.status();
-  StatusOr<ChunkFooter> footer = DecodeFooter(*bytes, partition, chunk);
-  if (absl::IsDataLoss(footer.status())) co_return UnusableObjectError(key, "damaged");
+  std::string bytes;
+  StatusOr<ChunkFooter> footer;
+  const auto decodes = [&] {
+    footer = DecodeFooter(bytes, partition, chunk);
+    return !absl::IsDataLoss(footer.status());
+  };
+  VerifiedDownload download{store, key, chunk.record_bytes, chunk.footer_bytes, bytes, decodes};
+  DOHLE_CO_RETURN_IF_ERROR(co_await download.Run());
   if (!footer.ok() || !with_snapshot || footer->snapshot_bytes == 0) co_return footer;
-  bytes = co_await GetExactly(store, key, uint64_t{chunk.record_bytes} + chunk.footer_bytes,
-                              footer->snapshot_bytes);
-  if (!bytes.ok()) co_return bytes.status();
-  if (Crc32c(*bytes) != footer->snapshot_crc) co_return UnusableObjectError(key, "damaged");
-  footer->producer_snapshot = *std::move(bytes);
+  const auto matches = [&] { return Crc32c(bytes) == footer->snapshot_crc; };
+  const uint64_t position = uint64_t{chunk.record_bytes} + chunk.footer_bytes;
+  VerifiedDownload snapshot{store, key, position, footer->snapshot_bytes, bytes, matches};
+  DOHLE_CO_RETURN_IF_ERROR(co_await snapshot.Run());
+  footer->producer_snapshot = std::move(bytes);
   co_return footer;
 }
 
@@ -202,10 +225,13 @@ struct BackupReader::Piece {
     if (shared == nullptr || !shared->footer.ok()) co_return WithUnreadableOffsets(status, from, end);
     for (size_t index = first_block; index < end_block; ++index) {
       const ChunkBlock before = shared->footer->Before(index), block = shared->footer->blocks[index];
-      const StatusOr<std::string> content = co_await GetExactly(context.store, key, before.end_position,
-                                                                block.end_position - before.end_position);
-      if (!content.ok() && !IsUnreadable(content.status())) break;
-      if (!content.ok() || !BlockIsIntact(*content, before, block))
+      std::string content;
+      const auto verify = [&] { return BlockIsIntact(content, before, block); };
+      const uint64_t size = block.end_position - before.end_position;
+      VerifiedDownload download{context.store, key, before.end_position, size, content, verify};
+      const Status verified = co_await download.Run();
+      if (!verified.ok() && !IsUnreadable(verified)) break;
+      if (!verified.ok())
         co_return WithUnreadableOffsets(status, std::max(from, before.end_offset),
                                         std::min(end, block.end_offset));
     }
@@ -245,17 +271,13 @@ struct BackupReader::Piece {
       std::string().swap(bytes);
       bytes.reserve(range.bytes + range.bytes / kHeadroomDivisor);
     }
-    StatusOr<std::string> downloaded =
-        co_await GetExactly(context.store, key, range.position, range.bytes, std::move(bytes));
-    if (!downloaded.ok()) co_return downloaded.status();
-    bytes = *std::move(downloaded);
-    absl::AnyInvocable<bool()> verify = [this] {
+    const auto verify = [this] {
       if (!context.verify || Crc32cExtend(initial_crc, bytes) == range.crc)
         batches = BatchesBetween(bytes, from, end);
       return batches.has_value();
     };
-    const bool intact = co_await env::RunBlocking<bool>(context.pool, std::move(verify));
-    co_return intact ? OkStatus() : UnusableObjectError(key, "damaged");
+    VerifiedDownload download{context.store, key, range.position, range.bytes, bytes, verify, &context.pool};
+    co_return co_await download.Run();
   }
 
   const DownloadContext context;

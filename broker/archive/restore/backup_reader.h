@@ -86,8 +86,8 @@ class BackupReader {
                Offset until = Offset(INT64_MAX));
 
   // Returns the next whole batches, which stay valid until the next call, or no bytes at the end. Offsets are absent
-  // only where compaction has removed them. Returns kDataLoss if an object is damaged or missing, and otherwise the
-  // errors of the store. The reader must not be used after an error.
+  // only where compaction has removed them. Returns kDataLoss if an object is missing or ConfirmDamage() finds it
+  // damaged, and otherwise the errors of the store. The reader must not be used after an error.
   env::Task<StatusOr<std::string_view>> Next();
 
  private:

@@ -1,4 +1,5 @@
 // Tests how a backup is read, copied into a log, and turned into the offsets of groups.
+#include "broker/archive/history/history.h"
 #include "broker/archive/reader/testing/test_archive.h"
 #include "broker/archive/restore/offset_import.h"
 #include "broker/archive/restore/partition_fill.h"
@@ -352,6 +353,24 @@ TEST_F(RestoreTest, DamagedDownloadsOfIntactObjectsCauseNoOmission) {
   LeadAlone(*partition);
   for (int attempt = 0; !Run(Fill(*partition)).ok(); ++attempt) ASSERT_LT(attempt, 1000);
   EXPECT_EQ(omissions_, Omissions());
+}
+
+TEST_F(RestoreTest, OnlyEqualDownloadsProveDamage) {
+  AddChunk(1, 1000);
+  const std::string key = AddExtent(SimpleBatch(1, 1000, 1000));
+  const PackRange range = backup_.extents.back().range;
+  const PartitionBackup source(AtPoint(), kSource);
+  archive_.bucket.faults().corrupt_read = 1;
+  for (const int64_t from : {0, 1}) {
+    EXPECT_TRUE(absl::IsUnavailable(Read(from).status()));
+    EXPECT_TRUE(
+        absl::IsUnavailable(Run(FindEndOfDamage(downloads_, source, Offset(from), Offset(2))).status()));
+  }
+  EXPECT_TRUE(absl::IsUnavailable(Run(ReadPackRange(*archive_.store, range)).status()));
+  archive_.bucket.faults().corrupt_read = 0;
+  archive_.bucket.objects().at(key)[30] ^= 1;
+  EXPECT_EQ(Run(FindEndOfDamage(downloads_, source, Offset(1), Offset(2))).value(), Offset(2));
+  EXPECT_TRUE(absl::IsDataLoss(Run(ReadPackRange(*archive_.store, range)).status()));
 }
 
 env::Task<Status> NoAccess() { co_return absl::UnauthenticatedError("The keys are not mounted."); }

@@ -12,16 +12,8 @@ namespace dohle::archive {
 namespace {
 
 constexpr int kMaxOlderMetadataAttempts = 100;
-constexpr int kPackReadAttempts = 16;
 
 }  // namespace
-
-env::Task<StatusOr<std::string>> ReadPersistently(object_store::ObjectStore& store, PackRange range) {
-  for (int attempt = 1;; ++attempt) {
-    StatusOr<std::string> bytes = co_await ReadPackRange(store, range);
-    if (!IsUnreadable(bytes.status()) || attempt == kPackReadAttempts) co_return bytes;
-  }
-}
 
 env::Task<StatusOr<OlderMetadata>> ReadOlderMetadata(const History& history, RestorePoint point) {
   const std::vector<PointSummary>& points = history.points();
@@ -35,7 +27,7 @@ env::Task<StatusOr<OlderMetadata>> ReadOlderMetadata(const History& history, Res
     if (IsUnreadable(commit.status())) continue;
     if (!commit.ok()) co_return commit.status();
     DOHLE_CO_ASSIGN_OR_RETURN(point, DecodePoint(commit->bytes));
-    StatusOr<std::string> bytes = co_await ReadPersistently(history.store(), point.metadata);
+    StatusOr<std::string> bytes = co_await ReadPackRange(history.store(), point.metadata);
     if (bytes.ok()) co_return OlderMetadata{point.time_ms, *std::move(bytes)};
     if (!IsUnreadable(bytes.status())) co_return bytes.status();
     limit = std::min(limit, point.metadata.pack.sequence);

@@ -14,10 +14,6 @@ struct OlderMetadata {
   std::string bytes;
 };
 
-// Works like ReadPackRange(), but calls `range` unreadable only after many attempts, because a download can be damaged
-// although the object is intact.
-env::Task<StatusOr<std::string>> ReadPersistently(object_store::ObjectStore& store, PackRange range);
-
 // Returns the newest readable metadata before that of `point`, or kDataLoss if the window has none. It may run on any
 // executor, and `history` must outlive the task.
 env::Task<StatusOr<OlderMetadata>> ReadOlderMetadata(const History& history, RestorePoint point);

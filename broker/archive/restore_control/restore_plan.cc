@@ -116,7 +116,7 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   const RestorePoint& point = selected.point;
   DOHLE_CO_ASSIGN_OR_RETURN(loaded.catalog, co_await history.Load(point.sequence));
   DOHLE_CHECK(loaded.point().sequence == point.sequence);
-  StatusOr<std::string> bytes = co_await ReadPersistently(history.store(), point.metadata);
+  StatusOr<std::string> bytes = co_await ReadPackRange(history.store(), point.metadata);
   if (IsUnreadable(bytes.status()) && request.allow_partial) {
     StatusOr<OlderMetadata> older = co_await ReadOlderMetadata(history, point);
     if (older.ok()) {
