@@ -37,6 +37,7 @@ SourceTopic ToSourceTopic(const kafka::MetadataResponse::MetadataResponseTopic& 
     for (const int32_t node : partition.isr_nodes) {
       if (node != leader && followers.size() < kMaxSourceFollowers) followers.push_back(NodeId(node));
     }
+    topic.partitions[index].all_in_sync = followers.size() + 1 == partition.replica_nodes.size();
   }
   return topic;
 }

@@ -21,6 +21,7 @@ struct SourcePartition {
   NodeId leader = kNoNode;
   int32_t leader_epoch = -1;           // It is -1 if the source does not report epochs.
   std::vector<NodeId> followers = {};  // The other in-sync replicas, up to kMaxSourceFollowers.
+  bool all_in_sync = false;            // True if the leader and `followers` are the only replicas.
 };
 
 struct SourceTopic {

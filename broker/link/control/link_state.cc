@@ -188,7 +188,7 @@ Progress ProgressOf(const metadata::MetadataImage& image, const LinkState& state
   if (!progress.problems.empty()) {
     block(progress.problems.front().message);
   } else if (!total.current || total.lag_records < 0) {
-    block("A leader has no recent response from the source. All in-sync replicas there must respond.");
+    block("A leader has no recent response from the source. Check all in-sync replicas there.");
   } else if (total.lag_records > 0) {
     block(fmt::format("The mirror is {} offsets behind the source.", total.lag_records));
   } else if (total.quiet_ms < kRequiredQuietMs) {

@@ -272,6 +272,7 @@ struct Copier::Driver {
         if (topic == lookup->listing->topics.end() ||
             LeaderIn(topic->second, job->name).leader_epoch <= job->source_epoch)
           continue;
+        job->state.OnDescribed(kNoNode, LeaderIn(topic->second, job->name), context.NowMs());
         job->has_old_leader = job->fetcher != nullptr;
         if (job->has_old_leader) job->wake.Notify();
       }
@@ -301,7 +302,7 @@ struct Copier::Driver {
       }
       for (auto& [broker, hosted] : by_broker) {
         if (asked_brokers.size() < kMaxPendingConfirmations && asked_brokers.insert(broker).second)
-          env::Spawn(context.executor, AskReplica(broker, std::move(hosted), running.Take()));
+          env::Spawn(context.executor, AskReplica(broker, std::move(hosted), interval, running.Take()));
       }
     }
     if (replica_client != nullptr) std::exchange(replica_client, nullptr)->Close();
@@ -309,7 +310,7 @@ struct Copier::Driver {
   }
 
   env::Task<void> AskReplica(NodeId broker, std::vector<std::shared_ptr<CopyJob>> hosted,
-                             env::RunningTasks::Hold) {
+                             absl::Duration interval, env::RunningTasks::Hold) {
     if (replica_client == nullptr) replica_client = NewLookupClient();
     const std::shared_ptr<kafka::client::ClusterClient> used = replica_client;
     if (stop.stopped()) used->Close();
@@ -319,17 +320,28 @@ struct Copier::Driver {
     }
     const int64_t sent_ms = context.NowMs();
     const StatusOr<SourceListing> listing = co_await ListSource(*used, std::move(names), broker);
-    asked_brokers.erase(broker);
-    if (!listing.ok()) co_return;
+    // A follower is silent if it has missed the previous round.
+    const int64_t silent_since_ms = sent_ms - absl::ToInt64Milliseconds(interval) * 3 / 2;
+    std::set<std::string> waiting;
     for (const auto& job : hosted) {
+      if (!listing.ok()) break;
       const SourceTopic& topic = listing->topics.at(job->name.topic);
       if (listing->cluster_id != job->mirror->cluster_id) {
         // The client would stay with the brokers of that cluster.
         if (replica_client == used) std::exchange(replica_client, nullptr)->Close();
       } else if (topic.status.ok()) {
         job->state.OnDescribed(broker, LeaderIn(topic, job->name), sent_ms);
+        if (job->state.leader().leader == broker && job->state.AwaitsFollower(silent_since_ms))
+          waiting.insert(job->name.topic);
       }
     }
+    std::set<std::string> excused;
+    if (!waiting.empty()) excused = co_await TopicsThatNeedTwoReplicas(*used, broker, std::move(waiting));
+    for (const auto& job : hosted) {
+      if (job->state.leader().leader == broker && excused.contains(job->name.topic))
+        job->state.OnCommitsNeedTwo(sent_ms);
+    }
+    asked_brokers.erase(broker);
   }
 
   std::shared_ptr<kafka::client::ClusterClient> NewLookupClient() {

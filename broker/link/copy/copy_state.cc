@@ -136,26 +136,45 @@ void CopyState::SetLeader(SourcePartition leader, int64_t now_ms) {
   if (leader.leader == leader_.leader && leader.leader_epoch == leader_.leader_epoch) return;
   leader_ = std::move(leader);
   leader_since_ms_ = now_ms;
+  excused_ms_ = kNever;
+  deposed_ = false;
   confirmations_.clear();
   for (const NodeId follower : leader_.followers) confirmations_[follower] = kNever;
 }
 
 void CopyState::OnDescribed(NodeId broker, const SourcePartition& described, int64_t sent_ms) {
-  if (described.leader_epoch > leader_.leader_epoch) return;
+  if (described.leader_epoch > leader_.leader_epoch) {
+    deposed_ = true;
+    return;
+  }
   if (const auto found = confirmations_.find(broker); found != confirmations_.end()) found->second = sent_ms;
   // A leader that is cut off cannot shrink its ISR, so its own list includes its successor.
   if (broker != leader_.leader || described.leader_epoch != leader_.leader_epoch) return;
   const int64_t confirmed_ms = std::min(ConfirmedMs(), sent_ms);
   leader_.followers = described.followers;
+  leader_.all_in_sync = described.all_in_sync;
   std::erase_if(confirmations_,
                 [&](const auto& entry) { return std::ranges::count(described.followers, entry.first) == 0; });
   for (const NodeId follower : leader_.followers) confirmations_.try_emplace(follower, confirmed_ms);
 }
 
+bool CopyState::AwaitsFollower(int64_t since_ms) const {
+  return leader_.all_in_sync && !deposed_ && leader_since_ms_ < since_ms &&
+         std::ranges::any_of(confirmations_, [&](const auto& entry) { return entry.second < since_ms; });
+}
+
+void CopyState::OnCommitsNeedTwo(int64_t sent_ms) {
+  // A replica outside the ISR is not asked, and could have joined the silent follower.
+  if (leader_.all_in_sync && !deposed_) excused_ms_ = sent_ms;
+}
+
 int64_t CopyState::ConfirmedMs() const {
-  int64_t oldest_ms = heard_ms_;
-  for (const auto& [follower, time_ms] : confirmations_) oldest_ms = std::min(oldest_ms, time_ms);
-  return oldest_ms;
+  int64_t oldest_ms = heard_ms_, second_oldest_ms = heard_ms_;
+  for (const auto& [follower, time_ms] : confirmations_) {
+    second_oldest_ms = std::min(second_oldest_ms, std::max(oldest_ms, time_ms));
+    oldest_ms = std::min(oldest_ms, time_ms);
+  }
+  return std::clamp(excused_ms_, oldest_ms, second_oldest_ms);
 }
 
 void CopyState::SetSourceEnd(Offset end, int64_t now_ms) {

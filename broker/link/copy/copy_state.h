@@ -70,8 +70,14 @@ class CopyState {
   // report trusts it only up to the time at which none of its in-sync followers knew a later one.
   void SetLeader(SourcePartition leader, int64_t now_ms);
   const SourcePartition& leader() const { return leader_; }
-  // Handles the metadata that the source's `broker` has returned for a request at `sent_ms`.
+  // Handles the metadata that the source's `broker` has returned for a request at `sent_ms`. With kNoNode, it only
+  // takes note of a later leader.
   void OnDescribed(NodeId broker, const SourcePartition& described, int64_t sent_ms);
+  // Returns true if a follower has not confirmed the leader since `since_ms`, and OnCommitsNeedTwo() could help.
+  bool AwaitsFollower(int64_t since_ms) const;
+  // Records that at `sent_ms`, the source needed at least two replicas to commit a record. Up to that time, one
+  // follower may stay silent: even as a successor, it could commit nothing without a replica that knows its epoch.
+  void OnCommitsNeedTwo(int64_t sent_ms);
 
   Offset fetch_offset() const {
     return std::max(source_start_, compared_ || last_.empty() ? end_ : end_ - 1);
@@ -79,7 +85,7 @@ class CopyState {
   bool at_end() const { return compared_ && end_ == source_end_; }
   // Returns true if the partition should be fetched alone, because shared requests have brought no progress.
   bool Stalled(int64_t now_ms) const;
-  // Returns the last time at which the leader has responded and is known to have had no successor.
+  // Returns the last time at which the leader has responded, and no successor can have committed a record.
   int64_t ConfirmedMs() const;
 
   // Handles the response to a request at fetch_offset(). The step points into it, and needs PrepareBatches().
@@ -121,6 +127,8 @@ class CopyState {
   SourcePartition leader_;
   int64_t leader_since_ms_ = kNever;
   std::map<NodeId, int64_t> confirmations_;  // The last time at which each follower knew no later leader.
+  int64_t excused_ms_ = kNever;              // Up to this time, one confirmation may be missing.
+  bool deposed_ = false;                     // True if a broker has named a later leader.
   int64_t proven_ms_ = kNever;  // It is `complete_ms_` without the responses of unconfirmed leaders.
 };
 

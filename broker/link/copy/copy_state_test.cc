@@ -249,6 +249,36 @@ TEST_F(CopyStateTest, TrustsALeaderOnlyWhileItsFollowersKnowNoSuccessor) {
   EXPECT_EQ(Report(6, 6).behind_ms, 0);
 }
 
+TEST_F(CopyStateTest, ExcusesOneSilentFollowerThatCannotCommitAlone) {
+  SourcePartition led{NodeId(0), 5, {NodeId(1), NodeId(2)}, /*all_in_sync=*/true};
+  ASSERT_FALSE(Begin("", 0, 4));
+  state_.SetLeader(led, now_ms_);
+  Respond(0, 4, SourceBatch(0, 4));
+  // Follower 1 never responds.
+  const auto lag_after_round = [&](bool other_responds, bool needs_two) {
+    now_ms_ += 1000;
+    state_.OnUnchanged(now_ms_);
+    state_.OnDescribed(NodeId(0), led, now_ms_);
+    if (other_responds) state_.OnDescribed(NodeId(2), led, now_ms_);
+    if (needs_two) state_.OnCommitsNeedTwo(now_ms_);
+    return Report(4, 4).behind_ms;
+  };
+  EXPECT_EQ(lag_after_round(true, /*needs_two=*/false), -1);
+  EXPECT_TRUE(state_.AwaitsFollower(now_ms_));
+  EXPECT_EQ(lag_after_round(true, true), 0);
+  EXPECT_EQ(Report(4, 4).quiet_ms, 1000);
+  EXPECT_EQ(lag_after_round(true, /*needs_two=*/false), 1000);
+  EXPECT_EQ(lag_after_round(true, true), 0);
+  EXPECT_EQ(lag_after_round(/*other_responds=*/false, true), 1000);
+  EXPECT_EQ(lag_after_round(true, true), 0);
+  led.all_in_sync = false;
+  EXPECT_EQ(lag_after_round(true, true), 1000);
+  led.all_in_sync = true;
+  EXPECT_EQ(lag_after_round(true, true), 0);
+  state_.OnDescribed(kNoNode, {NodeId(1), 6}, now_ms_);
+  EXPECT_EQ(lag_after_round(true, true), 1000);
+}
+
 TEST_F(CopyStateTest, MeasuresTheDelayOfALogThatNeverReachesTheEnd) {
   ASSERT_FALSE(Begin("", 0, 2));
   for (int64_t offset = 0; offset < 10; ++offset, now_ms_ += 100) {

@@ -1,8 +1,12 @@
 #include "broker/link/copy/source_lookup.h"
 
 #include <optional>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "lib/base/parse_number.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/list_offsets_request.h"
 #include "lib/kafka/messages/list_offsets_response.h"
@@ -85,6 +89,31 @@ env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, con
                             co_await EndOfSourceEpoch(*lookup.client, name, leader, compared_epoch));
   source.rewritten = later >= Offset(0) && later < copied_end;
   co_return source;
+}
+
+env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
+                                                           NodeId broker, std::set<std::string> topics) {
+  static constexpr std::string_view kMinimumKey = "min.insync.replicas";
+  // Before 3.7, Apache Kafka advanced the high watermark below that minimum (KIP-966). This setting exists since 3.8.
+  static constexpr std::string_view kRecentKey = "compression.gzip.level";
+  const std::vector<std::string> names(topics.begin(), topics.end());
+  kafka::client::ConfigQuery query{.route = kafka::client::Route::Broker(broker),
+                                   .type = static_cast<int8_t>(kafka::ConfigResource::kTopic),
+                                   .names = names,
+                                   .keys = {std::string(kMinimumKey), std::string(kRecentKey)}};
+  std::set<std::string> result;
+  kafka::client::ConfigVisitor visit = [&](size_t index, const kafka::client::DescribedConfigs& found) {
+    int32_t minimum = 0;
+    bool recent = false;
+    for (const auto& config : found.configs) {
+      if (config.name.view() == kRecentKey) recent = true;
+      if (config.name.view() == kMinimumKey && config.value)
+        minimum = ParseNumber<int32_t>(config.value->view()).value_or(0);
+    }
+    if (recent && minimum >= 2) result.insert(names[index]);
+  };
+  (void)co_await kafka::client::DescribeResourceConfigs(client, std::move(query), std::move(visit));
+  co_return result;
 }
 
 }  // namespace dohle::link

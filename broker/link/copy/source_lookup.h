@@ -30,4 +30,9 @@ env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, con
                                                  SourcePartition leader, Offset copied_end,
                                                  int32_t compared_epoch);
 
+// Returns those of `topics` whose high watermarks, according to `broker`, advance only with at least two in-sync
+// replicas. A topic is left out after any error.
+env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
+                                                           NodeId broker, std::set<std::string> topics);
+
 }  // namespace dohle::link
