@@ -50,8 +50,8 @@ class BalanceHistory {
 
   std::vector<NodeId> brokers_, drained_;
   MovedReplicas moved_;
-  MovedReplicas
-      requested_;  // The copies that were requested after `seen_ms_`. They may have failed to start.
+  // The copies that were requested after `seen_ms_`. They may have failed to start.
+  MovedReplicas requested_;
   PendingMoves pending_;
   int64_t seen_ms_ = 0;      // The time of the last call to Observe().
   int64_t active_ms_ = 0;    // The time when a copy was last started or seen.
