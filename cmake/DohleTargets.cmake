@@ -3,6 +3,7 @@
 set(DOHLE_BATCH_BYTES 140000 CACHE STRING "Sources of about this total size are compiled together; 0 compiles each alone")
 option(DOHLE_UNITS "Compile several libraries or tests together, as DohleUnits.cmake describes" OFF)
 option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
+option(DOHLE_OPTIMIZE_ALL "Optimise all libraries for speed, whatever their profiles say" OFF)
 
 # A profile is a set of compiler options with a precompiled header. A directory selects the profile of its targets by
 # setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test. The tests of `compact`
@@ -15,6 +16,9 @@ set(DOHLE_PROFILE common)
 # optimisation level, except in debug builds. NO_EXCEPTIONS compiles with -fno-exceptions.
 function(dohle_profile name)
   cmake_parse_arguments(ARG "NO_EXCEPTIONS" "OPTIMIZE;AFTER" "HEADERS;DEPS" ${ARGN})
+  if(DOHLE_OPTIMIZE_ALL AND NOT name MATCHES "^tool$|_test$")
+    set(ARG_OPTIMIZE "")
+  endif()
   add_library(${name}_profile INTERFACE)
   target_link_libraries(${name}_profile INTERFACE dohle_options)
   set_property(TARGET ${name}_profile PROPERTY DOHLE_OPTIMIZE "${ARG_OPTIMIZE}")
