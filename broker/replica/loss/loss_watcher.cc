@@ -219,13 +219,15 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   const std::vector<std::string> paths = co_await OnlinePaths();
   std::string stored;
   std::set<std::string> without_file;
+  std::map<std::string, std::string> text_by_path;
   auto read = [&] {
     boot_id_ = ReadBootId(env_.file_system);
     for (const std::string& path : paths) {
       const StatusOr<std::string> text =
           env_.file_system.ReadFileToString(env::JoinPath(path, kSuspicionsFile));
       if (absl::IsNotFound(text.status())) without_file.insert(path);
-      stored += text.value_or("") + "\n";
+      text_by_path[path] = text.value_or("");
+      stored += text_by_path[path] + "\n";
     }
   };
   co_await OnIoThread(env_.blocking_pool, read);
@@ -235,20 +237,24 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   // list of directories and their checkpoints do not change after the start, so they need no lane.
   unsaved_ = unsaved_ || !without_file.empty() || stored.find(boot_id_) == std::string::npos;
   std::set<DirectoryId> used;
+  std::map<DirectoryId, std::set<std::string>> stored_keys;
   for (const auto& directory : directories_.registry().directories()) {
     lost_power_ = lost_power_ || HasLostPower(stored, boot_id_, !directory->clean_shutdown());
     if (!without_file.contains(directory->path()) || !directory->manifest().empty() ||
         !directory->recovery_points().empty())
       used.insert(directory->id());
+    for (const Suspicion& suspicion : ParseSuspicions(text_by_path[directory->path()]))
+      stored_keys[directory->id()].insert(KeyOf(suspicion));
   }
   const std::vector<std::shared_ptr<Partition>> partitions = partitions_.All();
-  for (const auto& partition : partitions) co_await ExamineReplica(*image, used, *partition);
+  for (const auto& partition : partitions) co_await ExamineReplica(*image, used, stored_keys, *partition);
   co_await FindDirectories(image, /*at_start=*/true);
   const auto shortened = OnlyReplicasThatWereShortened(*image, suspicions_, partitions_);
   for (const auto& partition : shortened) co_await ForgetSequenceNumbers(*partition);
 }
 
 env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const std::set<DirectoryId>& used,
+                                            const std::map<DirectoryId, std::set<std::string>>& stored_keys,
                                             Partition& partition) {
   const TopicPartition& name = partition.name();
   const PartitionRegistration* state = FindState(image, partition.topic_id(), name.partition);
@@ -287,8 +293,12 @@ env::Task<void> LossWatcher::ExamineReplica(const MetadataImage& image, const st
       suspicions_.find(PartitionKey(SuspicionKind::kEmptied, partition.topic_id(), name.partition.value()));
   if (emptied != suspicions_.end() && emptied->second.in_doubt && end > Offset(0) &&
       first_epoch != kNoLeaderEpoch && first_epoch.value() <= emptied->second.loss.leader_epoch) {
-    suspicions_.erase(emptied);  // The old log has returned before the empty one could serve.
-    unsaved_ = true;
+    // A refill also brings back old epochs, but into a log directory that has stored the suspicion.
+    const auto keys = stored_keys.find(partition.directory_id());
+    if (keys == stored_keys.end() || !keys->second.contains(emptied->first)) {
+      suspicions_.erase(emptied);  // The old disk has returned before the empty log could serve.
+      unsaved_ = true;
+    }
   }
   if (listed != nullptr && listed->high_watermark.value_or(end) > end) {
     suspicion.kind = SuspicionKind::kShortened;

@@ -63,8 +63,10 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   env::Task<std::vector<std::string>> OnlinePaths();
   env::Task<int32_t> CountOnFirstExecutor();
   env::Task<void> ExamineStart(metadata::ImagePtr image);
-  // `used` holds the log directories that an earlier process has used.
+  // `used` holds the log directories that an earlier process has used. `stored_keys` holds the keys of the
+  // suspicions that each log directory has stored.
   env::Task<void> ExamineReplica(const metadata::MetadataImage& image, const std::set<DirectoryId>& used,
+                                 const std::map<DirectoryId, std::set<std::string>>& stored_keys,
                                  Partition& partition);
   env::Task<void> FindDirectories(metadata::ImagePtr image, bool at_start);
   Suspicion SuspectDirectory(const metadata::MetadataImage& image, const storage::StrayDirectory& directory,
