@@ -76,6 +76,9 @@ class Application {
   void Collect();
 
   const ApplicationOptions& options() const { return options_; }
+  // Returns the most partitions that this instance has seen. An instance that started after a restore of the
+  // Cluster may have seen fewer than its predecessor.
+  int32_t partitions() const { return partitions_; }
   void SetLoad(int records_per_batch);
   // Returns whether the group has a durable position in every partition.
   bool HasStarted() const;

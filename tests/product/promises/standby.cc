@@ -179,7 +179,7 @@ env::Task<Status> Standby::Impersonate(std::string topic) {
   const sim::ClientContext context{clients().env, world_.Bootstrap(kStandby), source_.writes, control};
   const Journal journal(clients().env.clock, history_.standby);
   IdempotentWriter writer{context, client(), journal, Backoff::FromMs(100, 1000)};
-  for (int32_t i = 0; i < source_.topics.at(topic).partitions; ++i) {
+  for (int32_t i = 0; i < applications_.at(topic)->partitions(); ++i) {
     const TopicPartition partition{topic, PartitionIndex(i)};
     DOHLE_CO_ASSIGN_OR_RETURN(const PartitionLog log, co_await ReadWholeLog(&client(), partition));
     const auto last = std::find_if(log.records.rbegin(), log.records.rend(),
@@ -329,10 +329,10 @@ Status Standby::CheckCaughtUp(const link::LinkStatus& status) const {
   if (!status.source_listed) return UnavailableError("The link has not listed the source's topics.");
   for (const link::TopicStatus& topic : status.topics) {
     if (topic.phase == link::Phase::kPromoted) continue;
-    const auto written = source_.topics.find(topic.name);
+    const auto application = applications_.find(topic.name);
     if (topic.lag_records < 0 || topic.lag_ms < 0 || topic.lag_ms > 5000 ||
         topic.phase == link::Phase::kFailingOver ||
-        (written != source_.topics.end() && topic.partitions < written->second.partitions))
+        (application != applications_.end() && topic.partitions < application->second->partitions()))
       return UnavailableError("The topic {} is {}, has {} partitions, and lags by {} records and {} ms. {}",
                               topic.name, link::Name(topic.phase), topic.partitions, topic.lag_records,
                               topic.lag_ms, fmt::join(topic.blockers, " "));
