@@ -509,7 +509,7 @@ class InterruptedRefillTest : public RefillTest, public CatalogClient, public re
   ArchiveHealth Health() const override { return {}; }
   env::Task<Status> Record(kafka::Loss) override { co_return OkStatus(); }
   std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return pending_; }
-  bool JudgesLostEnd(const TopicId&, PartitionIndex) const override { return false; }
+  env::Task<bool> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
 
   // Completes the refill, and returns the offset below which the followers must rebuild their logs.
   Offset Continue() {

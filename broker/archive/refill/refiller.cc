@@ -70,7 +70,7 @@ env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptio
   const RefillProgress& progress = job.progress;
   DOHLE_CHECK(progress.recovered_end != kNoOffset);
   if (options.losses == nullptr) co_return OkStatus();
-  bool is_known = options.losses->JudgesLostEnd(job.id.topic_id, job.id.index);
+  bool is_known = co_await options.losses->JudgesLostEnd(job.id.topic_id, job.id.index);
   for (kafka::Loss loss : options.archive.stored_losses(job.id.topic_id, job.id.index)) {
     // The copy has caught up with a loss only if it ends with records that the loss can include.
     if (!loss.can_be_narrowed() || loss.leader_epoch < progress.recovered_epoch.value()) continue;

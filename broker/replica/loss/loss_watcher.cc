@@ -165,10 +165,12 @@ std::vector<Loss> LossWatcher::PendingLosses(const TopicId& topic, PartitionInde
   return losses;
 }
 
-bool LossWatcher::JudgesLostEnd(const TopicId& topic, PartitionIndex partition) const {
+env::Task<bool> LossWatcher::JudgesLostEnd(TopicId topic, PartitionIndex partition) {
+  while (saving_) co_await env::Sleep(kSuspicionsPollInterval);
+  if (image_ != nullptr) co_await Save();
   const auto start = starts_.find({topic, partition});
   const bool crashed = start == starts_.end() || start->second.crashed;
-  return std::ranges::any_of(suspicions_, [&](const auto& entry) {
+  co_return std::ranges::any_of(suspicions_, [&](const auto& entry) {
     const auto& [kind, loss, in_doubt, outvoted] = entry.second;
     if (loss.topic_id != topic || loss.partition != partition.value()) return false;
     if (kind == SuspicionKind::kEmptied) return in_doubt;

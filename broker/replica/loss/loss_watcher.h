@@ -40,7 +40,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   kafka::LossSink sink() const;
   env::Task<Status> Record(kafka::Loss loss) override;
   std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const override;
-  bool JudgesLostEnd(const TopicId& topic, PartitionIndex partition) const override;
+  env::Task<bool> JudgesLostEnd(TopicId topic, PartitionIndex partition) override;
   // Sets the fields of `logs` from which the controller learns whether an election can lose records.
   void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
   // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the

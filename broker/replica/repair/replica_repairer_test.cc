@@ -260,7 +260,7 @@ struct FakeLossRecorder : LossRecorder {
     if (error.ok()) losses.push_back(std::move(loss));
     co_return error;
   }
-  bool JudgesLostEnd(const TopicId&, PartitionIndex) const override { return false; }
+  env::Task<bool> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
   std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return losses; }
 
   std::vector<kafka::Loss> losses;
