@@ -7,7 +7,8 @@
 //   broker id=3 epoch=103 fenced=0   Changes a registration. The initial epoch of a broker is 100 + id.
 //   config min-isr=2                 Sets min.insync.replicas.
 //   produce records=3                Sends a Produce request with acks=all.
-//   fetch from=2 offset=3            broker-epoch and leader-epoch are optional.
+//   fetch from=2 offset=3            broker-epoch, leader-epoch and max-bytes are optional. With throttled=1, the
+//                                    leader's quota is exhausted. With again=1, a long poll reads again.
 //   wait seconds=5                   Waits, and then checks the followers. They may lag for ten seconds.
 //   accept                           Makes the controller accept the pending AlterPartition request.
 //   reject error=INELIGIBLE_REPLICA  Makes the controller reject it.
@@ -138,11 +139,15 @@ class IsrScenario : public LeadTest,
   void ExecuteFetch(const ScenarioCommand& command) {
     const NodeId follower(command.Number("from"));
     const LeaderEpoch current = Run(partition_->Summarize()).leader_epoch;
-    FetchOptions options{.offset = Offset(command.Number("offset")), .max_bytes = 1 << 20};
+    FetchOptions options{.offset = Offset(command.Number("offset")),
+                         .max_bytes = static_cast<uint64_t>(command.NumberOr("max-bytes", 1 << 20)),
+                         .min_one_batch = true};
     options.current_leader_epoch =
         LeaderEpoch(static_cast<int32_t>(command.NumberOr("leader-epoch", current.value())));
     const BrokerEpoch broker_epoch(command.NumberOr("broker-epoch", brokers_[follower].epoch.value()));
     options.follower = FetchingFollower{{follower, broker_epoch}};
+    options.follower->update_follower_state = command.NumberOr("again", 0) == 0;
+    options.follower->throttled = command.NumberOr("throttled", 0) != 0;
     const FetchedPartition fetched = Run(partition_->Fetch(std::move(options), nullptr));
     std::string_view response = fetched.records.length > 0 ? "records" : "no records";
     if (!fetched.status.ok()) response = kafka::Name(ErrorCodeOf(fetched.status));

@@ -103,6 +103,11 @@ FollowerFetchResult Replication::OnFetch(const FollowerFetch& fetch, const Leade
   return FollowerFetchResult::kAccepted;
 }
 
+void Replication::SetLeftBehind(NodeId follower, bool left_behind) {
+  const auto found = std::ranges::find(followers_, follower, &Follower::id);
+  if (found != followers_.end()) found->left_behind = left_behind;
+}
+
 void Replication::OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end) {
   const auto follower = std::ranges::find(followers_, active_follower.id, &Follower::id);
   if (follower == followers_.end() || follower->end < end) return;
@@ -171,7 +176,7 @@ Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf b
     const bool counts = follower.in_sync || (pending_ && pending_->joins == follower.id) ||
                         // A follower that is about to join counts too. Otherwise, it might never reach the
                         // high watermark.
-                        (CaughtUp(follower, view) && Eligible(follower, brokers));
+                        (!follower.left_behind && CaughtUp(follower, view) && Eligible(follower, brokers));
     if (counts) committed = follower.end;
   }
   return std::max(committed, view.high_watermark);

@@ -92,6 +92,9 @@ class Replication {
   // Updates a follower's state from its fetch. `view` is the state of the log that the fetch has read.
   // Nothing changes unless the result is kAccepted.
   FollowerFetchResult OnFetch(const FollowerFetch& fetch, const LeaderView& view, BrokerStateOf brokers);
+  // Records whether the response to `follower` leaves it behind the log end, because of a quota or a size limit.
+  // A throttle on either broker can delay the remaining records for any time, so that follower is not about to join.
+  void SetLeftBehind(NodeId follower, bool left_behind);
 
   // Records that a follower was caught up until its latest fetch, although its fetch session skipped this
   // idle partition. The caller calls this after an append, and `end` is the log end offset before that
@@ -100,7 +103,8 @@ class Replication {
 
   // Returns the new high watermark, which is never lower than that in `view`. It waits for the members of the
   // ISR, for a follower whose addition has been proposed, and for followers that are caught up and eligible
-  // to join. It does not advance while the ISR is smaller than min.insync.replicas (KIP-966).
+  // to join, unless the last response has left them behind. It does not advance while the ISR is smaller than
+  // min.insync.replicas (KIP-966).
   Offset ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const;
   // Returns true if the ISR is large enough to accept an append with acks=all (see lib/kafka/min_in_sync.h).
   bool EnoughInSync(const LeaderView& view) const;
@@ -171,6 +175,7 @@ class Replication {
     bool got_records = false;                 // True if it was sent the records at `end`.
     int64_t stalled_since_ms = kNever;        // The time at which it first requested them again.
     std::optional<BrokerEpoch> broker_epoch;  // The broker epoch in its last fetch.
+    bool left_behind = false;                 // See SetLeftBehind().
   };
   struct Pending {
     Proposal proposal;

@@ -419,8 +419,13 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
     if (fetched.withheld_by_quota) fetched.records = {};
     fetch.fetch_offset = options.offset;
     fetch.gets_records = fetched.records.length > 0;
-    if (options.follower->update_follower_state && !leader->OnFetch(fetch, notifications, proposal))
+    const bool reaches_end = fetch.gets_records ? !fetched.has_more : fetched.at_end;
+    leader->replication().SetLeftBehind(fetch.follower, fetched.withheld_by_quota || !reaches_end);
+    if (!options.follower->update_follower_state) {
+      if (fetched.catching_up) leader->UpdateHighWatermark(notifications);
+    } else if (!leader->OnFetch(fetch, notifications, proposal)) {
       fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
+    }
     fetched.high_watermark = local_.high_watermark();
   }
   if (fetched.compaction && (fetched.catching_up || options.for_rebuild)) HoldTombstones();
