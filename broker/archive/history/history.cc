@@ -27,6 +27,9 @@ constexpr int kMaxSearchRounds = 16;
 constexpr size_t kMaxSearchedPacks = 256;
 constexpr uint64_t kMaxSearchedBytes = uint64_t{256} << 20;
 constexpr size_t kParallelSearches = 8;
+// A point stays incomplete if more than this would have to be read to prove that its objects have been restored.
+constexpr size_t kMaxRecheckedObjects = 1024;
+constexpr uint64_t kMaxRecheckedBytes = uint64_t{4} << 30;
 
 std::string DescribePoint(const PointSummary& point) {
   return fmt::format("{} at {}", point.sequence, backup::FormatTime(point.time_ms));
@@ -114,6 +117,44 @@ env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::Objec
   if (unusable.empty() && !store_error.ok()) co_return store_error;
   co_return unusable;
 }
+
+// Finds out whether unusable objects have been restored. The journal cannot tell, because a point never changes, and
+// because a lost cluster no longer updates Catalog::unusable.
+struct RestoredObjectCheck {
+  // Returns true if `selected` has lacked nothing but objects, and all of them are intact now. Without `whole_cluster`,
+  // only the chunks of its stale partitions count.
+  env::Task<StatusOr<bool>> IsCompleteAgain(const SelectedPoint& selected, bool whole_cluster) {
+    std::set<PartitionId> partitions;
+    for (const StalePartition& stale : selected.stale) {
+      if (stale.cause != StaleCause::kObjectUnusable) co_return false;
+      partitions.insert(stale.partition);
+    }
+    // The controller has verified each object that it has removed from the list.
+    if (newest.unusable == nullptr) co_return true;
+    std::vector<const StoredObject*> objects;
+    uint64_t bytes = 0;
+    for (const auto& [id, entry] : *newest.unusable) {
+      if (selected.point.sequence <= id.sequence || entry.end <= selected.point.sequence) continue;
+      if (!whole_cluster && !partitions.contains(entry.object.partition)) continue;
+      objects.push_back(&entry.object);
+      bytes += NeededBytes(entry.object);
+    }
+    if (objects.size() > kMaxRecheckedObjects || bytes > kMaxRecheckedBytes) co_return false;
+    for (const StoredObject* object : objects) {
+      if (!intact.contains(object->id())) {
+        const ObjectVerdict verdict = co_await ConfirmObject(store, *object);
+        if (!verdict.status.ok() && !verdict.unusable()) co_return verdict.status;
+        intact[object->id()] = verdict.status.ok();
+      }
+      if (!intact.at(object->id())) co_return false;
+    }
+    co_return true;
+  }
+
+  object_store::ObjectStore& store;
+  const Catalog& newest;
+  std::map<PackId, bool> intact;  // The results so far. Neighbouring points share most of their objects.
+};
 
 // Makes one attempt to read `range` into `bytes`.
 env::Task<ObjectVerdict> TryPackRange(object_store::ObjectStore& store, PackRange range, std::string& bytes) {
@@ -264,6 +305,7 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
   const NamedTopic shares(*this, query.group_offsets ? kafka::kShareGroupStateTopic : query.topic);
   std::optional<SelectedPoint> partial;
+  RestoredObjectCheck recheck{*store_, state_.catalog, {}};
   Status replayed;
   if (located.unreplayable) replayed = co_await TryReplay(located.sequence, query.allow_partial);
   if (!replayed.ok() && !IsUnreadable(replayed)) co_return replayed;
@@ -274,10 +316,13 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
       if (query.point || std::abs(located.time_ms - point->time_ms) > kMaxFallbackMs ||
           named.At(*point) != named.At(located) || HasResetBetween(state_.window, *point, located))
         break;
-      if (point->unreplayable || (query.topic.empty() && !point->complete())) continue;
+      if (point->unreplayable) continue;
     }
+    // A cluster falls back to such a point only if it proves to be complete again.
+    const bool doubtful = point->sequence < located.sequence && query.topic.empty() && !point->complete();
     const StatusOr<JournalObject> commit = co_await ReadEitherCopy(*store_, kCommitPrefix, point->sequence);
     ReportDamage(commit.status(), point->sequence);
+    if (doubtful && IsUnreadable(commit.status())) continue;
     if (!commit.ok())
       co_return co_await WithUsable(commit.status(), point->sequence, point->sequence - 1, {});
     SelectedPoint selected{.topic_id = named.At(*point).value_or(TopicId())};
@@ -288,8 +333,14 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
           id == shares.At(*point))
         selected.stale.push_back(stale);
     }
-    if (selected.stale.empty()) co_return selected;
-    if (!partial) partial = std::move(selected);
+    if (selected.stale.empty() && !doubtful) co_return selected;
+    DOHLE_CO_ASSIGN_OR_RETURN(const bool complete,
+                              co_await recheck.IsCompleteAgain(selected, query.topic.empty()));
+    if (complete) {
+      selected.stale.clear();
+      co_return selected;
+    }
+    if (!partial && !doubtful) partial = std::move(selected);
   }
   if (query.allow_partial && partial) co_return *partial;
   if (!replayed.ok()) co_return WithNearest(replayed, located.time_ms, query.topic);

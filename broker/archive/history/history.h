@@ -68,7 +68,8 @@ class History {
 
   // Takes the last point at or before the time. If that is stale for a selected topic or cannot be replayed, it takes
   // one from the preceding minute that is usable. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
-  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`.
+  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`. Before it rejects a point
+  // because of unusable objects, it reads a limited amount of them again, since they may have been restored.
   env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
   // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
   env::Task<StatusOr<Catalog>> Load(int64_t point) const;

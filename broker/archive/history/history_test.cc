@@ -464,6 +464,40 @@ TEST_F(HistoryTest, ALostChunkMakesItsPartitionStaleUntilItIsTrimmed) {
   EXPECT_TRUE(broker().Current()->unusable->begin()->second.in_use());
 }
 
+TEST_F(HistoryTest, SelectsAPointAgainOnceItsChunkIsRestored) {
+  const int64_t before = Point(Round()).sequence;
+  const LogChange upload = UploadIntact();
+  ASSERT_EQ(Commit(upload), OkStatus());
+  RoundCommit round = Round();
+  round.changes[0].change.chunks_end = Offset(10);
+  Point(round);
+  const std::string original = objects_.at(Key(upload));
+  objects_.erase(Key(upload));
+  journal().Suspect({{kFirst, upload.append}});
+  Wait(20);
+  const RestorePoint marked = Point(Round());
+  ASSERT_THAT(marked.stale, testing::ElementsAre(StalePartition{kFirst, StaleCause::kObjectUnusable}));
+  round = Round();
+  round.point.stale = {{kSecond, StaleCause::kOffline}};
+  const int64_t last = Point(round).sequence;
+  journal().Stop();
+  EXPECT_EQ(Selected({}), before);
+  objects_[Key(upload)] = std::string(original.size(), 'x');
+  EXPECT_EQ(Selected({}), before);
+
+  objects_[Key(upload)] = original;
+  EXPECT_EQ(Selected({}), marked.sequence);
+  EXPECT_EQ(Selected({.topic = "first"}), last);
+  EXPECT_TRUE(Select({.point = marked.sequence}).value().stale.empty());
+  EXPECT_EQ(Select({.point = last}).status().code(), kFailedPrecondition);
+
+  // The point keeps its mark after a controller has found the chunk intact.
+  FailOver(/*notified=*/false);
+  Wait(20);
+  EXPECT_FALSE(Open().state().catalog.IsUnusable(*upload.append));
+  EXPECT_EQ(Selected({}), marked.sequence);
+}
+
 TEST_F(HistoryTest, KeepsTheLastCompletePointAndHeldPoints) {
   const int64_t expired = Points(1).sequence;
   const int64_t point = Points(20).sequence;
