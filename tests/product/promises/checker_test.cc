@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <cmath>
+#include <map>
 #include <string>
+#include <string_view>
 
 #include "lib/kafka/record_batch_builder.h"
 #include "tests/product/promises/copies.h"
@@ -220,6 +222,27 @@ TEST_F(PromiseCheckerTest, TheLossOfAVolumeExcusesTheRecordsBehindAHoleInAnother
   destruction = Compare(before, after);
   destruction.at_ms = 50'000;
   EXPECT_EQ(Verdict(), kBehindDamage.name);
+}
+
+TEST_F(PromiseCheckerTest, AFaultCanDestroyARecordBehindEarlierDamage) {
+  kafka::BatchOptions options;
+  options.base_offset = Offset(1);
+  kafka::RecordBatchBuilder builder(options);
+  builder.Append(0, "key", "1/0");
+  const std::string batch = builder.Build().value();
+  const auto copies_in = [](const std::string& segment) {
+    std::map<std::string, std::string_view> files;
+    files["/log/orders-0/0.log"] = segment;
+    Copies copies;
+    copies.AddVolume(files);
+    return copies;
+  };
+  const Copies before = copies_in("damage" + batch);
+  EXPECT_TRUE(Compare(before, before).records.empty()) << "the record has survived";
+  EXPECT_TRUE(Compare(before, copies_in(batch)).records.empty()) << "another replica has the record";
+  const Destruction destruction = Compare(before, copies_in("damage"));
+  ASSERT_TRUE(destruction.records.contains(sim::RecordId{1, 0}));
+  EXPECT_EQ(destruction.first_offsets.at(orders_), 1);
 }
 
 TEST_F(PromiseCheckerTest, APowerCutMayLoseRecordsOnlyIfTheStatusShowsTheRisk) {

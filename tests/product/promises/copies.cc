@@ -25,6 +25,32 @@ std::optional<TopicPartition> PartitionOfSegment(std::string_view path) {
   return TopicPartition{std::string(directory.substr(0, dash)), PartitionIndex(index)};
 }
 
+std::vector<sim::RecordId> TrackedIdsInBatch(const TopicPartition& partition,
+                                             const kafka::RecordBatchView& batch) {
+  std::vector<sim::RecordId> ids;
+  // A dead letter is no copy from which its record could be recovered.
+  if (batch.is_control() || partition.topic.starts_with(kDeadLetterPrefix)) return ids;
+  StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(batch, 1 << 20);
+  for (kafka::Record record; reader.ok() && reader->Next(&record);) {
+    if (const sim::RecordId id = IdOf(record); id.tracked()) ids.push_back(id);
+  }
+  return ids;
+}
+
+// Searches `rest` for intact batches at every position, because the damage may have changed a length.
+void AddCopiesBehindDamage(const TopicPartition& partition, std::string_view rest, Copies* copies) {
+  while (!rest.empty()) {
+    const std::optional<kafka::RecordBatchView> batch = kafka::BatchCursor(rest).Next();
+    if (!batch || !batch->CrcMatches()) {
+      rest.remove_prefix(1);
+      continue;
+    }
+    for (const sim::RecordId& id : TrackedIdsInBatch(partition, *batch))
+      copies->behind_damage.try_emplace(id, partition, batch->base_offset().value());
+    rest.remove_prefix(batch->size());
+  }
+}
+
 }  // namespace
 
 void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
@@ -34,7 +60,9 @@ void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
     const std::optional<TopicPartition> partition = PartitionOfSegment(path);
     if (!partition || path.find("/__cluster_metadata-") != std::string::npos) continue;
     kafka::BatchCursor cursor(content);
+    std::string_view rest = content;
     for (auto batch = cursor.Next(); batch && batch->CrcMatches(); batch = cursor.Next()) {
+      rest = cursor.rest();
       if (batch->record_count() > 0) logs[*partition].insert(batch->base_offset().value());
       std::vector<sim::RecordId>& open = open_transactions[{*partition, batch->producer_id().value()}];
       if (batch->is_control()) {
@@ -42,15 +70,12 @@ void Copies::AddVolume(const std::map<std::string, std::string_view>& files) {
         open.clear();
         continue;
       }
-      StatusOr<kafka::RecordReader> reader = kafka::RecordReader::Open(*batch, 1 << 20);
-      for (kafka::Record record; reader.ok() && reader->Next(&record);) {
-        const sim::RecordId id = IdOf(record);
-        // A dead letter is no copy from which its record could be recovered.
-        if (!id.tracked() || partition->topic.starts_with(kDeadLetterPrefix)) continue;
+      for (const sim::RecordId& id : TrackedIdsInBatch(*partition, *batch)) {
         records.insert(id);
         if (batch->is_transactional()) open.push_back(id);
       }
     }
+    AddCopiesBehindDamage(*partition, rest, this);
   }
   for (const auto& [partition, offsets] : logs) {
     for (const int64_t offset : offsets) batches.emplace(partition, offset);
@@ -65,6 +90,12 @@ Destruction Compare(const Copies& before, const Copies& after) {
   std::ranges::set_difference(before.ended_records, after.ended_records, destroyed);
   for (const auto& batch : before.batches) {
     if (!after.batches.contains(batch)) destruction.first_offsets.insert(batch);
+  }
+  for (const auto& [id, batch] : before.behind_damage) {
+    if (after.records.contains(id) || after.behind_damage.contains(id)) continue;
+    destruction.records.insert(id);
+    int64_t& lowest = destruction.first_offsets.insert(batch).first->second;
+    lowest = std::min(lowest, batch.second);
   }
   for (const auto& [partition, range] : after.ranges) {
     const auto first = destruction.first_offsets.find(partition);

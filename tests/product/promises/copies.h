@@ -15,7 +15,7 @@ namespace dohle::product::promises {
 
 struct Copies {
   // Adds the segments of one volume, by path. A segment counts up to its first damaged batch, and only in the
-  // directory of a replica.
+  // directory of a replica. The rest of the segment is added only to `behind_damage`.
   void AddVolume(const std::map<std::string, std::string_view>& files);
 
   // The base offsets of the batches that are not empty.
@@ -25,6 +25,9 @@ struct Copies {
   std::set<sim::RecordId> records;
   // The transactional records whose marker follows them in the same log.
   std::set<sim::RecordId> ended_records;
+  // The intact records behind the first damaged batch of a segment, with the base offsets of their batches. A
+  // broker appends there until it notices the damage, so a later fault can destroy the only copy of a record.
+  std::map<sim::RecordId, std::pair<TopicPartition, int64_t>> behind_damage;
 };
 
 // Returns what only `before` has. The caller sets the fields that describe the fault.
