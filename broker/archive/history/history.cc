@@ -139,21 +139,40 @@ struct RestoredObjectCheck {
       objects.push_back(&entry.object);
       bytes += NeededBytes(entry.object);
     }
-    if (objects.size() > kMaxRecheckedObjects || bytes > kMaxRecheckedBytes) co_return false;
+    // The advice names the newest object first. Otherwise, a waiting restore would fall back to an older point while
+    // the administrator is still recovering the objects one by one.
+    std::ranges::reverse(objects);
+    if (objects.size() > kMaxRecheckedObjects || bytes > kMaxRecheckedBytes) {
+      Advise(*objects.front(), objects.size(),
+             "Then allow a partial restore, because they exceed the limit for a check in advance.");
+      co_return false;
+    }
     for (const StoredObject* object : objects) {
       if (!intact.contains(object->id())) {
         const ObjectVerdict verdict = co_await ConfirmObject(store, *object);
         if (!verdict.status.ok() && !verdict.unusable()) co_return verdict.status;
         intact[object->id()] = verdict.status.ok();
       }
-      if (!intact.at(object->id())) co_return false;
+      if (intact.at(object->id())) continue;
+      Advise(*object, objects.size(),
+             "If that is impossible, choose another point, or allow a partial restore.");
+      co_return false;
     }
     co_return true;
+  }
+
+  void Advise(const StoredObject& example, size_t count, std::string_view next_step) {
+    if (!advice.empty()) return;
+    advice = fmt::format(
+        "The backup needs {} object(s) that were found missing, damaged or encrypted with an unknown key, "
+        "including {}. Recover them from the bucket's versions, or provide their key. {}",
+        count, example.key(), next_step);
   }
 
   object_store::ObjectStore& store;
   const Catalog& newest;
   std::map<PackId, bool> intact;  // The results so far. Neighbouring points share most of their objects.
+  std::string advice;  // Explains how to repair the first rejected point that lacks only objects, if any.
 };
 
 // Makes one attempt to read `range` into `bytes`.
@@ -305,7 +324,7 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
   const NamedTopic shares(*this, query.group_offsets ? kafka::kShareGroupStateTopic : query.topic);
   std::optional<SelectedPoint> partial;
-  RestoredObjectCheck recheck{*store_, state_.catalog, {}};
+  RestoredObjectCheck recheck{*store_, state_.catalog, {}, {}};
   Status replayed;
   if (located.unreplayable) replayed = co_await TryReplay(located.sequence, query.allow_partial);
   if (!replayed.ok() && !IsUnreadable(replayed)) co_return replayed;
@@ -345,11 +364,11 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   if (query.allow_partial && partial) co_return *partial;
   if (!replayed.ok()) co_return WithNearest(replayed, located.time_ms, query.topic);
   DOHLE_CHECK(partial.has_value() && !partial->stale.empty());
-  co_return WithNearest(FailedPreconditionError(
-                            "The restore point {} lacks the newest records of {} of the selected partitions. "
-                            "Choose another point, or allow a partial restore.",
-                            DescribePoint(located), partial->stale.size()),
-                        located.time_ms, query.topic);
+  if (recheck.advice.empty()) recheck.advice = "Choose another point, or allow a partial restore.";
+  co_return WithNearest(
+      FailedPreconditionError("The restore point {} lacks records of {} of the selected partitions. {}",
+                              DescribePoint(located), partial->stale.size(), recheck.advice),
+      located.time_ms, query.topic);
 }
 
 env::Task<StatusOr<Catalog>> History::Load(int64_t point) const {

@@ -484,6 +484,8 @@ TEST_F(HistoryTest, SelectsAPointAgainOnceItsChunkIsRestored) {
   EXPECT_EQ(Selected({}), before);
   objects_[Key(upload)] = std::string(original.size(), 'x');
   EXPECT_EQ(Selected({}), before);
+  EXPECT_THAT(Select({.point = marked.sequence}).status().ToString(),
+              testing::HasSubstr(Key(upload) + ". Recover them"));
 
   objects_[Key(upload)] = original;
   EXPECT_EQ(Selected({}), marked.sequence);
