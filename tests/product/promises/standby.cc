@@ -166,7 +166,10 @@ Status Standby::MoveClients(const Step& step) {
   world_.RunFor(absl::Milliseconds(1));
   source_.producers_moved_ms.emplace(topic, NowMs());
   DOHLE_RETURN_IF_ERROR(StartGroup(topic));
-  if (step.words.back() == "impersonate") return Await([this, topic] { return Impersonate(topic); });
+  if (step.words.back() == "impersonate") {
+    const auto next = std::make_shared<int32_t>(0);
+    return Await([this, topic, next] { return Impersonate(topic, next); });
+  }
   ApplicationOptions options = originals_.at(topic);
   options.group = GroupKind::kNone;
   options.ordered = false;
@@ -174,13 +177,13 @@ Status Standby::MoveClients(const Step& step) {
   return OkStatus();
 }
 
-env::Task<Status> Standby::Impersonate(std::string topic) {
+env::Task<Status> Standby::Impersonate(std::string topic, std::shared_ptr<int32_t> next) {
   sim::Control control;
   const sim::ClientContext context{clients().env, world_.Bootstrap(kStandby), source_.writes, control};
   const Journal journal(clients().env.clock, history_.standby);
   IdempotentWriter writer{context, client(), journal, Backoff::FromMs(100, 1000)};
-  for (int32_t i = 0; i < applications_.at(topic)->partitions(); ++i) {
-    const TopicPartition partition{topic, PartitionIndex(i)};
+  for (; *next < applications_.at(topic)->partitions(); ++*next) {
+    const TopicPartition partition{topic, PartitionIndex(*next)};
     DOHLE_CO_ASSIGN_OR_RETURN(const PartitionLog log, co_await ReadWholeLog(&client(), partition));
     const auto last = std::find_if(log.records.rbegin(), log.records.rend(),
                                    [](const auto& entry) { return !entry.second.marker; });

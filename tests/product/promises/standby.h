@@ -65,8 +65,9 @@ class Standby {
   Status StartGroup(const std::string& topic);
   Status MoveClients(const Step& step);
   Application& Launch(ApplicationOptions options);
-  // Writes batches with the producer ids and the sequence numbers of the last copied ones.
-  env::Task<Status> Impersonate(std::string topic);
+  // Writes batches with the producer ids and the sequence numbers of the last copied ones. A retry resumes at
+  // the partition `next`, because a second batch for an earlier partition would be a true duplicate.
+  env::Task<Status> Impersonate(std::string topic, std::shared_ptr<int32_t> next);
   env::Task<Status> ReadSourceOffsets(std::string topic, std::shared_ptr<Offsets> offsets);
 
   env::Task<Status> FetchStatus(std::shared_ptr<link::LinkStatus> status);
