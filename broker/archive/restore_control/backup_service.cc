@@ -30,9 +30,24 @@ constexpr absl::Duration kAnnouncementTimeout = absl::Seconds(10);
 constexpr absl::Duration kAnnouncementPollInterval = absl::Milliseconds(100);
 constexpr size_t kCompletionBatchRecords = 200;
 
+// Runs VerifyPoint(), and reports the unusable objects to `journal`, which is null for another cluster's backup.
+env::Task<StatusOr<VerifyProgress>> VerifyAndReportObjects(const History& history, const Catalog& catalog,
+                                                           VerifyOptions options, BackupJournal* journal) {
+  std::vector<StoredObject> suspects;
+  options.suspects = &suspects;
+  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, catalog, options);
+  if (journal != nullptr && !suspects.empty()) {
+    std::set<std::string> keys;
+    for (const StoredObject& object : suspects) keys.insert(object.key());
+    const int64_t end = co_await history.EndOfNeed(catalog.point->sequence, std::move(keys));
+    for (StoredObject& object : suspects) journal->Suspect({std::move(object), end});
+  }
+  co_return verified;
+}
+
 // A replacement deletes a topic, so it first downloads everything. Other restores only check that the objects exist.
 env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& loaded,
-                                    const backup::Request& request) {
+                                    const backup::Request& request, BackupJournal* journal) {
   const bool replaces = request.replacement_id != 0;
   for (const auto& [name, topic] : loaded.metadata.topics) {
     const bool has_offsets = name == kafka::kConsumerOffsetsTopic || name == kafka::kShareGroupStateTopic;
@@ -44,7 +59,7 @@ env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& l
     options.topic = topic.id;
     if (request.allow_partial) options.unusable = &unusable;
     DOHLE_CO_ASSIGN_OR_RETURN(const VerifyProgress verified,
-                              co_await VerifyPoint(history, loaded.catalog, options));
+                              co_await VerifyAndReportObjects(history, loaded.catalog, options, journal));
     unusable.erase(PackKey(loaded.point().metadata.pack));
     if (!unusable.empty() && std::ssize(unusable) >= verified.total_objects - 1) {
       co_return DataLossError(
@@ -207,20 +222,25 @@ env::Task<Status> BackupService::Perform(Job& job) {
     DOHLE_CO_ASSIGN_OR_RETURN(job.response, co_await ListPoints(context_.env, history, request));
     co_return OkStatus();
   }
-  const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request);
+  Catalog catalog;
+  const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request, &catalog);
   // A point cannot even be loaded without the pack of its metadata.
   if (!request.bucket && IsUnreadable(loaded.status())) {
     if (const auto last = context_.journal->LastPoint())
       context_.journal->Suspect({{.ranges = {last->metadata}}});
   }
-  if (!loaded.ok()) co_return loaded.status();
+  // A verification continues without the metadata. Otherwise, the repair of that one pack would make the
+  // backup count as complete again, although no other object has been checked.
+  const bool continues =
+      request.operation == Operation::kVerify && IsUnreadable(loaded.status()) && catalog.point != nullptr;
+  if (!loaded.ok() && !continues) co_return loaded.status();
   // This also proves that the archive is this cluster's own.
   PointHold hold;
   if (!request.bucket) {
     DOHLE_CHECK(context_.journal != nullptr);
-    DOHLE_CO_ASSIGN_OR_RETURN(hold, context_.journal->Hold(loaded->point().sequence));
+    DOHLE_CO_ASSIGN_OR_RETURN(hold, context_.journal->Hold(catalog.point->sequence));
   }
-  if (request.operation == Operation::kVerify) co_return co_await Verify(history, *loaded, job);
+  if (request.operation == Operation::kVerify) co_return co_await Verify(history, catalog, loaded, job);
   if (request.operation == Operation::kRestoreTopic) co_return co_await RestoreTopic(history, *loaded, job);
   job.response.plan = DescribePoint(*loaded, request.topic);
   backup::TextMap attachments = AttachmentsOf(*loaded);
@@ -229,30 +249,25 @@ env::Task<Status> BackupService::Perform(Job& job) {
   co_return OkStatus();
 }
 
-env::Task<Status> BackupService::Verify(const History& history, const LoadedPoint& loaded, Job& job) {
+env::Task<Status> BackupService::Verify(const History& history, const Catalog& catalog,
+                                        const StatusOr<LoadedPoint>& loaded, Job& job) {
   backup::Verification& result = job.response.verification.emplace();
-  result.point = loaded.point().sequence;
-  result.time_ms = loaded.point().time_ms;
+  result.point = catalog.point->sequence;
+  result.time_ms = catalog.point->time_ms;
   VerifyOptions options;
   options.full = job.request.read_data;
-  if (!job.request.topic.empty()) options.topic = loaded.metadata.topics.at(job.request.topic).id;
+  if (loaded.ok() && !job.request.topic.empty())
+    options.topic = loaded->metadata.topics.at(job.request.topic).id;
   options.progress = [&result](const VerifyProgress& progress) {
     result.objects = progress.objects;
     result.total_objects = progress.total_objects;
     result.bytes = static_cast<int64_t>(progress.bytes);
     result.total_bytes = static_cast<int64_t>(progress.total_bytes);
   };
-  std::vector<StoredObject> suspects;
-  options.suspects = &suspects;
-  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, options);
-  if (!suspects.empty()) {
-    std::set<std::string> keys;
-    for (const StoredObject& object : suspects) keys.insert(object.key());
-    const int64_t end = co_await history.EndOfNeed(loaded.point().sequence, std::move(keys));
-    for (StoredObject& object : suspects) context_.journal->Suspect({std::move(object), end});
-  }
+  const StatusOr<VerifyProgress> verified =
+      co_await VerifyAndReportObjects(history, catalog, options, context_.journal);
   if (!verified.ok() && !absl::IsDataLoss(verified.status())) co_return verified.status();
-  result.error = Message(verified.status());
+  result.error = Message(verified.ok() ? loaded.status() : verified.status());
   result.done = true;
   co_return OkStatus();
 }
@@ -262,7 +277,8 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   DOHLE_CO_RETURN_IF_ERROR(
       CheckReplacement(*context_.metadata.Current(), context_.settings, loaded, request));
   DOHLE_CHECK(!request.target_topic.empty() && loaded.metadata.topics.contains(request.topic));
-  DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request));
+  BackupJournal* const journal = request.bucket ? nullptr : context_.journal;
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request, journal));
   Status refusal;
   // The response is false while the restore waits for the brokers.
   const auto decide = [&](const controller::DecisionContext& context) {

@@ -44,7 +44,10 @@ class BackupService {
   env::Task<backup::Response> Poll(backup::Request request);
   env::Task<void> RunJob(env::RunningTasks::Hold, std::shared_ptr<Job> job);
   env::Task<Status> Perform(Job& job);
-  env::Task<Status> Verify(const History& history, const LoadedPoint& loaded, Job& job);
+  // Checks the objects of the point of `catalog`. If `loaded` is an error, it checks all topics, and the
+  // result is never intact.
+  env::Task<Status> Verify(const History& history, const Catalog& catalog,
+                           const StatusOr<LoadedPoint>& loaded, Job& job);
   env::Task<Status> RestoreTopic(const History& history, const LoadedPoint& loaded, Job& job);
   env::Task<void> CompleteRestores(env::RunningTasks::Hold);
 

@@ -100,7 +100,8 @@ env::Task<Status> CheckTargetIsEmpty(env::Env& env, object_store::ObjectStore& s
 
 }  // namespace
 
-env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request) {
+env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request,
+                                           Catalog* catalog) {
   PointQuery query;
   if (request.point >= 0) query.point = request.point;
   if (request.time_ms != -1) query.time_ms = request.time_ms;
@@ -116,6 +117,7 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   const RestorePoint& point = selected.point;
   DOHLE_CO_ASSIGN_OR_RETURN(loaded.catalog, co_await history.Load(point.sequence));
   DOHLE_CHECK(loaded.point().sequence == point.sequence);
+  if (catalog != nullptr) *catalog = loaded.catalog;
   StatusOr<std::string> bytes = co_await ReadPackRange(history.store(), point.metadata);
   if (IsUnreadable(bytes.status()) && request.allow_partial) {
     StatusOr<OlderMetadata> older = co_await ReadOlderMetadata(history, point);

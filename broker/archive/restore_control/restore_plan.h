@@ -37,7 +37,9 @@ struct RestoreStores {
 };
 
 // Returns the point that `request` selects, which has the requested topic. The errors are those of History.
-env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request);
+// Unless `catalog` is null, it receives the catalog of the point, even if the metadata is unreadable.
+env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request,
+                                           Catalog* catalog = nullptr);
 
 // Returns the response to backup::Operation::kList.
 env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
