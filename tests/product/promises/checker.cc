@@ -133,8 +133,14 @@ bool Checker::FollowsExpiredOffset(const Write& write, const Group& group) const
     if (reset.partition != record.partition || record.offset < reset.from || record.offset >= reset.to ||
         !IsDisturbed(reset.at_ms, reset.at_ms))
       continue;
-    for (const Write* earlier : partitions_.at(record.partition)) {
-      if (earlier->record->offset >= reset.from && MayBeCleanedUp(*earlier, reset.at_ms)) return true;
+    const std::vector<const Write*>& writes = partitions_.at(record.partition);
+    // The group's offset can belong to a record that its producer has given up, unless another one has replaced it.
+    const bool confirmed =
+        std::ranges::any_of(writes, [&](const Write* other) { return other->record->offset == reset.from; });
+    for (const Write* earlier : writes) {
+      const bool unread = earlier->record->offset >= reset.from ||
+                          (!confirmed && earlier->record->unconfirmed_offset == reset.from);
+      if (unread && MayBeCleanedUp(*earlier, reset.at_ms)) return true;
     }
   }
   return false;

@@ -284,6 +284,27 @@ TEST_F(PromiseCheckerTest, AResetExcusesASkipOnlyIfTheOffsetHasExpiredDuringAnOu
   EXPECT_EQ(Verdict(), "A group has skipped a record");
 }
 
+TEST_F(PromiseCheckerTest, AnUnacknowledgedRecordExplainsAResetOnlyAtItsReportedOffset) {
+  h_.topics["orders"].retention_ms = 90'000;
+  h_.disturbances.push_back({21'000, 160'000});
+  sim::Transaction& abandoned = Write(22'000);
+  abandoned.commit = CommitState::kUnknown;
+  abandoned.commit_times = {};
+  abandoned.records[0].offset = -1;
+  Write(150'000);
+  Group& readers = h_.groups["readers"];
+  readers.received_ms.erase({2, 0});
+  readers.received_ms.erase({3, 0});
+  readers.resets.push_back({.partition = orders_, .at_ms = 151'000, .from = 2, .to = 4});
+  EXPECT_EQ(Verdict(), "A group has skipped a record");
+  abandoned.records[0].unconfirmed_offset = 2;
+  EXPECT_EQ(Verdict(), "");
+  // An acknowledged record that has not expired has taken this offset.
+  abandoned.records[0].unconfirmed_offset = 3;
+  readers.resets.back().from = 3;
+  EXPECT_EQ(Verdict(), "A group has skipped a record");
+}
+
 TEST_F(PromiseCheckerTest, OnlyAFaultMayPauseOrFailAClient) {
   h_.groups["readers"].received_ms[{0, 0}] = 10'001 + kMaxPauseMs;
   EXPECT_EQ(Verdict(), "A client has paused without a fault");

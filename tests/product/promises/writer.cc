@@ -94,6 +94,10 @@ env::Task<kafka::ErrorCode> IdempotentWriter::Write(kafka::BatchOptions* produce
       sim::RecordAcknowledgement(batch, batch.records.size(), result->base_offset, client.wall_ms());
       break;
     }
+    if (result != nullptr && result->base_offset >= 0) {
+      int64_t offset = result->base_offset;
+      for (sim::WrittenRecord& record : batch.records) record.unconfirmed_offset = offset++;
+    }
     // The application may send such records again, so the log must not have them.
     if (error == ErrorCode::kInvalidRecord) batch.commit = sim::CommitState::kRefused;
     if (!kafka::IsRetriable(error) || client.wall_ms() >= deadline_ms) co_return error;

@@ -50,6 +50,8 @@ struct WrittenRecord {
   RequestTimes times;          // The record's timestamp is `times.sent_ms`.
   int64_t offset = -1;         // It is -1 if no broker has reported it.
   uint32_t batch_crc = 0;
+  // The last offset that a leader has reported together with an error, or -1. It may have been truncated since.
+  int64_t unconfirmed_offset = -1;
 };
 
 // The position of a group member in one partition. The offset is -1 if none was committed.
