@@ -139,9 +139,6 @@ struct RestoredObjectCheck {
       objects.push_back(&entry.object);
       bytes += NeededBytes(entry.object);
     }
-    // The advice names the newest object first. Otherwise, a waiting restore would fall back to an older point while
-    // the administrator is still recovering the objects one by one.
-    std::ranges::reverse(objects);
     if (objects.size() > kMaxRecheckedObjects || bytes > kMaxRecheckedBytes) {
       Advise(*objects.front(), objects.size(),
              "Then allow a partial restore, because they exceed the limit for a check in advance.");
@@ -162,7 +159,6 @@ struct RestoredObjectCheck {
   }
 
   void Advise(const StoredObject& example, size_t count, std::string_view next_step) {
-    if (!advice.empty()) return;
     advice = fmt::format(
         "The backup needs {} object(s) that were found missing, damaged or encrypted with an unknown key, "
         "including {}. Recover them from the bucket's versions, or provide their key. {}",
@@ -172,7 +168,7 @@ struct RestoredObjectCheck {
   object_store::ObjectStore& store;
   const Catalog& newest;
   std::map<PackId, bool> intact;  // The results so far. Neighbouring points share most of their objects.
-  std::string advice;  // Explains how to repair the first rejected point that lacks only objects, if any.
+  std::string advice;  // Explains how to repair the rejected point that lacks only objects, if any.
 };
 
 // Makes one attempt to read `range` into `bytes`.
@@ -360,6 +356,8 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
       co_return selected;
     }
     if (!partial && !doubtful) partial = std::move(selected);
+    // This point can be repaired. An older one would give up intact records, which only the user may decide.
+    if (!recheck.advice.empty()) break;
   }
   if (query.allow_partial && partial) co_return *partial;
   if (!replayed.ok()) co_return WithNearest(replayed, located.time_ms, query.topic);

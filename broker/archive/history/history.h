@@ -70,6 +70,7 @@ class History {
   // one from the preceding minute that is usable. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
   // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`. Before it rejects a point
   // because of unusable objects, it reads a limited amount of them again, since they may have been restored.
+  // It never falls back behind a point that lacks only such objects.
   env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
   // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
   env::Task<StatusOr<Catalog>> Load(int64_t point) const;

@@ -481,9 +481,13 @@ TEST_F(HistoryTest, SelectsAPointAgainOnceItsChunkIsRestored) {
   round.point.stale = {{kSecond, StaleCause::kOffline}};
   const int64_t last = Point(round).sequence;
   journal().Stop();
-  EXPECT_EQ(Selected({}), before);
+  // Only the user may give up the intact records that the older point lacks.
+  EXPECT_THAT(Select({}).status().ToString(), testing::HasSubstr(Key(upload) + ". Recover them"));
+  EXPECT_EQ(Select({.topic = "first"}).status().code(), kFailedPrecondition);
+  EXPECT_EQ(Selected({.allow_partial = true}), last);
+  EXPECT_EQ(Selected({.point = before}), before);
   objects_[Key(upload)] = std::string(original.size(), 'x');
-  EXPECT_EQ(Selected({}), before);
+  EXPECT_EQ(Select({}).status().code(), kFailedPrecondition);
   EXPECT_THAT(Select({.point = marked.sequence}).status().ToString(),
               testing::HasSubstr(Key(upload) + ". Recover them"));
 
