@@ -11,6 +11,7 @@
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
+#include "broker/archive/journal/takeover.h"
 #include "lib/backup/messages.h"
 #include "lib/base/check.h"
 #include "lib/base/crc32c.h"
@@ -184,11 +185,25 @@ env::Task<ObjectVerdict> TryPackRange(object_store::ObjectStore& store, PackRang
   co_return ObjectVerdict{DataLossError("The object {} does not match its checksum.", key), crc};
 }
 
+// Applies CheckNoNewerObjects() to a journal whose owner may be running.
+env::Task<Status> CheckJournalEndsAt(object_store::ObjectStore& store, int64_t last) {
+  const Status checked = co_await CheckNoNewerObjects(store, last);
+  if (!absl::IsDataLoss(checked)) co_return checked;
+  const StatusOr<JournalObject> next = co_await ReadEitherCopy(store, kCommitPrefix, last + 1);
+  if (next.ok()) co_return UnavailableError("The journal changed while it was being read.");
+  co_return absl::IsDataLoss(next.status()) ? checked : next.status();
+}
+
 }  // namespace
 
 env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env::BlockingPool* pool) {
   History history;
   DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await SalvageJournal(store, pool, history.state_));
+  // A journal that is absent or ends at a checkpoint may have lost all of its commits.
+  if (loaded.damage.ok() && loaded.last_commits.empty()) {
+    loaded.damage = co_await CheckJournalEndsAt(store, loaded.state.last.sequence);
+    if (!loaded.damage.ok() && !absl::IsDataLoss(loaded.damage)) co_return loaded.damage;
+  }
   if (loaded.state.last.sequence < 0) {
     DOHLE_CO_RETURN_IF_ERROR(loaded.damage);
     co_return MakeStatus(StatusCode::kNotFound, "The prefix holds no backup. Check the URL.");

@@ -48,7 +48,7 @@ struct SelectedPoint {
 class History {
  public:
   // Reads the newest state of the journal. The object does not see later points. `store` and `pool` must
-  // outlive it. Objects are decoded in `pool` unless that is null. Returns kNotFound if there is no journal.
+  // outlive it. Objects are decoded in `pool` unless that is null. Returns kNotFound if there is no archive.
   static env::Task<StatusOr<History>> Open(object_store::ObjectStore& store, env::BlockingPool* pool);
 
   object_store::ObjectStore& store() const { return *store_; }

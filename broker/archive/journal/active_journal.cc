@@ -67,7 +67,7 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   const CommitHeader& last = loaded.state.last;
   // A journal that ends at a checkpoint may have lost all of its commits.
   if (last.sequence < 0 || (loaded.last_commits.empty() && !AnchoredArchiveId(*image()).empty()))
-    status = co_await takeover_.CheckNoNewerObjects(last.sequence);
+    status = co_await CheckNoNewerObjects(store_, last.sequence);
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
   DOHLE_CO_RETURN_IF_ERROR(term_.CheckNoLostCommits(last));

@@ -57,9 +57,9 @@ StatusOr<JournalCommit> Takeover::Plan(const JournalState& state, ControllerTerm
   return PlanTakeover(state, options_, term, image);
 }
 
-env::Task<Status> Takeover::CheckNoNewerObjects(int64_t last) {
+env::Task<Status> CheckNoNewerObjects(object_store::ObjectStore& store, int64_t last) {
   if (last >= 0) {
-    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, last);
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store, kCommitPrefix, last);
     if (commit.ok() || absl::IsUnauthenticated(commit.status())) co_return OkStatus();
     if (!absl::IsDataLoss(commit.status())) co_return commit.status();
   }
@@ -67,7 +67,7 @@ env::Task<Status> Takeover::CheckNoNewerObjects(int64_t last) {
   for (const std::string_view prefix : kPrefixes) {
     object_store::ObjectPage page;
     do {
-      DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store_.List(std::string(prefix), page.next_token));
+      DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store.List(std::string(prefix), page.next_token));
       if (last < 0 && !page.objects.empty())
         co_return DataLossError(
             "The prefix has records, but no journal. Restore the journal, or use an empty prefix.");

@@ -11,6 +11,10 @@
 
 namespace dohle::archive {
 
+// Returns kDataLoss if the commit `last` is missing and newer chunks or packs exist. Further commits would take the
+// keys of the lost ones, and make garbage of those objects. `last` is -1 if there is no journal.
+env::Task<Status> CheckNoNewerObjects(object_store::ObjectStore& store, int64_t last);
+
 class Takeover {
  public:
   // The references must outlive this object.
@@ -24,9 +28,6 @@ class Takeover {
   // Like PlanTakeover(), for the state that Load() has returned.
   StatusOr<JournalCommit> Plan(const JournalState& state, ControllerTerm term,
                                const metadata::MetadataImage& image) const;
-  // Returns kDataLoss if the commit `last` is missing and newer chunks or packs exist. Further commits would take the
-  // keys of the lost ones, and make garbage of those objects. `last` is -1 if there is no journal.
-  env::Task<Status> CheckNoNewerObjects(int64_t last);
   // Frees the states that are kept between attempts.
   void Finish() { source_ = known_ = JournalState(); }
 
