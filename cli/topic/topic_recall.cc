@@ -102,6 +102,12 @@ Status AwaitRecall(Session& session, TopicClient& topic) {
   // setting, so only the offsets of the second one are final.
   constexpr int kProofs = 2;
   constexpr int kStalledRounds = 60;
+  // Some obstacles, such as a damaged object, stay until the user acts. The limit is long, because the offsets
+  // advance only by whole segments.
+  constexpr absl::Duration kMinStallLimit = absl::Minutes(10);
+  const absl::Duration stall_limit = std::max(kMinStallLimit, session.options().timeout);
+  const env::Clock& clock = session.env().clock;
+  env::MonotonicTime changed_at = clock.Now();
   std::set<NodeId> recalling;
   Status previous;
   for (int proofs = 0, unchanged = 0;; session.Sleep(absl::Seconds(1))) {
@@ -114,6 +120,16 @@ Status AwaitRecall(Session& session, TopicClient& topic) {
     if (unchanged == kStalledRounds)
       session.Note(
           "The recall is not advancing. The brokers' logs report a full disk or a failing object store.");
+    if (unchanged == 0) changed_at = clock.Now();
+    if (clock.Now() - changed_at > stall_limit) {
+      return FailedPreconditionError(
+          "The recall of topic {} has shown no progress for {}. {}\nThe topic is still tiered, and the "
+          "brokers keep trying and upload nothing. Look for the cause in the Cluster's status or the "
+          "brokers' logs, and repeat the command. To cancel the recall, run `{} topic alter {} "
+          "--delete-config {}`.",
+          topic.name(), absl::FormatDuration(stall_limit), Message(status), session.options().program,
+          topic.name(), kRecallKey);
+    }
   }
 }
 
@@ -185,7 +201,8 @@ CommandSpec TopicRecallCommand() {
       "The "
       "command first shows the download for all replicas together, whose size it estimates from a sample. "
       "It turns tiering off only when every replica has all records and no partition is being reassigned.\n\n"
-      "If you interrupt the command, the brokers keep downloading and upload nothing. Repeat it to finish "
+      "The command fails after ten minutes without visible progress, or after a longer --timeout.\n\n"
+      "If it fails or you stop it, the brokers keep downloading and upload nothing. Repeat it to finish "
       "the recall, or cancel the recall with the second example.\n\n"
       "  dohle topic recall orders\n"
       "  dohle topic alter orders --delete-config dohle.remote.log.recall"};
