@@ -180,6 +180,21 @@ bool AwaitsVerification(const Membership& membership, int32_t id, const Topology
   return membership.IsLeaving(id) ? IsRemovable(*topology, NodeId(id)) : !DrainBlocker(*topology, NodeId(id));
 }
 
+// Returns true if the broker `id` has been drained but still votes, while a possible successor must first
+// restart with the controller role. That happens during a switch from dedicated controllers.
+bool AwaitsRestartOfSuccessor(const Membership& membership, int32_t id, const Topology* topology) {
+  if (topology == nullptr || membership.wanted_controllers > 0 || !IsVoter(*topology, NodeId(id)) ||
+      membership.Find(id)->removal != Removal::kDraining)
+    return false;
+  const bool drained = membership.IsLeaving(id) ? ReplicasOn(*topology, NodeId(id)) == 0
+                                                : !DrainBlocker(*topology, NodeId(id));
+  const auto lacks_role = [&](const Member& other) {
+    const PodState& pod = membership.nodes[other.id].pod;
+    return !membership.NeedsDrain(other.id) && pod.exists() && !pod.controller;
+  };
+  return drained && std::ranges::any_of(membership.brokers(), lacks_role);
+}
+
 // Returns the nodes whose removal is complete. For a broker, that is known only in the pass that completes
 // it. For a controller, the operator first records it on the claim, and the controller is no longer a member
 // afterwards.
@@ -272,8 +287,11 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
 
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
                                   const PlannedSteps& scale_steps) {
-  // The verification may need the restart, for example for new credentials.
-  const auto drains = [&](int32_t id) { return !AwaitsVerification(membership, id, topology); };
+  // A drain must not block a restart that it needs. The verification may need one for new credentials.
+  const auto drains = [&](int32_t id) {
+    return !AwaitsVerification(membership, id, topology) &&
+           !AwaitsRestartOfSuccessor(membership, id, topology);
+  };
   // A drain that waits for another broker may also wait for that broker's restart.
   if (membership.drain_blocker.empty() && std::ranges::any_of(membership.leaving, drains))
     return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));

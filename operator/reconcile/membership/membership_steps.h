@@ -40,7 +40,8 @@ PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& me
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
 
 // Returns why no ready node may restart because of a membership change, or "" if none is in progress.
-// A broker that only has to verify its tiered copies blocks no restart. `scale_steps` must contain the result of PlanScale().
+// A broker that only has to verify its tiered copies blocks no restart. Neither does a drained voter
+// whose successors lack the controller role. `scale_steps` must contain the result of PlanScale().
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
                                   const PlannedSteps& scale_steps);
 
