@@ -1,9 +1,12 @@
 #include "tests/product/network.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text_list.h"
+#include "lib/env/sim/sim_link.h"
 #include "lib/env/sleep.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
@@ -46,8 +49,15 @@ class ResolvingTransport final : public env::Transport {
       co_await env::Sleep(absl::Milliseconds(1));
       co_return address.status();
     }
-    endpoint.host = *address;
-    co_return co_await inner_.Connect(executor, std::move(endpoint), timeout);
+    const std::string peer = std::exchange(endpoint.host, *address);
+    auto connection = co_await inner_.Connect(executor, std::move(endpoint), timeout);
+    if (!connection.ok() || !env::SimLinkOf(**connection).endpoint(0).host.starts_with("client-"))
+      co_return connection;
+    env::SimLinkOf(**connection).on_timeout = [this, peer](absl::Duration cut) {
+      network_.note(fmt::format("A request of {} to {} has timed out after the power cut at {:.1f}s.",
+                                network_.CurrentHost(), peer, absl::ToDoubleSeconds(cut)));
+    };
+    co_return connection;
   }
 
  private:

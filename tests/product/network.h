@@ -2,6 +2,7 @@
 // Kubernetes, a new Pod has a new address, and the address of a removed Pod does not respond.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -48,6 +49,9 @@ class Network {
 
   // Returns the address for a name such as POD.SERVICE.NAMESPACE.svc. Other names are returned as they are.
   StatusOr<std::string> Resolve(const env::Endpoint& endpoint);
+
+  // Receives a line for the history when a client's request times out because of an earlier power cut.
+  std::function<void(const std::string&)> note;
 
  private:
   struct Environment;

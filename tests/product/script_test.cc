@@ -61,6 +61,23 @@ TEST(ScriptTest, ReportsAFailedAssertionWithTheHistory) {
   EXPECT_THAT(outcome.report, HasSubstr("internal invariant broken"));
 }
 
+TEST(ScriptTest, NamesThePowerCutThatMakesARequestTimeOut) {
+  constexpr std::string_view kText = R"(
+    cluster main {brokers: 1, internalTls: false}
+    topic t {partitions: 1, replicas: 1, config: {flush.messages: 1}}
+    wait healthy
+    clients t classic 1
+    sleep-until 20s
+    write-back
+    power-cut main-broker-0
+    sleep 40s
+    recover
+    audit)";
+  const Outcome outcome = RunScenario(kText, 1, AllExtensions());
+  ASSERT_TRUE(outcome.passed) << outcome.report;
+  EXPECT_THAT(outcome.history, testing::Contains(HasSubstr("has timed out after the power cut at 20.0s")));
+}
+
 TEST(ScriptTest, TheSameSeedYieldsTheSameHistory) {
   constexpr std::string_view kText = R"(
     cluster main {brokers: 3, objectStorage: {url: "s3://archive/main", backup: {}}}

@@ -115,6 +115,7 @@ void World::Parts::NoteConditions(const std::string& subject, const Object& befo
 }
 
 World::World(uint64_t seed) : parts_(std::make_unique<Parts>(seed)) {
+  parts_->network.note = parts_->surroundings.note;
   parts_->workstation.Crash(env::SimNode::CrashKind::kProcess);
   OnChange(
       [parts = parts_.get()](const Object& before, const Object& after) { parts->OnChange(before, after); });

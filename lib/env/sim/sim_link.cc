@@ -41,6 +41,8 @@ void SimLink::Detach(int side) {
   if (std::exchange(end(side).gone, true)) return;
   end(side).end = nullptr;
   Send(side, {Kind::kEnd, {}});
+  if (on_timeout && end(1).vanished_at && end(0).awaits_response && !end(0).failed)
+    on_timeout(end(1).vanished_at->since_origin());
 }
 
 void SimLink::Abort(int side) {
@@ -50,6 +52,7 @@ void SimLink::Abort(int side) {
 }
 
 void SimLink::Vanish(int side) {
+  end(side).vanished_at = network_.scheduler().now();
   end(side).gone = true;
   end(side).end = nullptr;
 }
@@ -94,6 +97,7 @@ void SimLink::Arrive(int from) {
   }
   switch (segment.kind) {
     case Kind::kData:
+      end(to).awaits_response = false;
       if (direction.arrived.empty()) {
         direction.arrived = std::move(segment.data);
       } else {
@@ -151,6 +155,7 @@ IoResult SimLink::Write(int side, std::span<const std::string_view> parts) {
   data.reserve(take);
   for (const std::string_view part : parts) data += part.substr(0, take - data.size());
   direction.unacknowledged += take;
+  end(side).awaits_response = true;
   if (side == 0 && number_ != 0 && network_.tap()) network_.tap()(number_, client_, server_, data);
   Send(side, {Kind::kData, std::move(data)});
   return {IoResult::Kind::kDone, take};

@@ -6,7 +6,9 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -51,6 +53,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Vanish(int side);
   // Makes both ends fail immediately.
   void Break();
+  // Receives the time at which side 1 vanished, if side 0 later closes while it still awaits a response.
+  std::function<void(absl::Duration since_origin)> on_timeout;
 
   // Implement Connection::TryRead() and Connection::TryWrite() for `side`.
   IoResult Read(int side, char* buffer, size_t n);
@@ -86,6 +90,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     SimEnd* end = nullptr;
     bool failed = false;
     bool gone = false;
+    std::optional<MonotonicTime> vanished_at = {};
+    bool awaits_response = false;  // Whether this end has written since data last arrived.
   };
   void Send(int side, Segment segment);
   void Arrive(int from);
@@ -105,5 +111,8 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   std::array<End, 2> ends_;
   uint64_t number_ = 0;
 };
+
+// Returns the link of `connection`, which a SimTransport must have created.
+SimLink& SimLinkOf(Connection& connection);
 
 }  // namespace dohle::env

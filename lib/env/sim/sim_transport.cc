@@ -90,6 +90,7 @@ class SimConnection final : public Connection, private SimEnd {
   bool closed() const override { return closed_ || !incarnation_->alive; }
   const Endpoint& peer() const override { return peer_; }
   Executor& executor() override { return executor_; }
+  SimLink& sim_link() { return *link_; }
 
  private:
   void OnChange() override {
@@ -162,6 +163,8 @@ void ArriveAtServer(SimNetwork& network, const Attempt& attempt) {
 }
 
 }  // namespace
+
+SimLink& SimLinkOf(Connection& connection) { return static_cast<SimConnection&>(connection).sim_link(); }
 
 SimTransport::SimTransport(SimNetwork& network, std::string host)
     : incarnation_(std::make_shared<NodeIncarnation>(NodeIncarnation{network, std::move(host), true, {}})) {}
