@@ -304,6 +304,11 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
   return std::nullopt;
 }
 
+bool HasEndangeredClaim(const Node& node) {
+  const auto endangered = [](const Claim& claim) { return claim.deleted_under_pod && !claim.retained; };
+  return std::ranges::any_of(node.claims, endangered);
+}
+
 void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
   std::vector<NodeId> stopping, failed;
   for (const auto& [id, node] : input.nodes.by_id) {
@@ -333,8 +338,7 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
             kReasonForeignVolume);
       }
     }
-    const auto endangered = [](const Claim& claim) { return claim.deleted_under_pod && !claim.retained; };
-    if (is_pod && rule.data == DataRule::kKeepsData && std::ranges::any_of(node.claims, endangered)) {
+    if (is_pod && rule.data == DataRule::kKeepsData && HasEndangeredClaim(node)) {
       step.obstacle = Obstacle::Brief("a claim of the Pod was deleted, so its volume must be replaced first");
       step.action = std::monostate();  // The status must not report a rolling restart.
     }

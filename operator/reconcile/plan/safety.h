@@ -35,6 +35,9 @@ struct JudgeScope {
 std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* topology,
                               const JudgeScope& scope = {});
 
+// Returns true if `node` must keep its Pod, because that Pod uses a deleted claim whose volume is not retained.
+bool HasEndangeredClaim(const Node& node);
+
 // The referenced objects must outlive this struct.
 struct SafetyInput {
   const api::ClusterSpec& spec;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/plan/safety.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod.h"
 
@@ -83,7 +84,7 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const Nodes& nodes) {
   if (!own.exists() || own.controller || own.deleting) return {};
   const std::string reason = fmt::format("broker {} must lead the metadata quorum for a while", survivor);
   PlannedStep last = DeleteStep(Intent::kStop, own, kRecoverAction, reason);
-  if (nodes[survivor].has_terminating_claim()) {
+  if (HasEndangeredClaim(nodes[survivor])) {
     last.obstacle = Obstacle::NeedsUser(
         "a claim of this Pod is being deleted, so a new Pod would lose the metadata; set the reclaim policy "
         "of its PersistentVolume to Retain, and bind that volume to a new claim",

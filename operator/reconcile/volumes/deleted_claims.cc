@@ -68,10 +68,8 @@ bool HasBrokenVolume(const StorageInput& input, int32_t id) {
 // The kubelet mounts no claim that is being deleted, so such a Pod never starts again after its Node has rebooted.
 // The replacement of its volumes can wait forever too, because the partitions may be waiting for this very node.
 bool NeedsReattachment(const StorageInput& input, const Node& node) {
-  const auto endangered = [](const Claim& claim) { return claim.deleted_under_pod && !claim.retained; };
-  return !node.pod.container_running && !node.pod.deleting && !node.serving &&
-         std::ranges::none_of(node.claims, endangered) && !HasBrokenVolume(input, node.id.value()) &&
-         !IsDispensable(input, node.id.value());
+  return !node.pod.container_running && !node.pod.deleting && !node.serving && !HasEndangeredClaim(node) &&
+         !HasBrokenVolume(input, node.id.value()) && !IsDispensable(input, node.id.value());
 }
 
 PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& claim) {
