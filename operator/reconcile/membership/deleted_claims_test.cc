@@ -61,6 +61,18 @@ TEST_F(DeletedClaimTest, IsReleasedOnlyAfterItsVolumeIsSeenToBeRetained) {
   EXPECT_EQ(Actions(), "ReleaseClaim");
 }
 
+TEST_F(DeletedClaimTest, DoesNotCountAsRetainedOnceItsVolumeIsDeleted) {
+  Nodes nodes = ObserveNodes(cluster_, live_);
+  storage_.retained.push_back(Volume("Retain"));
+  MarkRetainedVolumes(storage_, &nodes);
+  EXPECT_TRUE(nodes[0].claims.front().retained);
+  k8s::Json volume = *Volume("Retain").body;
+  volume["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z";
+  storage_.retained.front() = *ReadOwnedObject(volume);
+  MarkRetainedVolumes(storage_, &nodes);
+  EXPECT_FALSE(nodes[0].claims.front().retained);
+}
+
 TEST_F(DeletedClaimTest, IsKeptWhileItsVolumeIsUnknown) {
   EXPECT_EQ(Actions(), "KeepClaim!");
   EXPECT_FALSE(ComputeMembership(cluster_, live_, nullptr).members.front().runs);

@@ -75,7 +75,7 @@ bool NeedsReattachment(const StorageInput& input, const Node& node) {
 PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& claim) {
   const std::string& cluster = input.cluster.meta.name.name;
   const std::string advice =
-      RetainedVolumeOf(input.storage, claim) != nullptr
+      claim.retained
           ? fmt::format(
                 "The volume is retained, so if the replacement is blocked, `kubectl "
                 "dohle restart {} {}` attaches it to a new claim",
@@ -266,7 +266,8 @@ void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes) {
   for (auto& [id, node] : nodes->by_id) {
     for (Claim& claim : node.claims) {
       const OwnedObject* volume = RetainedVolumeOf(storage, claim);
-      claim.retained = volume != nullptr && PolicyOf(*volume) == "Retain";
+      // A deleted PersistentVolume disappears with its claim, so it cannot be reattached.
+      claim.retained = volume != nullptr && !volume->meta.deleting() && PolicyOf(*volume) == "Retain";
     }
   }
 }
