@@ -1,6 +1,7 @@
 #include "broker/replica/replica_set.h"
 
 #include <deque>
+#include <set>
 
 #include "absl/strings/str_join.h"
 #include "broker/metadata/leader_recovery.h"
@@ -111,6 +112,14 @@ bool KeepReassignedLog(storage::Log& log, bool others_unsynced, bool may_predate
   if (unverified) (void)storage::MarkUnverified(log, log.directory(), log.archived_end());
   return (unsynced || unverified || may_predate_crash) &&
          storage::KeepIfMarked(log.file_system(), log.directory());
+}
+
+// Syncs the directories that hold the marks or the new names of reassigned replicas. Blocks.
+void SyncAfterReassignment(env::FileSystem& file_system, const std::set<std::string>& paths) {
+  for (const std::string& path : paths) {
+    if (const Status synced = file_system.SyncDirectory(path); !synced.ok())
+      log::Error("replica", "Cannot sync {} after a reassignment: {}", path, Message(synced));
+  }
 }
 
 }  // namespace
@@ -335,17 +344,26 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
   auto remove = [&] {
     const int64_t now_ms = env_.clock.WallTimeMs();
     const bool may_predate_crash = !own_registration_.begun() && FollowsCrash(directories_.registry());
+    std::set<std::string> marked;
+    std::set<std::string> parents;
     for (auto& log : logs) {
+      const bool needs_sync = reassigned.contains(log.get()) && log->size_bytes() > 0;
       auto path = directories_.registry().Remove(*log);
       if (path.ok()) {
+        if (needs_sync) parents.insert(env::ParentPath(*path));
         if (reassigned.contains(log.get()) &&
             KeepReassignedLog(*log, reassigned.at(log.get()), may_predate_crash))
           continue;
+        if (needs_sync) marked.insert(*path);
         directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
       } else {
         log::Error("replica", "Cannot remove {}: {}", log->directory(), Message(path.status()));
       }
     }
+    // The start after a power failure deletes a copy that has lost its mark, and takes one that has lost its new
+    // name for an unknown log. The syncs follow all changes, so that one commit of the file system covers them.
+    SyncAfterReassignment(env_.file_system, marked);
+    SyncAfterReassignment(env_.file_system, parents);
   };
   co_await OnIoThread(env_.blocking_pool, remove);
 }
