@@ -9,6 +9,19 @@ namespace {
 
 constexpr size_t kChunkBytes = 256 * 1024;
 
+// Returns true if the read at `offset` has passed over records that the log has lost, or has stopped among them.
+bool ReadOmitsLostRecords(const storage::Log& log, Offset offset, const storage::ReadResult& result) {
+  const bool skips = result.irregularity && result.irregularity->kind == storage::Damage::Kind::kMissing;
+  if (!skips && result.records.length > 0) return false;
+  const Offset last = skips ? result.irregularity->end_offset - 1 : offset;
+  const storage::SegmentList& segments = log.segments();
+  for (size_t i = segments.IndexOf(offset); i <= segments.IndexOf(last); ++i) {
+    const std::optional<Offset> lost_from = segments.at(i).lost_from();
+    if (lost_from && *lost_from <= last) return true;
+  }
+  return false;
+}
+
 // Reads the log as far as known damage allows, and reports new damage. Returns a refusal if the reader
 // should retry after a repair.
 StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& role,
@@ -57,6 +70,11 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   if (fetch.for_rebuild && irregularity && irregularity->kind == storage::Damage::Kind::kMissing &&
       damage.FirstDamagedOffset(read.offset) < irregularity->end_offset)
     return retry_later();
+  // The other replica's repair would attribute the gap to compaction, and neither use the backup nor report a loss.
+  if (from_debugging_replica && fetch.last_fetched_epoch == kNoLeaderEpoch &&
+      ReadOmitsLostRecords(log, read.offset, *result))
+    return DataLossError("the records from offset {} in {} are missing", read.offset.value(),
+                         log.directory());
   const auto now_ms = [&role] { return role.context().NowMs(); };
   if (result->records.length > 0 && !from_debugging_replica &&
       damage.RecordFetch(read.offset, result->records.length, now_ms))

@@ -31,11 +31,11 @@ struct FetchOptions {
   // True if the request has Kafka's debugging replica id, which other brokers use to fetch batches for a
   // repair (see PeerReader). Such a caller needs to know what this replica contains right now, so the fetch
   // differs from a consumer's in four ways:
-  // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kDataLoss,
-  //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
+  // - It is never asked to retry while a repair is pending. A corrupt batch or a lost segment fails with
+  //   kDataLoss. Any other gap or a batch with an unexpected leader epoch is served as it is stored.
   // - An offset outside the local log fails with OFFSET_OUT_OF_RANGE even on a follower.
   // - Repeating it does not trigger a verification of the log.
-  // - If it sets `last_fetched_epoch`, it reads up to the log end.
+  // - If it sets `last_fetched_epoch`, it reads up to the log end, and skips lost segments.
   bool from_debugging_replica = false;
   // True if another broker rebuilds its replica from this one. It reads like a consumer, so it waits for repairs
   // and never mistakes known damage for the result of compaction.

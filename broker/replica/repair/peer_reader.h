@@ -27,12 +27,13 @@ class PeerReader {
   virtual ~PeerReader() = default;
 
   // Returns the batches of `peer`, starting with the one that contains `offset` or follows it. The last batch
-  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, kOutOfRange if the offset
-  // lies outside its log, kNotFound if it has no committed batch there, and kUnavailable if it is unknown
-  // what it has.
+  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt or lost, kOutOfRange if the
+  // offset lies outside its log, kNotFound if it has no committed batch there, and kUnavailable if it is
+  // unknown what it has.
   //
   // Unless `epoch` is kNoLeaderEpoch, a peer whose log has that epoch up to `offset` also returns uncommitted
-  // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing.
+  // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing. Such a read skips lost
+  // segments, so a gap in its result is no evidence of compaction.
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                                 LeaderEpoch epoch) = 0;
   // Works like Read(), but `leader` responds only in `leader_epoch`, and treats the request like a consumer's.

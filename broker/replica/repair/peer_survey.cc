@@ -38,7 +38,12 @@ env::Task<StatusOr<Offset>> PeerSurvey::FindFirstCopy(std::vector<NodeId> peers,
     if (stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     Offset next = end;
     for (const NodeId peer : peers) {
-      const StatusOr<std::string> batches = co_await Read(peer, from);
+      StatusOr<std::string> batches = co_await Read(peer, from);
+      if (absl::IsDataLoss(batches.status())) {
+        // This read skips a lost segment, which saves a request for each of its offsets.
+        StatusOr<std::string> behind = co_await reader_.Read(peer, partition_, from, epochs_.EpochFor(from));
+        if (behind.ok()) batches = std::move(behind);
+      }
       if (absl::IsOutOfRange(batches.status())) continue;
       if (!batches.ok() && !absl::IsDataLoss(batches.status()))
         co_return UnavailableError("{}", Message(batches.status()));

@@ -360,6 +360,15 @@ TEST_F(LostSegmentTest, IsNotSkippedDuringAnOutageIfItDisappearsAfterTheStart) {
   }
 }
 
+TEST_F(LostSegmentTest, DoesNotLookLikeCompactionToAnotherReplica) {
+  config_.cleanup_compact = true;
+  Lose(/*restart=*/true);
+  FetchOptions options{.offset = Offset(1), .max_bytes = 1 << 20, .from_debugging_replica = true};
+  EXPECT_TRUE(absl::IsDataLoss(Run(partition_->Fetch(options, nullptr)).status));
+  options.last_fetched_epoch = LeaderEpoch(0);
+  EXPECT_GT(Run(partition_->Fetch(options, nullptr)).records.length, 0u);
+}
+
 TEST_F(LostSegmentTest, IsNotRestoredIfALaterTombstoneWasRemoved) {
   config_.cleanup_compact = true;
   Lose(/*restart=*/true);
