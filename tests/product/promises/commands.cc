@@ -32,6 +32,8 @@ constexpr absl::Duration kScanInterval = absl::Seconds(20);
 constexpr absl::Duration kLagSettles = absl::Seconds(10);
 // The time that the cluster gets to report a damaged object after a verification has met it.
 constexpr absl::Duration kDamageNoticed = absl::Seconds(30);
+// The status rounds the time of a restore point up to a whole second, so the point can be this much older.
+constexpr int64_t kPointRoundingMs = 999;
 
 int Number(const std::string& word) { return std::atoi(word.c_str()); }
 
@@ -408,6 +410,7 @@ Status Observer::Restore(const Step& step) {
   const std::string& source = step.words[0];
   // The first point that the status names may be older than the topic.
   int64_t earliest_ms = history_.topics[source].seen_ms;
+  if (earliest_ms != kNever) earliest_ms += kPointRoundingMs;
   if (BucketDamage& damage = administrator_.bucket_damage(); damage.has_occurred()) {
     // The checks in the background may take hours. A verification covers the whole journal, but only the latest records.
     DOHLE_RETURN_IF_ERROR(script_.Run("try run dohle backup verify\n"));
