@@ -99,6 +99,7 @@ Report PlanReport(const backup::Plan& plan) {
 
 Status RunBackupList(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(backup::Request request, BackupRequestOf(invocation, session));
+  request.operation = backup::Operation::kList;
   DOHLE_ASSIGN_OR_RETURN(const auto source, BackupSourceOf(invocation, session));
   DOHLE_ASSIGN_OR_RETURN(const backup::Response listed, source->List(request));
   if (!listed.plan) return absl::NotFoundError("The backup has no restore point yet.");
@@ -114,7 +115,8 @@ Status RunBackupList(const Invocation& invocation, Session& session) {
 }
 
 Status RunBackupVerify(const Invocation& invocation, Session& session) {
-  DOHLE_ASSIGN_OR_RETURN(const backup::Request request, BackupRequestOf(invocation, session));
+  DOHLE_ASSIGN_OR_RETURN(backup::Request request, BackupRequestOf(invocation, session));
+  request.operation = backup::Operation::kVerify;
   DOHLE_ASSIGN_OR_RETURN(const auto source, BackupSourceOf(invocation, session));
   DOHLE_ASSIGN_OR_RETURN(const backup::Verification result, VerifyWithProgress(session, *source, request));
   const bool intact = result.error.empty();
@@ -240,7 +242,7 @@ Subject BackupCommands() {
         "  dohle backup list\n"
         "  dohle backup list --url s3://acme/shop --encryption-keys-dir keys --time -2h"},
        {"verify", "", "Checks that all objects of a restore point are intact.", RunBackupVerify,
-        BackupFlags({{"--quick", "", "Checks only that the objects exist, instead of downloading them."},
+        BackupFlags({{"--quick", "", "Checks that objects exist, and downloads only known damaged ones."},
                      kPartialFlag}),
         "The active controller reads the objects, unless you pass --url. If one is missing or damaged, the "
         "exit code is 1, and the error names the nearest usable point.\n\n"

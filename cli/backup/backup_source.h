@@ -1,5 +1,6 @@
 // A BackupSource gives `dohle backup` the same view of a backup through a cluster as in its bucket. All
 // functions block, and only the main thread may call them. Their errors are fit for the user.
+// A bucket source selects its point as a restore does, unless the request's operation is kList or kVerify.
 #pragma once
 
 #include <functional>

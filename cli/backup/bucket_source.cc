@@ -34,10 +34,10 @@ class BucketSource final : public BackupSource {
       result.total_bytes = static_cast<int64_t>(now.total_bytes);
       progress(result);
     };
-    const Status status = session_
-                              .Wait(archive::VerifyPoint(history_, loaded.catalog,
-                                                         {.full = request.read_data, .progress = record}))
-                              .status();
+    const archive::VerifyOptions options{.full = request.read_data,
+                                         .read_known_damage = request.operation == backup::Operation::kVerify,
+                                         .progress = record};
+    const Status status = session_.Wait(archive::VerifyPoint(history_, loaded.catalog, options)).status();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     result.done = true;
     result.error = Message(status);

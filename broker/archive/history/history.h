@@ -27,6 +27,13 @@ struct Period {
   int64_t points = 0;
 };
 
+// Determines how the selection of a point treats the objects that the journal lists as unusable.
+enum class KnownDamage {
+  kRecheck,  // A limited amount of them is read again, since they may have been restored.
+  kAssume,   // They count as unusable, and are not read.
+  kIgnore,   // They count as intact, and are not read. The caller must check them.
+};
+
 // Without `point` and `time_ms`, a query selects the latest point, or the last one that had `topic`. It skips
 // the points that a cluster restore to an earlier time has undone, unless only they have the topic.
 struct PointQuery {
@@ -35,6 +42,7 @@ struct PointQuery {
   std::string topic;           // If it is empty, all topics are selected.
   bool group_offsets = false;  // If it is true, the topics of the groups are selected together with `topic`.
   bool allow_partial = false;
+  KnownDamage known_damage = KnownDamage::kRecheck;
   int64_t now_ms = 0;  // The caller's wall time.
 };
 
@@ -68,9 +76,8 @@ class History {
 
   // Takes the last point at or before the time. If that is stale for a selected topic or cannot be replayed, it takes
   // one from the preceding minute that is usable. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
-  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`. Before it rejects a point
-  // because of unusable objects, it reads a limited amount of them again, since they may have been restored.
-  // It never falls back behind a point that lacks only such objects.
+  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`.
+  // It never falls back behind a point that lacks only unusable objects (see KnownDamage).
   env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
   // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
   env::Task<StatusOr<Catalog>> Load(int64_t point) const;

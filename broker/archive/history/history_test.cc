@@ -490,8 +490,14 @@ TEST_F(HistoryTest, SelectsAPointAgainOnceItsChunkIsRestored) {
   EXPECT_EQ(Select({}).status().code(), kFailedPrecondition);
   EXPECT_THAT(Select({.point = marked.sequence}).status().ToString(),
               testing::HasSubstr(Key(upload) + ". Recover them"));
+  // A verification accepts the point, and even a quick one finds the known damage.
+  EXPECT_EQ(Selected({.known_damage = KnownDamage::kIgnore}), marked.sequence);
+  EXPECT_EQ(Verify(marked.sequence, {.read_known_damage = true}).status().code(), kDataLoss);
 
   objects_[Key(upload)] = original;
+  EXPECT_EQ(Verify(marked.sequence, {.read_known_damage = true}).status(), OkStatus());
+  // A list does not read the chunk, so it cannot notice the repair.
+  EXPECT_EQ(Selected({.allow_partial = true, .known_damage = KnownDamage::kAssume}), last);
   EXPECT_EQ(Selected({}), marked.sequence);
   EXPECT_EQ(Selected({.topic = "first"}), last);
   EXPECT_TRUE(Select({.point = marked.sequence}).value().stale.empty());
@@ -502,6 +508,7 @@ TEST_F(HistoryTest, SelectsAPointAgainOnceItsChunkIsRestored) {
   Wait(20);
   EXPECT_FALSE(Open().state().catalog.IsUnusable(*upload.append));
   EXPECT_EQ(Selected({}), marked.sequence);
+  EXPECT_EQ(Selected({.allow_partial = true, .known_damage = KnownDamage::kAssume}), marked.sequence);
 }
 
 TEST_F(HistoryTest, KeepsTheLastCompletePointAndHeldPoints) {

@@ -16,12 +16,17 @@ constexpr int kCheckAttempts = 3;
 constexpr size_t kMaxNamedObjects = 3;
 
 struct PointCheck {
+  bool NeedsFullCheck(const StoredObject& object) const {
+    return options.full || (options.read_known_damage && newest.IsUnusable(object.id()));
+  }
+
   env::Task<void> Check(const StoredObject& object) {
     if (!store_error.ok()) co_return;
+    const bool full = NeedsFullCheck(object);
     // A transfer can fail or be damaged although the object is intact.
-    Status status = (co_await ConfirmObject(store, object, options.full)).status;
+    Status status = (co_await ConfirmObject(store, object, full)).status;
     for (int attempt = 1; attempt < kCheckAttempts && !status.ok() && !IsUnreadable(status); ++attempt)
-      status = (co_await ConfirmObject(store, object, options.full)).status;
+      status = (co_await ConfirmObject(store, object, full)).status;
     if (IsUnreadable(status)) {
       unusable.insert(object.key());
       if (options.suspects != nullptr) options.suspects->push_back(object);
@@ -36,6 +41,7 @@ struct PointCheck {
   }
 
   object_store::ObjectStore& store;
+  const Catalog& newest;
   const VerifyOptions& options;
   VerifyProgress progress;
   Status store_error;
@@ -48,11 +54,14 @@ struct PointCheck {
 env::Task<StatusOr<VerifyProgress>> VerifyPoint(const History& history, Catalog catalog,
                                                 VerifyOptions options) {
   const std::vector<StoredObject> objects = NeededObjects(catalog, options.topic);
-  PointCheck check{history.store(), options, {.total_objects = std::ssize(objects)}};
-  for (const StoredObject& object : objects) check.progress.total_bytes += NeededBytes(object);
+  PointCheck check{history.store(), history.state().catalog, options, {.total_objects = std::ssize(objects)}};
+  size_t parallel = kParallelQuickChecks;
+  for (const StoredObject& object : objects) {
+    check.progress.total_bytes += NeededBytes(object);
+    if (check.NeedsFullCheck(object)) parallel = kParallelFullChecks;
+  }
   const auto run = [&](size_t i) { return check.Check(objects[i]); };
-  co_await env::ForEachBounded(objects.size(), options.full ? kParallelFullChecks : kParallelQuickChecks,
-                               run);
+  co_await env::ForEachBounded(objects.size(), parallel, run);
   DOHLE_CO_RETURN_IF_ERROR(check.store_error);
   DOHLE_CHECK(check.progress.objects == check.progress.total_objects);
   if (options.unusable != nullptr) options.unusable->merge(check.unusable);

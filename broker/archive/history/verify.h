@@ -21,6 +21,8 @@ struct VerifyOptions {
   // A quick check reads the last needed byte of each object, which proves its existence, its size and its
   // encryption key. A full check compares all needed bytes with their checksums.
   bool full = false;
+  // If it is true, the objects that the journal lists as unusable always get a full check.
+  bool read_known_damage = false;
   std::vector<StoredObject>* suspects = nullptr;        // If it is set, it receives the unusable objects.
   std::optional<TopicId> topic;                         // It limits the check to this topic and the metadata.
   std::function<void(const VerifyProgress&)> progress;  // If it is set, it is called after each object.

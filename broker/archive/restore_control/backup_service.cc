@@ -256,6 +256,7 @@ env::Task<Status> BackupService::Verify(const History& history, const Catalog& c
   result.time_ms = catalog.point->time_ms;
   VerifyOptions options;
   options.full = job.request.read_data;
+  options.read_known_damage = true;
   if (loaded.ok() && !job.request.topic.empty())
     options.topic = loaded->metadata.topics.at(job.request.topic).id;
   options.progress = [&result](const VerifyProgress& progress) {

@@ -108,6 +108,10 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   query.topic = request.topic;
   query.group_offsets = request.group_offsets;
   query.allow_partial = request.allow_partial;
+  if (request.operation == backup::Operation::kList) query.known_damage = KnownDamage::kAssume;
+  // A verification reads the objects itself, so known damage must not make it refuse the point.
+  if (request.operation == backup::Operation::kVerify)
+    query.known_damage = request.allow_partial ? KnownDamage::kAssume : KnownDamage::kIgnore;
   query.now_ms = env.clock.WallTimeMs();
   DOHLE_CO_ASSIGN_OR_RETURN(SelectedPoint selected, co_await history.Select(query));
   LoadedPoint loaded;

@@ -37,6 +37,8 @@ struct RestoreStores {
 };
 
 // Returns the point that `request` selects, which has the requested topic. The errors are those of History.
+// The operations kList and kVerify do not recheck unusable objects. kVerify accepts a point that needs them,
+// so its caller must set VerifyOptions::read_known_damage. All other operations select as a restore does.
 // Unless `catalog` is null, it receives the catalog of the point, even if the metadata is unreadable.
 env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request,
                                            Catalog* catalog = nullptr);
