@@ -24,9 +24,6 @@ using k8s::Json;
 
 constexpr std::string_view kRackNodeFile = "rack-node";
 constexpr std::string_view kQuorumRecoveryFile = "quorum-recovery";
-// On the Pod of an initial voter: the value of dohle.initial.controllers. Unlike an argument, an annotation can be
-// cleared while the Pod runs, and the kubelet reads it again whenever it restarts the container.
-constexpr std::string_view kInitialControllersAnnotation = "dohle.dev/initial-controllers";
 
 // Returns an environment variable whose value is the Pod's field at `path` (downward API).
 Json FromField(std::string_view name, std::string_view path) {

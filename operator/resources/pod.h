@@ -27,6 +27,9 @@ namespace dohle::resources {
 
 // On a Pod: the node's request to recover the metadata quorum, which the node reads as a file.
 inline constexpr std::string_view kQuorumRecoveryAnnotation = "dohle.dev/quorum-recovery";
+// On the Pod of an initial voter: the value of dohle.initial.controllers. Unlike an argument, an annotation can be
+// cleared while the Pod runs, and the kubelet reads it again whenever it restarts the container.
+inline constexpr std::string_view kInitialControllersAnnotation = "dohle.dev/initial-controllers";
 
 // Builds the Pod with two annotations. kPodSettingsAnnotation records its settings and determines when it is
 // restarted (see pod_settings.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties,

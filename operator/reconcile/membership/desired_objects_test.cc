@@ -163,6 +163,32 @@ TEST(ClusterPlanTest, KeepsBrokerUntilReplacementCanBeCreated) {
       << plan;
 }
 
+TEST(ClusterPlanTest, OutdatedPodGetsOnlyTheAnnotationsForItsStart) {
+  LiveObjects live = ConvergedObjects(TestCluster(R"({"rack":{"topologyKey":"example.com/zone"}})"));
+  ClusterResource changed = TestCluster();
+  changed.status.cluster_id = "x";  // The quorum has formed.
+  const auto patch_for = [&](const char* rack) -> Json {
+    std::vector<DesiredObject> desired = DesiredObjects(changed, live, {});
+    for (DesiredObject& object : desired) {
+      if (object.resource != k8s::kPods) continue;
+      object.body["metadata"]["annotations"]["dohle.dev/rack-node"] = "node-1";
+      object.body["metadata"]["annotations"]["dohle.dev/rack"] = rack;
+      object.blocked_by = "the replacement must wait";
+    }
+    for (const PlannedStep& step : PlanCluster(changed, desired, live)) {
+      if (step.runnable() && step.apply() != nullptr && step.apply()->patches) return *step.apply()->body;
+    }
+    return Json();
+  };
+  Json patch = patch_for("");
+  ASSERT_EQ(patch["metadata"]["annotations"], Json({{"dohle.dev/initial-controllers", ""},
+                                                    {"dohle.dev/rack", ""},
+                                                    {"dohle.dev/rack-node", "node-1"}}));
+  EXPECT_EQ(patch["metadata"]["uid"], "uid-of-quickstart-broker-0");
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body, patch);
+  EXPECT_TRUE(patch_for("zone-a").is_null()) << "the broker has already started without a rack";
+}
+
 TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
   const ClusterResource cluster = TestCluster(R"({"brokers":3})");
   const auto min_available = [&](const Topology& topology) {

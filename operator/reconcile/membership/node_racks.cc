@@ -60,23 +60,28 @@ void Restart(Json* annotations) {
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,
                                   LiveObjects live) {
   RackFindings findings;
-  if (!cluster->spec.rack_topology_key) co_return findings;
+  const std::string spec_label = cluster->spec.rack_topology_key.value_or("");
   const std::vector<PodState> pods = LivePods(*cluster, live);
   for (const PodState& pod : pods) {
     if (pod.node.empty() || pod.deleting || !pod.owned) continue;
     const bool broker = pod.role() == resources::Role::kBroker;
+    // A waiting Pod gets the rack of its own revision, even if spec.rack has been changed or removed since.
+    const bool waits = broker && !pod.rack && pod.zone.empty() && !pod.zone_label.empty();
+    const std::string& label = waits ? pod.zone_label : spec_label;
+    if (label.empty()) continue;
     RackFinding finding;
     finding.pod_uid = pod.uid;
     finding.node = pod.node;
     // A new label restarts the brokers, but not the controllers.
-    if (broker || pod.zone_label == cluster->spec.rack_topology_key) finding.rack = pod.zone;
-    if (!broker) finding.label = *cluster->spec.rack_topology_key;
+    if (broker || pod.zone_label == label) finding.rack = pod.zone;
+    if (!broker) finding.label = label;
     finding.started_without_rack = broker && pod.rack && pod.rack->empty();
     bool known = !finding.rack.empty();
     if (!known) {
       const k8s::ObjectName node_name{"", finding.node};
       const StatusOr<Json> node = co_await client->Get(k8s::kNodes, node_name);
-      known = ReadNode(node, *cluster->spec.rack_topology_key, finding);
+      known = ReadNode(node, label, finding);
+      if (label != spec_label) finding.problem.clear();  // Its advice would not apply to the current spec.
     }
     // A controller works without a rack, so the status only reports its zone as unknown.
     if (known && (broker || !finding.rack.empty())) findings.emplace(pod.name, std::move(finding));

@@ -23,12 +23,13 @@ struct RackFinding {
   std::string node;
   std::string rack;                   // It is "" if there is no rack, and `problem` then explains why.
   bool started_without_rack = false;  // True if the Pod's annotations already state that it has no rack.
-  std::string problem;     // A description of the problem with its remedy, or "" if there is a rack.
+  std::string problem;     // A description of the problem with its remedy, or "" if none is to be reported.
   std::string label = {};  // The node label that was read. It is only set for a dedicated controller.
 };
 using RackFindings = std::map<std::string, RackFinding>;  // Keyed by Pod name.
 
-// Returns the racks of the scheduled Pods, or an empty map if the spec has no rack. It reads a Node
+// Returns the racks of the scheduled Pods. A Pod that waits for its rack uses the label with which it was created.
+// The others use the label in the spec, and are omitted if there is none. The function reads a Node
 // only for a Pod that has no rack yet and is not pinned to a zone. A new Pod is omitted if its Node cannot be read at
 // the moment. `client` must outlive the returned task.
 env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const ClusterResource> cluster,

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <set>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod.h"
 #include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {
@@ -61,6 +63,34 @@ DesiredObject MetadataOfRunningPod(const DesiredObject& desired, const OwnedObje
   return kept;
 }
 
+bool HasRackInitContainer(const OwnedObject& pod) {
+  const Json& containers = k8s::FindList(*pod.body, "spec.initContainers");
+  return std::any_of(containers.begin(), containers.end(), [](const Json& container) {
+    return k8s::FindString(container, "name") == resources::kRackContainer;
+  });
+}
+
+// Returns the annotations of `desired` that the containers of `pod` need for their next start, and that the Pod
+// lacks. They also read the request for a recovery of the quorum, which RecoverySteps() delivers.
+Json MissingStartAnnotations(const Json& desired, const OwnedObject& pod) {
+  Json missing = Json::object();
+  const Json* wanted = k8s::Find(desired, "metadata.annotations");
+  if (wanted == nullptr) return missing;
+  const auto add = [&](std::string_view name) {
+    if (const std::string key(name); wanted->contains(key)) missing[key] = wanted->at(key);
+  };
+  // A rack is never replaced, because the annotation must show the rack with which the broker has started.
+  if (!ReadPodState(pod).rack && HasRackInitContainer(pod)) {
+    add(resources::kRackNodeAnnotation);
+    add(resources::kRackAnnotation);
+  }
+  // The initial voters are only ever cleared, because another list may not fit the Pod's spec.
+  if (!pod.meta.Annotation(resources::kInitialControllersAnnotation).empty() &&
+      AnnotationOf(desired, resources::kInitialControllersAnnotation).empty())
+    add(resources::kInitialControllersAnnotation);
+  return missing;
+}
+
 class ObjectPlanner {
  public:
   ObjectPlanner(const ClusterResource& cluster, const LiveObjects& live, const Nodes& nodes,
@@ -69,7 +99,8 @@ class ObjectPlanner {
 
   ObjectSteps Plan(const std::vector<DesiredObject>& desired) {
     for (const DesiredObject& object : desired) PlanObject(object);
-    DOHLE_CHECK(steps_.updates.size() + steps_.restarts.size() <= desired.size());
+    // An outdated Pod can have two steps, which are a patch and its restart.
+    DOHLE_CHECK(steps_.updates.size() + steps_.restarts.size() <= 2 * desired.size());
     Prune();
     return std::move(steps_);
   }
@@ -140,6 +171,19 @@ class ObjectPlanner {
     Change(kept, pod);
   }
 
+  // An outdated Pod may stay for a long time, and must be able to start meanwhile. A patch preserves the rest of
+  // its metadata, which belongs to its own revision.
+  void PatchOutdatedPod(const DesiredObject& desired, const OwnedObject& pod) {
+    Json annotations = MissingStartAnnotations(desired.body, pod);
+    if (annotations.empty()) return;
+    DesiredObject patch{k8s::kPods, k8s::NewObject(k8s::kPods, pod.meta.name)};
+    patch.body["metadata"]["uid"] = pod.meta.uid;
+    patch.body["metadata"]["annotations"] = std::move(annotations);
+    PlannedStep& step = Apply(patch, "the node needs current annotations when it starts");
+    std::get<ApplyObject>(step.action).patches = true;
+    step.priority = Priority::kBackground;
+  }
+
   void ChangePod(const DesiredObject& desired, const OwnedObject& pod) {
     const PodState& state = ReadPodState(pod);
     const std::string& phase = state.phase;
@@ -151,7 +195,10 @@ class ObjectPlanner {
     std::string changes = RestartReason(desired.body, pod);
     if (changes.empty()) {
       ChangePodMetadata(desired, pod);
-    } else if (desired.blocked_by) {
+      return;
+    }
+    PatchOutdatedPod(desired, pod);
+    if (desired.blocked_by) {
       // Keep the old Pod, because its replacement could not be created yet.
       Apply(desired, std::move(changes)).description.action = "RestartBroker";
     } else {

@@ -18,7 +18,8 @@ PlannedSteps WithoutSuperseded(PlannedSteps general, const PlannedSteps& specifi
   return general;
 }
 
-// Merges the two lists by the creation order of their objects. Each list keeps its own order.
+// Merges the two lists by the creation order of their objects. Each list keeps its own order. The update of a
+// Pod precedes its restart, because it would fail on a deleted Pod.
 PlannedSteps Interleave(PlannedSteps updates, PlannedSteps restarts,
                         const std::vector<ObjectKey>& creation_order) {
   const auto rank = [&](const PlannedStep& step) {
@@ -29,7 +30,7 @@ PlannedSteps Interleave(PlannedSteps updates, PlannedSteps restarts,
   auto update = updates.begin();
   for (PlannedStep& restart : restarts) {
     DOHLE_CHECK(restart.wish() != nullptr && restart.object()->resource == k8s::kPods);
-    while (update != updates.end() && rank(*update) < rank(restart)) merged.push_back(std::move(*update++));
+    while (update != updates.end() && rank(*update) <= rank(restart)) merged.push_back(std::move(*update++));
     merged.push_back(std::move(restart));
   }
   std::move(update, updates.end(), std::back_inserter(merged));

@@ -63,6 +63,8 @@ TEST(StepOrderTest, RestartsKeepTheirOrderAndFollowEarlierObjects) {
             "c0 p0 c1 p1 c2");
   EXPECT_EQ(Order({.updates = updates, .restarts = {Restart("p1", "pod1"), Restart("p0", "pod0")}}, context),
             "c0 c1 p1 p0 c2");
+  EXPECT_EQ(Order({.updates = {Update("patch", "pod0")}, .restarts = {Restart("p0", "pod0")}}, context),
+            "patch p0");
 }
 
 TEST(StepOrderTest, SpecificStepsReplaceGeneralOnes) {
