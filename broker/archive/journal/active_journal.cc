@@ -76,7 +76,10 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   const ArchiveAnchor before = AnchorOf(*image());
   Uuid archive_id = last.archive_id;
   if (last.sequence < 0) archive_id = Uuid::Parse(before.id).value_or(env_.random.NextUuid());
-  const ArchiveAnchor anchor{ToString(archive_id), before.confirmed, period_.epoch};
+  const ArchiveAnchor anchor{.id = ToString(archive_id),
+                             .confirmed = before.confirmed,
+                             .writer_epoch = period_.epoch,
+                             .url = options_.url};
   status = co_await ConfirmLeadership(&anchor);
   if (!status.ok()) co_return status;
   // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
@@ -154,7 +157,10 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
     if (!status.ok()) co_return status;
     term_.OnProbe(env_.clock.Now());
   }
-  const ArchiveAnchor anchor{ToString(writer_.state().last.archive_id), /*confirmed=*/true, period_.epoch};
+  const ArchiveAnchor anchor{.id = ToString(writer_.state().last.archive_id),
+                             .confirmed = true,
+                             .writer_epoch = period_.epoch,
+                             .url = options_.url};
   if (AnchorOf(*image()) != anchor) {
     // The administrator may have deleted the setting in order to give up an archive that no longer exists.
     Status status = co_await writer_.CheckOwnership();

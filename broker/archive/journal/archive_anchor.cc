@@ -8,11 +8,13 @@
 namespace dohle::archive {
 namespace {
 
-// The value has the form "ID tentative epoch=5 end=120 successor=7", in which only the id is required.
+// The value has the form "ID tentative epoch=5 end=120 successor=7 url=URL", in which only the id is required.
+// The URL can contain spaces, so it extends to the end of the value.
 constexpr std::string_view kTentativeWord = "tentative";
 constexpr std::string_view kEpochWord = "epoch=";
 constexpr std::string_view kEndWord = "end=";
 constexpr std::string_view kSuccessorWord = "successor=";
+constexpr std::string_view kAnchorUrlWord = "url=";
 
 // The upper 24 bits of a commit's id have this value. The ids of an earlier version are entirely random. If one of
 // them matches by chance, the takeover is refused, which is safe.
@@ -33,6 +35,10 @@ ArchiveAnchor ParseAnchor(const metadata::MetadataImage& image, std::string_view
   ArchiveAnchor anchor{.id = std::string(TakeWord(rest)), .confirmed = true};
   if (anchor.id.empty()) return {};
   while (!rest.empty()) {
+    if (rest.starts_with(kAnchorUrlWord)) {
+      anchor.url = std::string(rest.substr(kAnchorUrlWord.size()));
+      break;
+    }
     const std::string_view word = TakeWord(rest);
     if (word == kTentativeWord) {
       anchor.confirmed = false;
@@ -69,6 +75,7 @@ std::string EncodeAnchor(const ArchiveAnchor& anchor) {
   if (anchor.writer_epoch) text += fmt::format(" {}{}", kEpochWord, anchor.writer_epoch->value());
   if (anchor.writer_end) text += fmt::format(" {}{}", kEndWord, anchor.writer_end->value());
   if (anchor.successor_epoch) text += fmt::format(" {}{}", kSuccessorWord, anchor.successor_epoch->value());
+  if (!anchor.url.empty()) text += fmt::format(" {}{}", kAnchorUrlWord, anchor.url);
   return text;
 }
 

@@ -41,6 +41,8 @@ struct ArchiveAnchor {
   std::optional<Offset> writer_end;
   // The epoch of that successor. Controllers of an earlier version may have written in any lower epoch.
   std::optional<LeaderEpoch> successor_epoch;
+  // The URL of the last writer, if it is known. It only serves as advice, because an archive may be moved.
+  std::string url;
 
   friend bool operator==(const ArchiveAnchor&, const ArchiveAnchor&) = default;
 };

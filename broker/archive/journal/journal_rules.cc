@@ -56,12 +56,17 @@ ArchiveHealth HealthOf(const Status& status, std::string_view url) {
   return {ProblemOf(status), fmt::format("The archive at {} has a problem. {}", url, Message(status))};
 }
 
-Status WrongArchiveError(std::string_view archive_id) {
+Status WrongArchiveError(std::string_view archive_id, std::string_view previous_url) {
+  const std::string advice =
+      previous_url.empty()
+          ? std::string("Correct the URL, or restore the objects")
+          : fmt::format("Set dohle.object.storage.url back to {}, where the archive was last written",
+                        previous_url);
   return MakeStatus(
       StatusCode::kNotFound, ErrorCause::kWrongArchive,
-      "The bucket does not hold this cluster's archive {}. Correct the URL, or restore the objects. To give "
-      "up all remote records instead, delete the cluster-wide setting {} and restart the controllers.",
-      archive_id, kArchiveIdProperty);
+      "The bucket does not hold this cluster's archive {}. {}. To give up all remote records instead, "
+      "delete the cluster-wide setting {} and restart the controllers.",
+      archive_id, advice, kArchiveIdProperty);
 }
 
 StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOptions& options,
@@ -77,7 +82,8 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   }
   const ArchiveAnchor anchor = WithEndOfWriter(AnchorOf(image), term);
   const bool named = exists && anchor.id == ToString(last.archive_id);
-  if (anchor.confirmed && !named) return WrongArchiveError(anchor.id);
+  if (anchor.confirmed && !named)
+    return WrongArchiveError(anchor.id, anchor.url == options.url ? std::string() : anchor.url);
   JournalCommit takeover;
   if (!exists) return takeover;
   if (!named) {

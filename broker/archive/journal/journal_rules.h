@@ -20,7 +20,7 @@ namespace dohle::archive {
 
 // The URL, the owners and the delay are the settings dohle.object.storage.*.
 struct JournalOptions {
-  std::string url;  // It only appears in messages.
+  std::string url;  // It only appears in messages and in the anchor.
   std::string cluster_id;
   std::string owner;  // It must not be empty.
   std::string previous_owner;
@@ -38,8 +38,9 @@ ArchiveProblem ProblemOf(const Status& status);
 // Describes the result of the journal's last operation.
 ArchiveHealth HealthOf(const Status& status, std::string_view url);
 
-// Returns the error for a bucket that lacks the archive with this id.
-Status WrongArchiveError(std::string_view archive_id);
+// Returns the error for a bucket that lacks the archive with this id. If the cluster has written the archive at
+// another URL, `previous_url` is that URL.
+Status WrongArchiveError(std::string_view archive_id, std::string_view previous_url = {});
 
 // Returns the records of the commit with which the controller of `term` takes over `state`, or the reason why
 // it must not. That controller must have proved that it is still active after it has read `state`.

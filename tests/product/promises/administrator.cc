@@ -178,6 +178,11 @@ void Administrator::RunQuotedCommands(std::string_view message) {
       Try(fmt::format("annotate PersistentVolumeClaim/{} dohle.dev/unverified-copies-",
                       k8s::FindString(*claim, "metadata.name")));
   }
+  constexpr std::string_view kPreviousUrl = "Set spec.objectStorage.url back to ";
+  if (const size_t found = message.find(kPreviousUrl); found != std::string_view::npos) {
+    const std::string_view rest = message.substr(found + kPreviousUrl.size());
+    TryPatch(fmt::format(R"(objectStorage: {{url: "{}"}})", rest.substr(0, rest.find(','))));
+  }
   // Only a Cluster that was recreated may need this advice.
   constexpr std::string_view kTakeOver = "set spec.objectStorage.takeOverFrom to ";
   if (const size_t found = message.find(kTakeOver); found != std::string_view::npos && recreated_) {
