@@ -70,8 +70,10 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   if (fetch.for_rebuild && irregularity && irregularity->kind == storage::Damage::Kind::kMissing &&
       damage.FirstDamagedOffset(read.offset) < irregularity->end_offset)
     return retry_later();
+  // If a corrupt batch follows the lost records, an empty response would hide the intact batches behind it.
+  const bool hides_batches = result->records.length == 0 && read.upper_bound < log.log_end_offset();
   // The other replica's repair would attribute the gap to compaction, and neither use the backup nor report a loss.
-  if (from_debugging_replica && fetch.last_fetched_epoch == kNoLeaderEpoch &&
+  if (from_debugging_replica && (fetch.last_fetched_epoch == kNoLeaderEpoch || hides_batches) &&
       ReadOmitsLostRecords(log, read.offset, *result))
     return DataLossError("the records from offset {} in {} are missing", read.offset.value(),
                          log.directory());

@@ -53,6 +53,9 @@ StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& respons
   if (error == ErrorCode::kOffsetOutOfRange)
     return MakeStatus(StatusCode::kOutOfRange, "broker {} has no copy of the records", peer.value());
   if (error != ErrorCode::kNone) return Unavailable(peer, kafka::Name(error));
+  // The empty response of a diverging log does not show that the log has no further batch.
+  if (data.diverging_epoch.end_offset >= 0)
+    return MakeStatus(StatusCode::kOutOfRange, "the log of broker {} has other epochs", peer.value());
   if (!data.records || data.records->empty())
     return MakeStatus(StatusCode::kNotFound, "broker {} has no committed copy of the records", peer.value());
   return std::string(data.records->contiguous());

@@ -33,7 +33,8 @@ class PeerReader {
   //
   // Unless `epoch` is kNoLeaderEpoch, a peer whose log has that epoch up to `offset` also returns uncommitted
   // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing. Such a read skips lost
-  // segments, so a gap in its result is no evidence of compaction.
+  // segments, so a gap in its result is no evidence of compaction. It returns kNotFound for a lost offset only
+  // if no batch follows.
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                                 LeaderEpoch epoch) = 0;
   // Works like Read(), but `leader` responds only in `leader_epoch`, and treats the request like a consumer's.

@@ -41,7 +41,12 @@ env::Task<StatusOr<Offset>> PeerSurvey::FindFirstCopy(std::vector<NodeId> peers,
       StatusOr<std::string> batches = co_await Read(peer, from);
       if (absl::IsDataLoss(batches.status())) {
         // This read skips a lost segment, which saves a request for each of its offsets.
-        StatusOr<std::string> behind = co_await reader_.Read(peer, partition_, from, epochs_.EpochFor(from));
+        LeaderEpoch epoch = epochs_.EpochFor(from);
+        // The epochs of the first segment may have been lost with it.
+        if (epoch == kNoLeaderEpoch && !epochs_.entries().empty()) epoch = epochs_.entries().front().epoch;
+        StatusOr<std::string> behind = co_await reader_.Read(peer, partition_, from, epoch);
+        // In this case, the peer has lost all records up to its log end.
+        if (epoch != kNoLeaderEpoch && absl::IsNotFound(behind.status())) continue;
         if (behind.ok()) batches = std::move(behind);
       }
       if (absl::IsOutOfRange(batches.status())) continue;

@@ -6,6 +6,7 @@
 #include "broker/replica/log_maintenance.h"
 #include "broker/replica/repair/log_scrubber.h"
 #include "broker/replica/repair/log_verification.h"
+#include "broker/replica/repair/peer_survey.h"
 #include "broker/replica/testing/test_lead.h"
 #include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/set_aside_content.h"
@@ -367,6 +368,34 @@ TEST_F(LostSegmentTest, DoesNotLookLikeCompactionToAnotherReplica) {
   EXPECT_TRUE(absl::IsDataLoss(Run(partition_->Fetch(options, nullptr)).status));
   options.last_fetched_epoch = LeaderEpoch(0);
   EXPECT_GT(Run(partition_->Fetch(options, nullptr)).records.length, 0u);
+  // A corrupt batch behind the lost segment must not look like the log end.
+  const storage::Damage corrupt{storage::Damage::Kind::kUnreadable, Offset(3), Offset(4)};
+  ASSERT_TRUE(partition_->local_log().damage().Add(corrupt));
+  EXPECT_TRUE(absl::IsDataLoss(Run(partition_->Fetch(options, nullptr)).status));
+}
+
+// Acts as a peer that has lost all of its records.
+class LostLogPeerReader : public PeerReader {
+ public:
+  env::Task<StatusOr<std::string>> Read(NodeId, TopicIdPartition, Offset, LeaderEpoch epoch) override {
+    ++requests;
+    co_return MakeStatus(epoch == kNoLeaderEpoch ? StatusCode::kDataLoss : StatusCode::kNotFound, "no batch");
+  }
+
+  int requests = 0;
+};
+
+TEST_F(LostSegmentTest, IsNotSurveyedOffsetByOffset) {
+  for (const int64_t first_epoch_start : {0, 100}) {
+    storage::LeaderEpochCache known;
+    known.Assign(LeaderEpoch(1), Offset(first_epoch_start));
+    LostLogPeerReader peer;
+    PeerSurvey survey(peer, TopicIdPartition{TopicId(), PartitionIndex(0)}, known);
+    const StatusOr<Offset> copy =
+        Run(survey.FindFirstCopy({NodeId(2)}, Offset(0), Offset(100), [] { return false; }));
+    EXPECT_EQ(copy.value(), Offset(100));
+    EXPECT_EQ(peer.requests, 2);
+  }
 }
 
 TEST_F(LostSegmentTest, IsNotRestoredIfALaterTombstoneWasRemoved) {
