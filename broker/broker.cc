@@ -352,9 +352,9 @@ void Broker::Parts::MakeComponents() {
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
                                    group_plane->marker_writer, commit_gate},
       incarnation_id, rules.transactions);
-  participant =
-      std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
-                                               transactions->coordinator(), registry, rules.replication);
+  participant = std::make_unique<TransactionParticipant>(
+      security.inter_broker_env(), live_config, cache, transactions->coordinator(),
+      group_plane->marker_writer, registry, rules.replication);
   if (archive_plane != nullptr && config().dohle_backup_enable) {
     backup_plane = std::make_unique<BackupPlane>(
         security.controller_env(),

@@ -3,13 +3,18 @@
 namespace dohle {
 namespace {
 
-server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig& live_config, bool verifies) {
+server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig& live_config,
+                                                       const server::MarkerWriter& markers, bool verifies) {
   const server::BrokerConfig& config = live_config.startup_config().config;
   const auto enabled = [&live_config, verifies] {
     return verifies && live_config.Current()->config.transaction_partition_verification_enable;
   };
+  const auto write_marker = [&markers](std::string_view topic, PartitionIndex partition,
+                                       kafka::TransactionMarker marker) {
+    return markers.Write(topic, partition, marker);
+  };
   return {enabled, absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_ms),
-          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms)};
+          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms), write_marker};
 }
 
 }  // namespace
@@ -17,12 +22,13 @@ server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig&
 TransactionParticipant::TransactionParticipant(env::Env& env, const server::LiveConfig& live_config,
                                                const metadata::MetadataCache& metadata,
                                                coordinator::TransactionCoordinator& coordinator,
+                                               const server::MarkerWriter& markers,
                                                metrics::Registry& registry,
                                                const replica::ReplicationRules& rules)
     : coordinators(live_config.startup_config().config.node_id,
                    live_config.startup_config().config.listeners.inter_broker_listener, metadata, coordinator,
                    env),
-      verifier(ToVerifierOptions(live_config, rules.verify_transactions), coordinators, env.clock, registry) {
-}
+      verifier(ToVerifierOptions(live_config, markers, rules.verify_transactions), coordinators, env.clock,
+               registry) {}
 
 }  // namespace dohle

@@ -3,6 +3,7 @@
 
 #include "broker/replica/isr/rules.h"
 #include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/participant/marker_writer.h"
 #include "broker/server/participant/transaction_verifier.h"
 
 namespace dohle {
@@ -11,7 +12,8 @@ struct TransactionParticipant {
   // `env` must be the environment for inter-broker connections. The references must outlive this object.
   TransactionParticipant(env::Env& env, const server::LiveConfig& live_config,
                          const metadata::MetadataCache& metadata,
-                         coordinator::TransactionCoordinator& coordinator, metrics::Registry& registry,
+                         coordinator::TransactionCoordinator& coordinator,
+                         const server::MarkerWriter& markers, metrics::Registry& registry,
                          const replica::ReplicationRules& rules);
 
   server::RoutingCoordinatorClient coordinators;

@@ -110,6 +110,27 @@ TEST_F(TransactionalProduceTest, MarkerOfThePreviousTransactionDoesNotRejectTheB
   EXPECT_EQ(coordinator_.verify_only.size(), 3u);
 }
 
+TEST_F(TransactionalProduceTest, NewEpochAbortsATransactionThatLostItsMarker) {
+  EXPECT_EQ(Send(11, 0, 0), ErrorCode::kNone);
+  int16_t epoch = 0;
+  for (const int16_t version : {int16_t{11}, int16_t{12}}) {
+    const auto call = Start(version, ++epoch, 0);
+    ASSERT_EQ(Finish(call), ErrorCode::kNone);
+    EXPECT_EQ(Only(*call).base_offset, 2 * epoch) << "a marker must separate the transactions";
+  }
+}
+
+TEST_F(TransactionalProduceTest, NewEpochNeedsTheConfirmationAndTheAbort) {
+  EXPECT_EQ(Send(11, 0, 0), ErrorCode::kNone);
+  coordinator_.errors = {ErrorCode::kConcurrentTransactions};
+  EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNotEnoughReplicas);
+  EXPECT_TRUE(TransactionIsOpen()) << "the real marker may still arrive";
+  marker_error_ = ErrorCode::kKafkaStorageError;
+  EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNotEnoughReplicas);
+  marker_error_ = ErrorCode::kNone;
+  EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNone);
+}
+
 TEST_F(TransactionalProduceTest, GuardDoesNotSurviveALeaderChange) {
   coordinator_.delay = absl::Milliseconds(500);
   const auto call = Start(11, 0, 0);

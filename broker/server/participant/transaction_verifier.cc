@@ -1,8 +1,10 @@
 #include "broker/server/participant/transaction_verifier.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "broker/server/metrics/catalogue.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
 
@@ -123,11 +125,38 @@ env::Task<void> TransactionVerifier::Confirm(const TransactionalProducer& produc
     const bool outdated =
         transaction.verify_only && reply.coordinator_epoch < unverified[i].marker_coordinator_epoch;
     if (append.error == ErrorCode::kNone && outdated) append.error = ErrorCode::kCoordinatorNotAvailable;
+    if (append.error == ErrorCode::kNone) {
+      const bool may_begin = co_await AbortEarlierTransaction(producer, *append.partition);
+      if (!may_begin) append.error = ErrorCode::kCoordinatorNotAvailable;
+    }
     if (append.error != ErrorCode::kNone) failures_.Increment();
     if (!IsCoordinatorUnavailable(append.error) || append.base_sequence < 0) continue;
     const replica::ProducerSequence batch = SequenceOfAppend(producer, append);
     co_await append.partition->OnVerificationPostponed(batch);
   }
+}
+
+env::Task<bool> TransactionVerifier::AbortEarlierTransaction(const TransactionalProducer& producer,
+                                                             replica::Partition& partition) const {
+  std::optional<kafka::TransactionMarker> marker;
+  const auto find = [&](const storage::Log& stored, Offset) {
+    const storage::ProducerEntry* known = stored.producers().FindTransactional(producer.id);
+    // The marker has the earlier epoch, so the log rejects it if another request opens the new transaction first.
+    if (known != nullptr && known->in_transaction() && known->epoch < producer.epoch) {
+      marker = kafka::TransactionMarker{producer.id, known->epoch, /*commit=*/false,
+                                        std::max(known->coordinator_epoch, 0)};
+    }
+    return OkStatus();
+  };
+  // If this broker has lost the leadership, the append rejects the batch's guard.
+  (co_await partition.WithLog(find)).IgnoreError();
+  if (!marker) co_return true;
+  const TopicPartition& name = partition.name();
+  log::LimitedWarning("transaction",
+                      "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",
+                      producer.id.value(), ToString(name));
+  const ErrorCode error = co_await options_.write_marker(name.topic, name.partition, *marker);
+  co_return error == ErrorCode::kNone;
 }
 
 }  // namespace dohle::server

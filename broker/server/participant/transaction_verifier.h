@@ -2,6 +2,10 @@
 // that transaction is appended (KIP-890). Produce and TxnOffsetCommit use it. For a current client it adds the
 // partition to the transaction. An older client has done that itself, so the partition is only verified.
 //
+// A coordinator confirms a producer epoch only after the markers of all earlier epochs are replicated. If such an
+// earlier transaction is still open, all replicas have lost its marker. The verifier aborts it, because its records
+// would otherwise be committed together with the new transaction.
+//
 // The class is thread-safe. Verify() must not be called from inside a lane.
 #pragma once
 
@@ -14,6 +18,7 @@
 #include "broker/replica/partition/partition.h"
 #include "broker/server/participant/coordinator_client.h"
 #include "lib/base/metrics.h"
+#include "lib/kafka/transaction_marker.h"
 
 namespace dohle::server {
 
@@ -52,6 +57,9 @@ class TransactionVerifier {
     // After CONCURRENT_TRANSACTIONS, an addition is retried at this interval until `max_retry_time` has passed.
     absl::Duration retry_backoff;
     absl::Duration max_retry_time;
+    // Does the same as MarkerWriter::Write(). It must not be null.
+    std::function<env::Task<kafka::ErrorCode>(std::string_view, PartitionIndex, kafka::TransactionMarker)>
+        write_marker;
   };
 
   // The references must outlive this object.
@@ -79,6 +87,10 @@ class TransactionVerifier {
                                                        std::span<PendingAppend> appends);
   // Asks the coordinator, and stores the errors.
   env::Task<void> Confirm(const TransactionalProducer& producer, std::vector<Unverified> unverified);
+  // Aborts the producer's open transaction if it has an earlier epoch than the confirmed one. Returns false if the
+  // marker has failed.
+  env::Task<bool> AbortEarlierTransaction(const TransactionalProducer& producer,
+                                          replica::Partition& partition) const;
 
   const Options options_;
   CoordinatorClient& coordinators_;

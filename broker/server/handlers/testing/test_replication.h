@@ -205,6 +205,14 @@ class ReplicationHandlersTest : public ::testing::Test {
   // Advances the virtual time, so that all work that is not blocked can finish.
   void Settle() { world_.RunFor(absl::Milliseconds(50)); }
 
+  // Replaces MarkerWriter, and does not wait for the followers.
+  env::Task<kafka::ErrorCode> AppendVerifierMarker(kafka::TransactionMarker marker) {
+    EXPECT_FALSE(marker.commit);
+    if (marker_error_ != kafka::ErrorCode::kNone) co_return marker_error_;
+    const auto appended = co_await partition_->AppendMarker(marker, 1);
+    co_return replica::ErrorCodeOf(appended.status());
+  }
+
   env::SimWorld world_;
   env::SimNode& node_;
   env::Env& env_;
@@ -222,7 +230,11 @@ class ReplicationHandlersTest : public ::testing::Test {
   WaitingRequests waiting_;
   const LocalPartitions local_partitions_;
   FakeCoordinatorClient coordinator_;
-  TransactionVerifier verifier_{{[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100)},
+  kafka::ErrorCode marker_error_ = kafka::ErrorCode::kNone;
+  TransactionVerifier verifier_{{[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100),
+                                 [this](std::string_view, PartitionIndex, kafka::TransactionMarker marker) {
+                                   return AppendVerifierMarker(marker);
+                                 }},
                                 coordinator_,
                                 env_.clock,
                                 registry_};
