@@ -226,11 +226,12 @@ sim: $(if $(PREBUILT),,build)  ## Runs the simulations with new seeds: the broke
 	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) DOHLE_TEST_SCALE=full GTEST_FILTER='-$(FIXED_TESTS)' \
 	  ctest --test-dir build --output-on-failure --no-tests=error --label-regex '^sim$$' --exclude-regex $(FIXED_PROGRAMS)
 
-search: configure  ## Runs SEEDS new random scenarios of the simulated product on all cores
-	@$(NINJA) -C build product_test
+search: deps-build deps-test  ## Optimises the simulated product, and runs SEEDS new random scenarios on all cores
+	@cmake --preset search -Wno-dev --log-level=WARNING >/dev/null
+	@$(NINJA) -C build-search product_test
 	@first=$${DOHLE_SIM_FIRST:-$$(date +%s)}; echo "The failures and the current report are in build/seeds-$$first."; \
 	  DOHLE_SIM_FIRST=$$first DOHLE_SIM_SEEDS=$(SEEDS) DOHLE_SIM_JOBS=$(JOBS) DOHLE_SIM_OUTPUT=build/seeds-$$first \
-	  build/bin/product_test --gtest_filter='RandomScenarioTest.*'
+	  build-search/bin/product_test --gtest_filter='RandomScenarioTest.*'
 
 bench: deps-test-all configure programs shipped-programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (PRESET, ARGS=--help)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench
