@@ -133,7 +133,9 @@ struct Operator::Parts {
                       .shares = &shares}),
         partition_scaler({.executor = executor,
                           .samples = Samples(),
-                          .lag = std::bind_front(&Measurements::Lag, &measurements)}),
+                          .lag = std::bind_front(&Measurements::Lag, &measurements),
+                          .time_since_broker_loss = std::bind_front(
+                              &reconcile::ClusterReconciler::TimeSinceBrokerLoss, &clusters.reconciler())}),
         broker_scaler({.executor = executor,
                        .client = gated,
                        .events = events,

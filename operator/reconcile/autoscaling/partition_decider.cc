@@ -241,6 +241,11 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
                    fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
   }
   decision.wanted = std::min(decision.wanted, max_partitions);
+  if (observed.broker_recently_lost) {
+    return blocked(partition_reason::kBrokerRecentlyLost,
+                   "a broker has disappeared without an orderly stop, so a growth could fail sends that wait "
+                   "on a dead connection. Autoscaling resumes ten minutes after that outage.");
+  }
   if (RisksSends(limits, observed)) {
     return blocked(
         partition_reason::kProducersAtRisk,
@@ -272,13 +277,15 @@ bool IsOutdated(std::string_view reason, const PartitionLimits& limits,
   if (reason == partition_reason::kCompacted) return observed.compacted == false;
   if (reason == partition_reason::kUnknownPolicy) return observed.compacted.has_value();
   if (reason == partition_reason::kProducersAtRisk) return !RisksSends(limits, observed);
+  if (reason == partition_reason::kBrokerRecentlyLost) return !observed.broker_recently_lost;
   return reason == partition_reason::kKeyOrder && RespectsKeys(limits, observed);
 }
 
 // Returns true if `reason` replaces another reason that is still being held.
 bool IsReportedAtOnce(std::string_view reason) {
   return reason == partition_reason::kCompacted || reason == partition_reason::kCountInUse ||
-         reason == partition_reason::kUnknownReaders || reason == partition_reason::kProducersAtRisk;
+         reason == partition_reason::kUnknownReaders || reason == partition_reason::kProducersAtRisk ||
+         reason == partition_reason::kBrokerRecentlyLost;
 }
 
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
@@ -319,7 +326,8 @@ PartitionLimits LimitsOf(const api::TopicSpec& spec) {
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return RespectsKeys(limits, observed) && !RisksSends(limits, observed) && !observed.obstacle;
+  return RespectsKeys(limits, observed) && !RisksSends(limits, observed) && !observed.obstacle &&
+         !observed.broker_recently_lost;
 }
 
 bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,

@@ -71,6 +71,8 @@ struct PartitionObservation {
   std::optional<kafka::GrowthObstacle> obstacle;
   // True if the topic keeps the order of its keys, and its brokers have not ruled out producers that growth would fail.
   bool producers_at_risk = false;
+  // True if the topic keeps the order of its keys, and producers may still have dead connections to a lost broker.
+  bool broker_recently_lost = false;
 };
 
 // The values of PartitionDecision::reason. The first two accompany a decision to grow.
@@ -84,6 +86,7 @@ inline constexpr std::string_view kMaxPartitions = "MaxPartitions";
 inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
 inline constexpr std::string_view kProducersAtRisk = "ProducersAtRisk";
+inline constexpr std::string_view kBrokerRecentlyLost = "BrokerRecentlyLost";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
 inline constexpr std::string_view kCountInUse = reconcile::topic_reason::kCountInUse;

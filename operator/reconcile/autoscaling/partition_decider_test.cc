@@ -150,6 +150,21 @@ TEST(PartitionDecider, ProducersAtRiskPreventGrowthUnlessFailedSendsAreAllowed) 
   EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
 }
 
+TEST(PartitionDecider, RecentlyLostBrokerDelaysGrowthEvenIfFailedSendsAreAllowed) {
+  const PartitionLimits limits{
+      .max_partitions = 12, .bytes_per_second = 1, .preserves_key_order = true, .allows_failed_sends = true};
+  PartitionObservation observed{
+      .partitions = 6, .bytes_in_per_second = 100, .compacted = false, .broker_recently_lost = true};
+  PartitionScalingState state;
+  for (; observed.time_ms < kMinuteMs; observed.time_ms += kSecondMs)
+    ASSERT_FALSE(DecidePartitions(limits, observed, state).grow);
+  EXPECT_EQ(DecidePartitions(limits, observed, state).reason, partition_reason::kBrokerRecentlyLost);
+  EXPECT_FALSE(IsSafeToGrow(limits, observed));
+  observed.broker_recently_lost = false;
+  observed.time_ms += kSecondMs;
+  EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
+}
+
 TEST(PartitionDecider, IgnoresSpikes) {
   TopicRun topic(4);
   // One second in ten is seven times as busy.

@@ -197,10 +197,10 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
   node_states.AddTo(&observation.membership.nodes);
   observation.pods = NodePods(observation.membership);
-  FindDroppedBrokers(pods, &observation);
   observation.listeners =
       ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
   observation.local_mode = dependencies_.options.addressing != resources::Addressing::kDns;
+  FindDroppedBrokers(pods, &observation);
   if (observed.routes) {
     for (const RoutesOfKind* kind : observed.routes->kinds())
       observed.live[kind->resource.plural] = kind->routes;
@@ -381,8 +381,18 @@ env::Task<void> ClusterObserver::ObserveStart(const PodState& pod, ClusterObserv
 void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
                                          ClusterObservation* observation) {
   const Topology* topology = observation->observed_topology();
+  History& history = histories_[observation->cluster->meta.name];
+  std::map<NodeId, std::string>& served = history.served;
+  // Only the Pod reveals a loss that has taken the quorum down, or that has ended before this observation.
+  for (const PodState& pod : observation->brokers()) {
+    if (pod.deleting) continue;
+    const std::string& process = served[pod.id];
+    const bool crashed = pod.exit_code != 0 && process.starts_with(pod.uid) && process != ProcessOf(pod);
+    const bool silent = pod.kubelet_silent && !observation->local_mode &&
+                        (topology == nullptr || !IsServing(*topology, pod.id));
+    if (crashed || silent) history.broker_lost_at = context_.env.clock.Now();
+  }
   if (topology == nullptr) return;
-  std::map<NodeId, std::string>& served = histories_[observation->cluster->meta.name].served;
   for (const PodState& pod : before) {
     if (pod.started && IsServing(*topology, pod.id)) served[pod.id] = ProcessOf(pod);
   }
@@ -390,6 +400,15 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
     if (pod.started && !pod.deleting && !IsServing(*topology, pod.id) && served[pod.id] == ProcessOf(pod))
       observation->dropped_out.push_back(pod.id);
   }
+  if (!observation->dropped_out.empty()) history.broker_lost_at = context_.env.clock.Now();
+}
+
+absl::Duration ClusterObserver::TimeSinceBrokerLoss(const std::string& key) const {
+  for (const auto& [name, history] : histories_) {
+    if (history.broker_lost_at && ToString(name) == key)
+      return context_.env.clock.Now() - *history.broker_lost_at;
+  }
+  return absl::InfiniteDuration();
 }
 
 env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {

@@ -75,6 +75,10 @@ class ClusterObserver {
   // half a minute to notice a frozen broker, so the controller calls this between passes. It may overlap Observe().
   env::Task<bool> HaveBrokersChanged(k8s::ObjectName cluster);
 
+  // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
+  // orderly stop. It is infinite if this operator process has seen no such broker.
+  absl::Duration TimeSinceBrokerLoss(const std::string& key) const;
+
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
   // progress for that Cluster.
   void Forget(const k8s::ObjectName& cluster);
@@ -96,6 +100,7 @@ class ClusterObserver {
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
+    std::optional<env::MonotonicTime> broker_lost_at;  // See TimeSinceBrokerLoss().
     std::vector<kafka::health::HangingTransaction> hanging_transactions;
     env::MonotonicTime next_transaction_search;
     int64_t failed_transaction_searches = 0;
@@ -116,6 +121,7 @@ class ClusterObserver {
   env::Task<void> ObserveStart(const PodState& pod, ClusterObservation* observation);
 
   // Sets `observation->dropped_out`. `before` holds the brokers' Pods from before the topology was read.
+  // Also updates History::broker_lost_at.
   void FindDroppedBrokers(const std::vector<PodState>& before, ClusterObservation* observation);
 
   // Sets `observation->object_storage`, and discounts the uploaded bytes in its topology.

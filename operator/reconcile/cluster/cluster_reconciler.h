@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
 
 #include "operator/reconcile/backup/restore_driver.h"
 #include "operator/reconcile/certificates/certificate_keeper.h"
@@ -68,6 +69,10 @@ class ClusterReconciler {
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // Returns the latest status and progress of each Cluster.
   const StatusReporter& reporter() const { return reporter_; }
+  // See ClusterObserver::TimeSinceBrokerLoss().
+  absl::Duration TimeSinceBrokerLoss(const std::string& key) const {
+    return observer_.TimeSinceBrokerLoss(key);
+  }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;

@@ -17,6 +17,9 @@ constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
 // The topic reconciler reads the groups again before it adds partitions, so an older result does no harm.
 constexpr absl::Duration kTopicReadersTtl = absl::Seconds(5);
+// A lost broker can leave a producer with a dead connection, on which its next batch would wait throughout a
+// growth and then be refused. The Java client drops idle connections after nine minutes.
+constexpr absl::Duration kGrowthDelayAfterBrokerLoss = absl::Minutes(10);
 
 bool IsBehind(const GroupLag& group, double seconds) {
   return std::any_of(group.partitions.begin(), group.partitions.end(),
@@ -112,6 +115,7 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (names.at(topic.name).preserves_key_order) {
       const std::optional<KeyOrderMeasurement> order = sample.KeyOrderOf(topic.name);
       observed.producers_at_risk = !fresh || !order || !order->producers_at_risk.empty();
+      observed.broker_recently_lost = dependencies_.time_since_broker_loss(key) < kGrowthDelayAfterBrokerLoss;
     }
     if (policies[i].ok() && !policies[i]->empty())
       observed.compacted = policies[i]->find("compact") != std::string::npos;
@@ -185,7 +189,7 @@ env::Task<void> PartitionScaler::CheckReaders(KafkaClient* kafka, Cluster* clust
   }
   observed->obstacle = kafka::client::FindGrowthObstacle(cluster->readers, name);
   // The pause after a request that is now withdrawn would claim that the topic has enough partitions.
-  if (observed->obstacle) topic.state.grown_ms.reset();
+  if (observed->obstacle || observed->broker_recently_lost) topic.state.grown_ms.reset();
 }
 
 bool PartitionScaler::Decide(Topic& topic, const PartitionLimits& limits,
