@@ -287,10 +287,10 @@ def test_dashboards_queries_have_data(replay, name):
     dashboard, wrong = boards.load(name), []
     for place, query in boards.queries(dashboard):
         series = history(replay, dashboard, query)
-        # The demo has no backup and no share group, and it collects no metrics from its clients.
+        # The demo has no backup, no link and no share group, and it collects no metrics from its clients.
         # Its groups may also get a new partition between two scrapes.
         unused = re.search(
-            "dohle_backup_|_sharegroup_|_withheld_", query
+            "dohle_backup_|dohle_link_|_sharegroup_|_withheld_", query
         ) or boards.NEEDS_CLIENT_METRICS.search(query)
         if not series and not unused:
             wrong.append(f"{place} has no data: {query}")
