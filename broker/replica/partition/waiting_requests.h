@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <memory>
 #include <vector>
 
 #include "broker/replica/isr/fetch_waiter.h"
@@ -27,27 +28,30 @@ struct CommitWaiter {
 
 class CommitWaiters {
  public:
-  bool empty() const { return waiters_.empty(); }
+  bool empty() const { return waiters_ == nullptr || waiters_->empty(); }
   // Inserts `waiter` in the order of the end offsets. The position is nearly always at the back.
   void Add(CommitWaiter waiter) {
-    const auto place = std::ranges::upper_bound(waiters_, waiter.end, {}, &CommitWaiter::end);
-    waiters_.insert(place, std::move(waiter));
+    if (waiters_ == nullptr) waiters_ = std::make_unique<std::deque<CommitWaiter>>();
+    const auto place = std::ranges::upper_bound(*waiters_, waiter.end, {}, &CommitWaiter::end);
+    waiters_->insert(place, std::move(waiter));
   }
   // Removes a waiter that has timed out.
   void Remove(const CommitWaiter& waiter) {
-    std::erase_if(waiters_, [&](const CommitWaiter& one) { return one.outcome == waiter.outcome; });
+    if (empty()) return;
+    std::erase_if(*waiters_, [&](const CommitWaiter& one) { return one.outcome == waiter.outcome; });
   }
   // Removes and returns the waiters whose end offsets are at most `end`.
   std::vector<CommitWaiter> TakeUpTo(Offset end) {
     std::vector<CommitWaiter> done;
-    for (; !waiters_.empty() && waiters_.front().end <= end; waiters_.pop_front()) {
-      done.push_back(std::move(waiters_.front()));
+    for (; !empty() && waiters_->front().end <= end; waiters_->pop_front()) {
+      done.push_back(std::move(waiters_->front()));
     }
     return done;
   }
 
  private:
-  std::deque<CommitWaiter> waiters_;
+  // The first waiter creates the queue, because even an empty deque allocates more than 500 bytes.
+  std::unique_ptr<std::deque<CommitWaiter>> waiters_;
 };
 
 // The notifications that an operation collects while it is in the lane.
