@@ -4,9 +4,10 @@ namespace dohle {
 namespace {
 
 server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig& live_config,
-                                                       const server::MarkerWriter& markers, bool verifies) {
+                                                       const server::MarkerWriter& markers,
+                                                       const replica::ReplicationRules& rules) {
   const server::BrokerConfig& config = live_config.startup_config().config;
-  const auto enabled = [&live_config, verifies] {
+  const auto enabled = [&live_config, verifies = rules.verify_transactions] {
     return verifies && live_config.Current()->config.transaction_partition_verification_enable;
   };
   const auto write_marker = [&markers](std::string_view topic, PartitionIndex partition,
@@ -14,7 +15,8 @@ server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig&
     return markers.Write(topic, partition, marker);
   };
   return {enabled, absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_ms),
-          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms), write_marker};
+          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms), write_marker,
+          rules.abort_unmarked_transactions};
 }
 
 }  // namespace
@@ -28,7 +30,6 @@ TransactionParticipant::TransactionParticipant(env::Env& env, const server::Live
     : coordinators(live_config.startup_config().config.node_id,
                    live_config.startup_config().config.listeners.inter_broker_listener, metadata, coordinator,
                    env),
-      verifier(ToVerifierOptions(live_config, markers, rules.verify_transactions), coordinators, env.clock,
-               registry) {}
+      verifier(ToVerifierOptions(live_config, markers, rules), coordinators, env.clock, registry) {}
 
 }  // namespace dohle

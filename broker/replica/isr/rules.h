@@ -27,6 +27,8 @@ struct ReplicationRules {
   bool verify_transactions = true;
   // A verified batch is rejected if a marker has ended its transaction since the verification (KIP-890).
   bool check_verification_guard = true;
+  // A transaction that has no marker is aborted before a later epoch of its producer begins the next one.
+  bool abort_unmarked_transactions = true;
   // Consumers with read_committed read only below the last stable offset.
   bool read_below_last_stable_offset = true;
   // Consumers with read_committed receive the list of aborted transactions.

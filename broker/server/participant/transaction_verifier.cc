@@ -125,7 +125,7 @@ env::Task<void> TransactionVerifier::Confirm(const TransactionalProducer& produc
     const bool outdated =
         transaction.verify_only && reply.coordinator_epoch < unverified[i].marker_coordinator_epoch;
     if (append.error == ErrorCode::kNone && outdated) append.error = ErrorCode::kCoordinatorNotAvailable;
-    if (append.error == ErrorCode::kNone) {
+    if (append.error == ErrorCode::kNone && options_.abort_unmarked_transactions) {
       const bool may_begin = co_await AbortEarlierTransaction(producer, *append.partition);
       if (!may_begin) append.error = ErrorCode::kCoordinatorNotAvailable;
     }

@@ -60,6 +60,7 @@ class TransactionVerifier {
     // Does the same as MarkerWriter::Write(). It must not be null.
     std::function<env::Task<kafka::ErrorCode>(std::string_view, PartitionIndex, kafka::TransactionMarker)>
         write_marker;
+    bool abort_unmarked_transactions = true;  // See replica::ReplicationRules.
   };
 
   // The references must outlive this object.

@@ -289,6 +289,8 @@ RunResult TransactionRun::Execute() {
 }  // namespace
 
 RunResult RunTransactionSeed(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
+  // No fault of this workload destroys a marker, so that abort could only hide a hanging transaction from the checkers.
+  options.rules.replication.abort_unmarked_transactions = false;
   return TransactionRun(seed, WithPingsForMostSeeds(std::move(options), seed), quiet).Execute();
 }
 
