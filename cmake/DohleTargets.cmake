@@ -3,7 +3,7 @@
 set(DOHLE_BATCH_BYTES 140000 CACHE STRING "Sources of about this total size are compiled together; 0 compiles each alone")
 option(DOHLE_UNITS "Compile several libraries or tests together, as DohleUnits.cmake describes" OFF)
 option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
-option(DOHLE_OPTIMIZE_ALL "Optimise all libraries for speed, whatever their profiles say" OFF)
+option(DOHLE_OPTIMIZE_ALL "Optimise all libraries for speed, regardless of their profiles" OFF)
 
 # A profile is a set of compiler options with a precompiled header. A directory selects the profile of its targets by
 # setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test. The tests of `compact`

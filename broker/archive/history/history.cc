@@ -119,7 +119,7 @@ env::Task<StatusOr<std::set<std::string>>> FindUnusablePacks(object_store::Objec
   co_return unusable;
 }
 
-// Finds out whether unusable objects have been restored. The journal cannot tell, because a point never changes, and
+// Finds out whether unusable objects have been restored. The journal lacks that fact, because a point never changes, and
 // because a lost cluster no longer updates Catalog::unusable.
 struct RestoredObjectCheck {
   // Returns true if `selected` has lacked nothing but objects, and all of them are intact now. Without `whole_cluster`,

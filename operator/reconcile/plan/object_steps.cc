@@ -171,7 +171,7 @@ class ObjectPlanner {
     Change(kept, pod);
   }
 
-  // An outdated Pod may stay for a long time, and must be able to start meanwhile. A patch preserves the rest of
+  // An outdated Pod may stay for a long time, and must be able to start during that time. A patch preserves the rest of
   // its metadata, which belongs to its own revision.
   void PatchOutdatedPod(const DesiredObject& desired, const OwnedObject& pod) {
     Json annotations = MissingStartAnnotations(desired.body, pod);
