@@ -1,6 +1,8 @@
 #include "broker/storage/log_reader.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 
 #include "broker/storage/segment/batch_scanner.h"
 
@@ -13,6 +15,8 @@ namespace {
 constexpr uint64_t kMinTrimmedBytes = 128 * 1024;
 // Checking the base offsets in this many bytes takes at most about 32 small reads from the page cache.
 constexpr uint64_t kMaxCheaplyCheckedBytes = 64 * 1024;
+// A read of the newest batches checks the headers in this many bytes, which takes one system call.
+constexpr size_t kCheckedNewestBytes = 4096;
 
 std::optional<Damage> IrregularityOf(const BatchPosition& batch, Offset requested,
                                      const LeaderEpochCache& epochs) {
@@ -42,7 +46,8 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
   result.segment_base_offset = segment.base_offset();
   std::optional<uint64_t> start = recent.Find(options.offset, segment.base_offset());
   uint64_t first_batch_bytes = 0;
-  if (!start.has_value() || *start >= end) {
+  result.from_recent_position = start.has_value() && *start < end;
+  if (!result.from_recent_position) {
     DOHLE_ASSIGN_OR_RETURN(const auto found, segment.Find(options.offset, options.may_block));
     if (!found.has_value() || found->position >= end) return std::nullopt;
     start = found->position;
@@ -82,7 +87,7 @@ StatusOr<std::optional<ReadResult>> ReadSegment(Segment& segment, uint64_t end, 
 // Shortens `result` so that it ends before the first batch whose base offset is damaged, and returns kDataLoss if
 // no batch remains. Clients cannot notice such damage, because the CRC does not cover the base offset. `end` is
 // the end offset of `segment`.
-Status CheckBaseOffsets(const Segment& segment, Offset end, const ReadOptions& options, ReadResult& result) {
+Status CheckBaseOffsets(Segment& segment, Offset end, const ReadOptions& options, ReadResult& result) {
   const uint64_t limit = result.position + result.records.length;
   BatchScanner scanner(*result.records.file, result.position, segment.size(), options.may_block);
   Offset expected = segment.base_offset();
@@ -100,13 +105,16 @@ Status CheckBaseOffsets(const Segment& segment, Offset end, const ReadOptions& o
     const bool overlaps = header.base_offset < expected;
     const uint64_t position = overlaps ? unconfirmed.value_or(scanner.position()) : scanner.position();
     if (position >= limit) return OkStatus();
-    if (overlaps || header.next_offset() > end) {
+    if (overlaps || header.next_offset() > end || header.next_offset() <= options.offset) {
       result.records.length = position - result.position;
       result.has_more = true;
       if (result.records.length > 0) return OkStatus();
       return DataLossError("the batch at position {} of {} has damaged offsets", position,
                            segment.place().Path(kLogSuffix));
     }
+    // Only the previous batch shows whether the read starts inside this one, or its base offset is too low.
+    if (result.from_recent_position && header.base_offset < options.offset)
+      DOHLE_RETURN_IF_ERROR(segment.Find(options.offset, options.may_block).status());
     unconfirmed =
         header.base_offset > std::max(expected, options.offset) ? std::optional(position) : std::nullopt;
     expected = header.next_offset();
@@ -127,8 +135,26 @@ bool ShouldCheckBaseOffsets(SegmentList& segments, size_t index, const ReadOptio
                             !records.file->SeemsCached(records.position, records.length)))
     return true;
   if (segment.size() > kMaxCheaplyCheckedBytes) return false;
-  // A consumer that keeps up with the log starts at a recent position, and needs no read at all.
-  return !segments.is_active(index) || !segments.recent().Find(options.offset, segment.base_offset());
+  // A consumer that keeps up with the log starts at a recent position, for which OffsetsAreConsecutive() is cheaper.
+  return !segments.is_active(index) || !result.from_recent_position;
+}
+
+// Returns true if the batches in the first kCheckedNewestBytes of `records` start exactly at `first` and have no
+// gaps or overlaps. Returns false if those bytes cannot be read.
+bool OffsetsAreConsecutive(const env::FileSlice& records, Offset first, bool may_block) {
+  std::array<char, kCheckedNewestBytes> bytes;
+  const auto size = static_cast<size_t>(std::min<uint64_t>(bytes.size(), records.length));
+  const StatusOr<size_t> got = may_block ? records.file->ReadAt(records.position, bytes.data(), size)
+                                         : records.file->ReadAtIfCached(records.position, bytes.data(), size);
+  if (!got.ok() || *got != size) return false;
+  Offset expected = first;
+  for (size_t at = 0; at + kBatchHeaderBytes <= size;) {
+    const kafka::RecordBatchView batch(std::string_view(bytes.data() + at, kBatchHeaderBytes));
+    if (batch.base_offset() != expected || batch.length() < 0) return false;
+    expected = batch.next_offset();
+    at += batch.size();
+  }
+  return true;
 }
 
 // Returns the offset after the last batch that begins in `records`, which is a part of `segment`.
@@ -193,7 +219,13 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
     DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result,
                            ReadSegment(segments.at(i), end, segments.recent(), epochs, options));
     if (!result.has_value()) continue;
-    if (ShouldCheckBaseOffsets(segments, i, options, *result))
+    // Unflushed records count as cached, as they do for sendfile. A file system without non-blocking reads would
+    // otherwise send all these fetches to the I/O threads.
+    const bool suspect =
+        result->from_recent_position && options.check_newest_offsets &&
+        !OffsetsAreConsecutive(result->records, options.offset,
+                               options.may_block || options.offset >= offsets.recovery_point());
+    if (suspect || ShouldCheckBaseOffsets(segments, i, options, *result))
       DOHLE_RETURN_IF_ERROR(
           CheckBaseOffsets(segments.at(i), segments.EndOf(i, offsets.end()), options, *result));
     if (segments.EndOf(i, offsets.end()) < upper_bound) result->has_more = true;

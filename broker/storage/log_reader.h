@@ -31,6 +31,8 @@ struct ReadOptions {
   bool may_block = true;  // If false, the read fails with kUnavailable instead of waiting for the disk.
   // If true, the caller handles ReadResult::remote. Otherwise, the remote offsets are out of range.
   bool may_read_remote = false;
+  // If true, a read of the newest batches checks their base offsets too, which costs one small read of the file.
+  bool check_newest_offsets = false;
 };
 
 struct RemoteReadPlan;
@@ -43,6 +45,7 @@ struct ReadResult {
   bool has_more = false;  // True if more records follow below the upper bound.
   // True if `records` contains only a part of the first batch. This requires `min_one_batch` to be false.
   bool first_batch_incomplete = false;
+  bool from_recent_position = false;  // True if RecentPositions has located the first batch.
   Offset segment_base_offset{0};
   uint64_t position = 0;  // The byte position of `records` in the segment.
   std::vector<AbortedTransaction> aborted;

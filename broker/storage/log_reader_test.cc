@@ -42,6 +42,16 @@ class DamagedBaseOffsetTest : public testing::SegmentsFixture {
         segments_, {Offset(0), end_, end_, 0}, {},
         {.offset = Offset(offset), .max_bytes = 1 << 20, .upper_bound = end_, .may_block = may_block});
   }
+  // Reads the first segment like a consumer that keeps up with the log.
+  StatusOr<ReadResult> ReadNewest(int64_t offset, Offset recovery_point = Offset(0)) {
+    segments_.recent().Add(Offset(offset), Offset(0), static_cast<uint64_t>(offset) * batch_bytes_);
+    return ReadBatches(segments_, {Offset(0), end_, recovery_point, 0}, {},
+                       {.offset = Offset(offset),
+                        .max_bytes = 1 << 20,
+                        .upper_bound = end_,
+                        .may_block = false,
+                        .check_newest_offsets = true});
+  }
 };
 
 TEST_F(DamagedBaseOffsetTest, AReadOfASmallSegmentEndsBeforeTheBatch) {
@@ -67,7 +77,36 @@ TEST_F(DamagedBaseOffsetTest, AReadFromTheDiskEndsBeforeTheBatch) {
   EXPECT_EQ(Read(0, /*may_block=*/true).value().records.length, 600 * batch_bytes_);
 }
 
-TEST_F(DamagedBaseOffsetTest, AConsumerThatKeepsUpCausesNoRead) {
+TEST_F(DamagedBaseOffsetTest, AReadOfTheNewestBatchesEndsBeforeTheBatch) {
+  AddSegment(std::vector<int64_t>(kBatchesOfLargeSegment, 1000));
+  DamageBatch(1198);
+  EXPECT_EQ(ReadNewest(1196).value().records.length, 2 * batch_bytes_);
+  EXPECT_TRUE(absl::IsDataLoss(ReadNewest(1198).status()));
+  EXPECT_EQ(ReadNewest(1199).value().records.length, batch_bytes_);
+}
+
+TEST_F(DamagedBaseOffsetTest, AReadOfTheNewestBatchNoticesAnOffsetThatIsTooLow) {
+  AddSegment({1000, 1000, 1000, 1000});
+  Overwrite(PathOf(0, kLogSuffix), 3 * batch_bytes_ + 7, "\x01");
+  EXPECT_TRUE(absl::IsDataLoss(ReadNewest(3).status()));
+}
+
+TEST_F(DamagedBaseOffsetTest, AGapBeforeTheNewestBatchIsNoDamage) {
+  AddSegment({1000, 1000});
+  end_ = Offset(5);
+  Append(testing::SimpleBatch(1));
+  EXPECT_EQ(ReadNewest(1).value().records.length, 2 * batch_bytes_);
+  EXPECT_EQ(ReadNewest(2).value().records.length, batch_bytes_);
+}
+
+TEST_F(DamagedBaseOffsetTest, OnlyFlushedBatchesCanNeedAnIoThread) {
+  AddSegment({1000, 1000});
+  disk_.set_cold_read_chance(1);
+  EXPECT_EQ(ReadNewest(1).value().records.length, batch_bytes_);
+  EXPECT_TRUE(absl::IsUnavailable(ReadNewest(1, /*recovery_point=*/end_).status()));
+}
+
+TEST_F(DamagedBaseOffsetTest, AFollowerThatKeepsUpCausesNoRead) {
   AddSegment({1000, 1000});
   segments_.recent().Add(Offset(1), Offset(0), batch_bytes_);
   disk_.set_cold_read_chance(1);

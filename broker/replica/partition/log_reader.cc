@@ -144,6 +144,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   if (options.offset == log.log_end_offset() && !local.damage().damaged()) return true;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
+  read.check_newest_offsets = !for_broker;  // A broker checks the offsets of the batches that it copies.
   read.may_read_remote = !options.from_debugging_replica;
   read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
   auto result = ReadUndamaged(local, role, read, options);
