@@ -32,20 +32,27 @@ class HealPlanner {
   explicit HealPlanner(const HealingInput& input) : input_(input), plan_{.wipes = input.wipes} {}
 
   HealPlan Plan() {
-    for (const HealNode& broker : input_.brokers) {
-      if (const DiskFailure failure = FindDiskFailure(broker); broker.wanted && !failure.claims.empty())
-        ReplaceVolumes(broker, failure);
-      if (broker.wanted) ReportKeptVolumes(broker);
-      if (IsStuck(broker.pod)) {
-        ForceDeletePod(broker);
-      } else if (IsHung(broker)) {
-        Restart(broker);
+    // A serving broker comes last, because it may get no restart permit until the other nodes are repaired.
+    for (const bool serving : {false, true}) {
+      for (const HealNode& broker : input_.brokers) {
+        if (broker.serving == serving) PlanNode(broker);
       }
     }
     return std::move(plan_);
   }
 
  private:
+  void PlanNode(const HealNode& broker) {
+    if (const DiskFailure failure = FindDiskFailure(broker); broker.wanted && !failure.claims.empty())
+      ReplaceVolumes(broker, failure);
+    if (broker.wanted) ReportKeptVolumes(broker);
+    if (IsStuck(broker.pod)) {
+      ForceDeletePod(broker);
+    } else if (IsHung(broker)) {
+      Restart(broker);
+    }
+  }
+
   std::optional<Obstacle> ReportOnly() const {
     if (input_.cluster.spec.healing.mode != api::HealingMode::kReport) return std::nullopt;
     return Obstacle::NeedsUser("spec.healing.mode is Report; set it to Auto, or perform the repair manually");
@@ -164,7 +171,8 @@ class HealPlanner {
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
     for (const HealNode& other : input_.brokers) {
       if (other.id == broker.id) continue;
-      if (other.has_terminating_claim())
+      // A Pod that still uses its deleted claim may be unable to stop until this broker is repaired.
+      if (other.has_terminating_claim() && !other.has_claim_deleted_under_pod())
         return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
       if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
     }

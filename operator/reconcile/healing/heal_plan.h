@@ -80,8 +80,8 @@ struct NodeProblem {
 };
 
 struct HealPlan {
-  PlannedSteps steps;                      // Ordered by broker.
-  std::vector<NodeProblem> node_problems;  // Ordered by broker.
+  PlannedSteps steps;                      // Ordered by broker, with the serving brokers last.
+  std::vector<NodeProblem> node_problems;  // In the same order.
   RecordData wipes;                        // A replacement waits until the ConfigMap has this data.
   NodeId restarted = kNoNode;              // The hung broker that `steps` restart now.
 };
