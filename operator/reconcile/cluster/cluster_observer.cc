@@ -391,6 +391,12 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
     const bool silent = pod.kubelet_silent && !observation->local_mode &&
                         (topology == nullptr || !IsServing(*topology, pod.id));
     if (crashed || silent) history.broker_lost_at = context_.env.clock.Now();
+    // The Pod also records a crash from before this operator started. The outage lasted until the next start.
+    if (process.empty() && pod.exit_code != 0 && pod.container_running) {
+      const int64_t age_ms = std::max<int64_t>(context_.env.clock.WallTimeMs() - pod.started_ms, 0);
+      const env::MonotonicTime restarted_at = context_.env.clock.Now() + absl::Milliseconds(-age_ms);
+      history.broker_lost_at = std::max(history.broker_lost_at.value_or(restarted_at), restarted_at);
+    }
   }
   if (topology == nullptr) return;
   for (const PodState& pod : before) {

@@ -76,7 +76,7 @@ class ClusterObserver {
   env::Task<bool> HaveBrokersChanged(k8s::ObjectName cluster);
 
   // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
-  // orderly stop. It is infinite if this operator process has seen no such broker.
+  // orderly stop. It is infinite if this operator process has seen no such broker, and no Pod records a crash.
   absl::Duration TimeSinceBrokerLoss(const std::string& key) const;
 
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
