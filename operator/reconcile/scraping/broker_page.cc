@@ -36,6 +36,8 @@ constexpr double kMaxStartOffset = 9e18;
 constexpr double kMaxReportedBytes = 1e16;  // The sum over all brokers must fit too.
 constexpr size_t kMaxProblemBytes = 800;
 
+constexpr size_t kPageMapNodeBytes = 96;  // The estimated overhead of an entry in a map.
+
 int64_t ReportedBytes(double value) { return static_cast<int64_t>(std::min(value, kMaxReportedBytes)); }
 
 void AddToCount(double value, int64_t& count) { count = ReportedBytes(static_cast<double>(count) + value); }
@@ -51,26 +53,30 @@ BrokerPage::Problem ProblemIn(const MetricSample& sample) {
   return {std::string(sample.Label("kind")), std::move(message)};
 }
 
-bool IsKeyOrderMetric(std::string_view metric) {
-  return metric == kafka::kLateRecordsMetric || metric == kWithheldMetric || metric == kReleasedMetric ||
-         metric == kafka::kProducerAtRiskMetric || metric == kafka::kMatchingKeysMetric;
-}
-
-void AddKeyOrderValue(const MetricSample& sample, int32_t partition, KeyOrderMeasurement& order) {
+// Ignores a sample that does not concern the order of keys.
+void AddKeyOrderValue(const MetricSample& sample, const std::string& topic, int32_t partition,
+                      BrokerPage& page) {
+  // Only a topic with one of these metrics gets an entry.
+  const auto order = [&]() -> KeyOrderMeasurement& {
+    if (!page.key_orders.contains(topic))
+      page.estimated_bytes += kPageMapNodeBytes + topic.size() + sizeof(KeyOrderMeasurement);
+    return page.key_orders[topic];
+  };
   // No useful value is larger, and the limit keeps the sums from overflowing.
   const auto value = static_cast<int32_t>(
       std::min<double>(sample.value.value_or(kafka::kKeysMismatch), kafka::kMaxOrderedPartitions));
-  if (sample.name == kafka::kLateRecordsMetric) AddToCount(*sample.value, order.late_records);
+  if (sample.name == kafka::kLateRecordsMetric) AddToCount(*sample.value, order().late_records);
   if (sample.name == kWithheldMetric)
-    order.withheld[{partition, std::string(sample.Label("consumergroup"))}] = value;
-  if (sample.name == kReleasedMetric) order.groups_without_offsets.emplace(sample.Label("consumergroup"));
-  if (sample.name == kafka::kProducerAtRiskMetric) order.producers_at_risk.emplace(sample.Label("client_id"));
-  if (sample.name != kafka::kMatchingKeysMetric || order.partitions > kafka::kMaxOrderedPartitions) return;
+    order().withheld[{partition, std::string(sample.Label("consumergroup"))}] = value;
+  if (sample.name == kReleasedMetric) order().groups_without_offsets.emplace(sample.Label("consumergroup"));
+  if (sample.name == kafka::kProducerAtRiskMetric)
+    order().producers_at_risk.emplace(sample.Label("client_id"));
+  if (sample.name != kafka::kMatchingKeysMetric || order().partitions > kafka::kMaxOrderedPartitions) return;
   const std::optional<kafka::Partitioner> partitioner = kafka::ParsePartitioner(sample.Label("partitioner"));
   if (!partitioner) return;
-  int32_t& keys = order.matching_keys[static_cast<size_t>(*partitioner)];
+  int32_t& keys = order().matching_keys[static_cast<size_t>(*partitioner)];
   keys = std::min(kafka::AddMatchingKeys(keys, value), kafka::kMaxOrderedPartitions);
-  order.partitions += partitioner == kafka::kPartitioners.back();
+  order().partitions += partitioner == kafka::kPartitioners.back();
 }
 
 void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
@@ -99,12 +105,12 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
 
   const std::string name(sample.Label("topic"));
   if (name.empty() || (page.topics.size() >= BrokerPage::kMaxTopics && !page.topics.contains(name))) return;
-  constexpr size_t kMapNodeBytes = 96, kAllocationBytes = 16;
+  constexpr size_t kAllocationBytes = 16;
   if (!page.topics.contains(name))
     page.estimated_bytes += kAllocationBytes + sizeof(std::string) + name.size() + sizeof(BrokerPage::Topic);
   const size_t group = sample.Label("consumergroup").size();
   if (group > 0 || sample.name == kGroupStartMetric || sample.name == kWithheldMetric)
-    page.estimated_bytes += 3 * kMapNodeBytes + group + name.size();
+    page.estimated_bytes += 3 * kPageMapNodeBytes + group + name.size();
   if (sample.name == kafka::kProducerAtRiskMetric) page.estimated_bytes += sample.Label("client_id").size();
   const size_t slots = page.topics.capacity();
   BrokerPage::Topic& topic = page.topics[name];
@@ -123,12 +129,8 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (sample.name == kPartitionKeysMetric) topic.partitions[index].keyless = value == 0;
   if (sample.name == kUploadedMetric) topic.uploaded_local_bytes[index] = ReportedBytes(value);
   page.estimated_bytes +=
-      kMapNodeBytes * (topic.partitions.size() + topic.uploaded_local_bytes.size() - nodes);
-  if (IsKeyOrderMetric(sample.name)) {
-    if (!page.key_orders.contains(name))
-      page.estimated_bytes += kMapNodeBytes + name.size() + sizeof(KeyOrderMeasurement);
-    AddKeyOrderValue(sample, index, page.key_orders[name]);
-  }
+      kPageMapNodeBytes * (topic.partitions.size() + topic.uploaded_local_bytes.size() - nodes);
+  AddKeyOrderValue(sample, name, index, page);
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
 }
