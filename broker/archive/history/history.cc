@@ -147,12 +147,11 @@ struct RestoredObjectCheck {
       co_return false;
     }
     for (const StoredObject* object : objects) {
-      if (known_damage == KnownDamage::kRecheck && !intact.contains(object->id())) {
+      if (known_damage == KnownDamage::kRecheck) {
         const ObjectVerdict verdict = co_await ConfirmObject(store, *object);
-        if (!verdict.status.ok() && !verdict.unusable()) co_return verdict.status;
-        intact[object->id()] = verdict.status.ok();
+        if (verdict.status.ok()) continue;
+        if (!verdict.unusable()) co_return verdict.status;
       }
-      if (intact[object->id()]) continue;
       Advise(*object, objects.size(),
              "If that is impossible, choose another point, or allow a partial restore.");
       co_return false;
@@ -170,7 +169,6 @@ struct RestoredObjectCheck {
   object_store::ObjectStore& store;
   const Catalog& newest;
   KnownDamage known_damage;
-  std::map<PackId, bool> intact;  // The results so far. Neighbouring points share most of their objects.
   std::string advice;  // Explains how to repair the rejected point that lacks only objects, if any.
 };
 
@@ -337,7 +335,7 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
   const NamedTopic shares(*this, query.group_offsets ? kafka::kShareGroupStateTopic : query.topic);
   std::optional<SelectedPoint> partial;
-  RestoredObjectCheck recheck{*store_, state_.catalog, query.known_damage, {}, {}};
+  RestoredObjectCheck recheck{*store_, state_.catalog, query.known_damage, {}};
   Status replayed;
   if (located.unreplayable) replayed = co_await TryReplay(located.sequence, query.allow_partial);
   if (!replayed.ok() && !IsUnreadable(replayed)) co_return replayed;
