@@ -23,9 +23,11 @@ class BucketSource final : public BackupSource {
   }
 
   StatusOr<backup::Verification> Verify(backup::Request request, const Progress& progress) override {
-    DOHLE_ASSIGN_OR_RETURN(const archive::LoadedPoint loaded,
-                           session_.Wait(archive::LoadPoint(session_.env(), history_, request)));
-    backup::Verification result{.point = loaded.point().sequence, .time_ms = loaded.point().time_ms};
+    archive::Catalog catalog;
+    const Status loaded =
+        session_.Wait(archive::LoadPoint(session_.env(), history_, request, &catalog)).status();
+    if (!loaded.ok() && !archive::ContinuesWithoutMetadata(request, loaded, catalog)) return loaded;
+    backup::Verification result{.point = catalog.point->sequence, .time_ms = catalog.point->time_ms};
     // The executor may use the terminal here, because the main thread is waiting for this task.
     const auto record = [&](const archive::VerifyProgress& now) {
       result.objects = now.objects;
@@ -37,10 +39,10 @@ class BucketSource final : public BackupSource {
     const archive::VerifyOptions options{.full = request.read_data,
                                          .read_known_damage = request.operation == backup::Operation::kVerify,
                                          .progress = record};
-    const Status status = session_.Wait(archive::VerifyPoint(history_, loaded.catalog, options)).status();
+    const Status status = session_.Wait(archive::VerifyPoint(history_, catalog, options)).status();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     result.done = true;
-    result.error = Message(status);
+    result.error = Message(status.ok() ? loaded : status);
     return result;
   }
 

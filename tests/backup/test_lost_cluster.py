@@ -232,6 +232,14 @@ def test_damaged_objects_name_a_usable_point(lost, store, dohle, damage):
         equal(good, dohle.json("backup", "verify", *flags, "--time", last_time(error))["point"], error)
 
 
+def test_verify_continues_without_the_metadata(lost, store, dohle):
+    for key in contents(store):
+        if key.startswith("packs/"):
+            (store.path / key).unlink()
+    error = dohle.run("backup", "verify", *bucket_flags(store, lost.keys), code=1).err
+    contains(error, "cannot use", "the error that counts the unusable objects")
+
+
 def test_bucket_has_nothing_in_the_clear(lost):
     for key, content in contents(lost.store).items():
         check(content.startswith(b"\x89SEALED1first"), f"{key} is not encrypted.")

@@ -231,9 +231,7 @@ env::Task<Status> BackupService::Perform(Job& job) {
   }
   // A verification continues without the metadata. Otherwise, the repair of that one pack would make the
   // backup count as complete again, although no other object has been checked.
-  const bool continues =
-      request.operation == Operation::kVerify && IsUnreadable(loaded.status()) && catalog.point != nullptr;
-  if (!loaded.ok() && !continues) co_return loaded.status();
+  if (!loaded.ok() && !ContinuesWithoutMetadata(request, loaded.status(), catalog)) co_return loaded.status();
   // This also proves that the archive is this cluster's own.
   PointHold hold;
   if (!request.bucket) {

@@ -147,6 +147,10 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   co_return loaded;
 }
 
+bool ContinuesWithoutMetadata(const backup::Request& request, const Status& error, const Catalog& catalog) {
+  return request.operation == backup::Operation::kVerify && IsUnreadable(error) && catalog.point != nullptr;
+}
+
 env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
                                                  backup::Request request) {
   backup::Response response;

@@ -43,6 +43,10 @@ struct RestoreStores {
 env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request,
                                            Catalog* catalog = nullptr);
 
+// Returns true if `request` is a verification, and LoadPoint() has returned `error` only because the metadata is
+// unreadable. The caller must then check the objects of `catalog`, because that error could hide further damage.
+bool ContinuesWithoutMetadata(const backup::Request& request, const Status& error, const Catalog& catalog);
+
 // Returns the response to backup::Operation::kList.
 env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
                                                  backup::Request request);
