@@ -92,8 +92,8 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
                                      config_.metadata_log_dir, &components.losses};
   refiller_.emplace(std::move(refilling), env, components.partitions, catalog_, *store_,
                     components.isr_updates);
-  if (config_.dohle_backup_enable)
-    components.repairer.SetBackup(std::bind_front(&archive::Refiller::ReadBackup, &*refiller_));
+  components.repairer.SetBackup(std::bind_front(&archive::Refiller::ReadBackup, &*refiller_),
+                                /*only_for_recalls=*/!config_.dohle_backup_enable);
 }
 
 void ArchivePlane::Subscribe() {

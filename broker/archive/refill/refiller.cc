@@ -319,7 +319,16 @@ struct Refiller::Driver {
       co_return result;
     DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<const Catalog> current, co_await catalog.Refresh());
     DOHLE_CO_ASSIGN_OR_RETURN(const replica::ObservedLog log, co_await replica::ObserveLog(partition));
-    const PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
+    PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
+    // During a recall, the chunks serve as a backup without extents.
+    if (log.config->remote_storage_enable && log.config->dohle_remote_log_recall &&
+        backup.archived->Find(from) != nullptr) {
+      const auto chunks = std::make_shared<BackupLog>();
+      chunks->start_offset = backup.archived->start_offset;
+      chunks->chunks_end = chunks->end_offset = backup.archived->end_offset();
+      chunks->epochs = backup.archived->epochs;
+      backup.log = chunks;
+    }
     const storage::ArchivedRange range{backup.log->start_offset, backup.log->end_offset, backup.log->epochs};
     const Offset agreed = storage::AgreedEnd(range, log.epochs, log.log_start, log.log_end);
     if (from < range.start_offset) result.end = std::min(until, range.start_offset);

@@ -1,4 +1,5 @@
 // Gives a repair the batches that only the continuous backup still has. broker/archive/refill provides them.
+// While a tiered topic is being recalled, its uploaded segments count as a backup too.
 #pragma once
 
 #include <functional>

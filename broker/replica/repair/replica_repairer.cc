@@ -128,6 +128,8 @@ struct ReplicaRepairer::Attempt {
   bool gaps_expected = false;
   Offset local_start{0};
   bool used_peer = false;
+  bool uploaded = false;    // See MayBeUploaded().
+  bool has_backup = false;  // True if the BackupSource may have records of this partition.
   bool may_use_backup = false;
   bool needs_backup = false;
   bool used_backup = false;
@@ -287,8 +289,13 @@ env::Task<bool> ReplicaRepairer::RepairNext(Partition& partition, bool may_use_b
                            (rules.give_up_corrupt_batches && IsCorrupt(replica.log, *attempt.damage)));
     if (attempt.may_give_up && attempt.damage->kind == Damage::Kind::kMissing)
       replica.damage.MarkLost(*attempt.damage);
-    if (attempt.may_give_up && replica.leadership.leader == node_id_ &&
-        !MayBeUploaded(replica.log, attempt.damage->first_offset))
+    // A recall must not drop a damaged segment, because the archive can be deleted at any moment. The leader copies
+    // the uploaded records instead.
+    const bool recalls = backup_ != nullptr && replica.log.config().remote_storage_enable &&
+                         replica.log.config().dohle_remote_log_recall;
+    attempt.has_backup = recalls || (backup_ != nullptr && !backup_only_for_recalls_);
+    attempt.uploaded = attempt.may_give_up && MayBeUploaded(replica.log, attempt.damage->first_offset);
+    if (attempt.may_give_up && replica.leadership.leader == node_id_ && (recalls || !attempt.uploaded))
       own_epochs = replica.log.epochs();
     attempt.compaction = replica.log.compaction();
     attempt.local_start = replica.log.local_start_offset();
@@ -426,9 +433,11 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     const StatusOr<Offset> lost =
         co_await FindEndOfLoss(attempt, damage.first_offset, damage.first_offset + 1, probed);
     if (!lost.ok()) co_return lost.status();
-    if (backup_ != nullptr) {
+    if (attempt.has_backup) {
       const StatusOr<BackedUpBatches> known = co_await ReadBackup(attempt, damage.first_offset, *lost);
       if (!known.ok()) co_return known.status();
+      if (attempt.uploaded && known->batches.empty())
+        co_return UnavailableError("the uploaded copy of the records is unusable too");
     }
   }
 
@@ -473,7 +482,7 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
   const Status fetched = co_await FetchFromPeers(attempt, needed);
   if (fetched.ok()) co_return fetched;
   StatusOr<Offset> end = co_await FindEndOfLoss(attempt, needed, attempt.repair->needed_end(), fetched);
-  if (end.ok() && backup_ != nullptr) end = co_await FetchFromBackup(attempt, needed, *end);
+  if (end.ok() && attempt.has_backup) end = co_await FetchFromBackup(attempt, needed, *end);
   if (!end.ok() || *end == needed) co_return end.status();
   auto give_up = [&](const ReplicaAccess& replica) -> Status {
     if (replica.leadership.leader_epoch != attempt.leadership.leader_epoch ||

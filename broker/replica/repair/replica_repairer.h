@@ -60,7 +60,11 @@ class ReplicaRepairer {
   }
 
   // It must be called before RepairAll(), which must then run on the executor that `backup` requires.
-  void SetBackup(BackupSource backup) { backup_ = std::move(backup); }
+  // With `only_for_recalls`, the cluster has no backup, and only the topics that are being recalled use the source.
+  void SetBackup(BackupSource backup, bool only_for_recalls = false) {
+    backup_ = std::move(backup);
+    backup_only_for_recalls_ = only_for_recalls;
+  }
 
   // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
   // are logged and recorded in the partition's DamageTracker, which decides when to try again.
@@ -117,6 +121,7 @@ class ReplicaRepairer {
   kafka::LossSink report_loss_;  // It may be null.
   LossRecorder* recorder_ = nullptr;
   BackupSource backup_;  // It may be null.
+  bool backup_only_for_recalls_ = false;
   // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
   std::map<const Partition*, Offset> resume_offsets_;
   // RepairAll() leaves these partitions to RepairFromBackup(), which is working on the first one.
