@@ -322,7 +322,7 @@ void Broker::Parts::MakeComponents() {
   group_plane = std::make_unique<GroupPlane>(
       env,
       GroupPlane::Components{
-          live_config, cache, data->partitions(), topic_metrics, server_metrics, commit_gate,
+          live_config, cache, data->partitions(), data->losses(), topic_metrics, server_metrics, commit_gate,
           &shares->persister(),
           [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); },
           [this](const coordinator::ParentRange& range) { return parent_ranges->HoldsNoRecord(range); }},

@@ -43,6 +43,7 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
       publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
       marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
                                             components.cache),
-                    groups, env.clock, absl::Milliseconds(StartupConfigOf(components).request_timeout_ms)) {}
+                    groups, components.losses, env,
+                    absl::Milliseconds(StartupConfigOf(components).request_timeout_ms)) {}
 
 }  // namespace dohle

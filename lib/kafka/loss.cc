@@ -33,6 +33,7 @@ constexpr LossCauseText kLossCauses[] = {
     {"backup-truncated", "the leader has continued without these records of the backup"},
     {"partial-restore", "a restore left out damaged objects"},
     {"unconfirmed", "replicas were lost, and the remaining ones cannot prove that they are complete"},
+    {"lost-marker", "a transaction among them was aborted after all replicas had lost its marker"},
     {"not-listed", ""},
 };
 static_assert(std::size(kLossCauses) == static_cast<size_t>(LossCause::kNotListed) + 1);
@@ -154,7 +155,7 @@ std::string DescribeLoss(const Loss& loss) {
   std::string text = fmt::format(
       "At {}, {} {} {}, because {}.", LossTimeText(loss.time_ms),
       loss.partition < 0 ? "the topic " + loss.topic : fmt::format("{}-{}", loss.topic, loss.partition),
-      loss.end_offset < 0 ? "may have lost" : "lost",
+      loss.end_offset < 0 || loss.cause == LossCause::kLostMarker ? "may have lost" : "lost",
       unknown ? "records at unknown offsets" : "the records at the offsets " + LostOffsetsText(loss),
       kLossCauses[static_cast<size_t>(loss.cause)].explanation);
   if (loss.cause == LossCause::kArchiveTruncated) {

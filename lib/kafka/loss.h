@@ -37,7 +37,8 @@ enum class LossCause : uint8_t {
   kBackupTruncated,   // A new leader lacks records that the backup has.
   kPartialRestore,    // A restore has left out damaged objects.
   kUnconfirmed,       // Replicas are lost, and the leader is probably complete, but nothing proves that.
-  kNotListed,         // The entry counts the losses for which the metadata had no room.
+  kLostMarker,  // A transaction was aborted because no replica has its marker, which may have been a commit.
+  kNotListed,   // The entry counts the losses for which the metadata had no room.
 };
 
 struct Loss {

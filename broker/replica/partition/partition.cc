@@ -273,6 +273,7 @@ env::Task<StatusOr<Partition::VerificationStart>> Partition::BeginVerification(P
   if (const storage::ProducerEntry* known = local_.log().producers().FindTransactional(batch.producer)) {
     if (batch.epoch < known->epoch) co_return Refusal(kafka::ErrorCode::kInvalidProducerEpoch);
     start.coordinator_epoch = known->coordinator_epoch;
+    start.in_transaction = known->in_transaction();
   }
   if (!local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
     start.guard =

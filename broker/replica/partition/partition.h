@@ -181,6 +181,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     // transaction is already open in this partition, so that the coordinator need not be asked.
     std::shared_ptr<const kafka::VerificationGuard> guard;
     int32_t coordinator_epoch = -1;  // The coordinator epoch of the producer's last marker.
+    bool in_transaction = false;     // True if the producer has an open transaction, in any epoch.
   };
   // Prepares the verification of a transactional batch (KIP-890). It must be called before the coordinator is
   // asked. Returns INVALID_PRODUCER_EPOCH if the log has seen a higher epoch of the producer.

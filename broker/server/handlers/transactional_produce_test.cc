@@ -120,6 +120,27 @@ TEST_F(TransactionalProduceTest, NewEpochAbortsATransactionThatLostItsMarker) {
   }
 }
 
+TEST_F(TransactionalProduceTest, LostMarkerIsReportedBeforeTheAbort) {
+  EXPECT_EQ(Send(11, 0, 0), ErrorCode::kNone);
+  EXPECT_EQ(Send(11, 0, 1), ErrorCode::kNone);
+  loss_error_ = UnavailableError("the report cannot be stored");
+  EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNotEnoughReplicas);
+  EXPECT_TRUE(TransactionIsOpen());
+  loss_error_ = OkStatus();
+  EXPECT_EQ(Send(11, 1, 0), ErrorCode::kNone);
+  EXPECT_EQ(lost_offsets_, std::vector<std::string>{"0 to 1"});
+}
+
+TEST_F(TransactionalProduceTest, MarkerThatArrivesDuringTheVerificationIsNoLoss) {
+  EXPECT_EQ(Send(12, 0, 0), ErrorCode::kNone);
+  coordinator_.delay = absl::Milliseconds(300);
+  const auto call = Start(12, 1, 0);
+  Settle();
+  EXPECT_EQ(Abort(1, 2), ErrorCode::kNone);
+  EXPECT_EQ(Finish(call), ErrorCode::kNone);
+  EXPECT_TRUE(lost_offsets_.empty());
+}
+
 TEST_F(TransactionalProduceTest, NewEpochNeedsTheConfirmationAndTheAbort) {
   EXPECT_EQ(Send(11, 0, 0), ErrorCode::kNone);
   coordinator_.errors = {ErrorCode::kConcurrentTransactions};

@@ -1,6 +1,9 @@
 #include "broker/server/participant/marker_writer.h"
 
+#include <algorithm>
+#include <optional>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -9,6 +12,7 @@
 #include "broker/server/config/internal_topics.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/run_on.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::server {
@@ -61,27 +65,52 @@ bool HasEarlierOpenTransaction(const storage::Log& log, const kafka::Transaction
 
 }  // namespace
 
+kafka::Loss LossOfUnmarkedTransaction(const replica::Partition& partition,
+                                      const storage::ProducerEntry& producer) {
+  const Offset first = producer.current_transaction_first_offset;
+  // The end identifies the loss, so it must be the same in each attempt to abort the transaction.
+  Offset last = first;
+  if (const storage::ProducerBatch* batch = producer.last_batch()) last = std::max(last, batch->last_offset);
+  return {.topic = partition.name().topic,
+          .topic_id = partition.topic_id(),
+          .partition = partition.name().partition.value(),
+          .cause = kafka::LossCause::kLostMarker,
+          .first_offset = first.value(),
+          .end_offset = last.value() + 1};
+}
+
+env::Task<Status> MarkerWriter::RecordLoss(kafka::Loss loss) const {
+  return env::RunOn(*env_.executors.front(), losses_.Record(std::move(loss)));
+}
+
 env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex index,
                                          kafka::TransactionMarker marker) const {
   const auto partition = partitions_.Find(topic, index);
   if (partition == nullptr) co_return ErrorCode::kUnknownTopicOrPartition;
   if (marker.producer_id.value() < 0 || marker.producer_epoch.value() < 0)
     co_return ErrorCode::kUnknownServerError;
+  std::optional<kafka::Loss> loss;
   auto abort_if_outcome_is_lost = [&](const storage::Log& stored, Offset) {
     if (!HasEarlierOpenTransaction(stored, marker)) return OkStatus();
     log::LimitedWarning("transaction",
                         "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",
                         marker.producer_id.value(), ToString(partition->name()));
+    loss = LossOfUnmarkedTransaction(*partition,
+                                     stored.producers().producers().find(marker.producer_id)->second);
     marker.commit = false;
     return OkStatus();
   };
   // If this broker is not the leader, the write below reports that.
   if (marker.commit) (void)co_await partition->WithLog(abort_if_outcome_is_lost);
+  if (loss) {
+    const Status recorded = co_await RecordLoss(*loss);
+    if (!recorded.ok()) co_return ErrorCode::kKafkaStorageError;
+  }
   if (topic == kConsumerOffsetsTopic) {
     const ErrorCode error = co_await groups_.WriteMarker(index, marker);
     co_return ToMarkerError(error);
   }
-  const auto appended = co_await partition->AppendMarker(marker, clock_.WallTimeMs());
+  const auto appended = co_await partition->AppendMarker(marker, env_.clock.WallTimeMs());
   if (!appended.ok()) co_return ToMarkerError(replica::ErrorCodeOf(appended.status()));
   if (appended->committed) co_return ErrorCode::kNone;
   const Status committed =

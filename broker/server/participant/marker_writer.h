@@ -9,8 +9,10 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "broker/replica/partition/loss_recorder.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/server/api/local_partitions.h"
-#include "lib/env/clock.h"
+#include "lib/env/env.h"
 #include "lib/env/task.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/write_txn_markers_request.h"
@@ -23,12 +25,16 @@ class GroupCoordinator;
 
 namespace dohle::server {
 
+// Describes the abort of the open transaction of `producer`, whose marker all replicas have lost.
+kafka::Loss LossOfUnmarkedTransaction(const replica::Partition& partition,
+                                      const storage::ProducerEntry& producer);
+
 class MarkerWriter {
  public:
-  // `timeout` limits the wait for the replication of a marker. `groups` and `clock` must outlive this object.
-  MarkerWriter(LocalPartitions partitions, coordinator::GroupCoordinator& groups, const env::Clock& clock,
-               absl::Duration timeout)
-      : partitions_(partitions), groups_(groups), clock_(clock), timeout_(timeout) {}
+  // `timeout` limits the wait for the replication of a marker. The references must outlive this object.
+  MarkerWriter(LocalPartitions partitions, coordinator::GroupCoordinator& groups,
+               replica::LossRecorder& losses, env::Env& env, absl::Duration timeout)
+      : partitions_(partitions), groups_(groups), losses_(losses), env_(env), timeout_(timeout) {}
 
   // Appends `marker` to one partition, and returns NONE when it is replicated. A repeated marker succeeds too.
   // `topic` must outlive the task. The errors are those that Apache Kafka's coordinator understands:
@@ -45,10 +51,15 @@ class MarkerWriter {
   // one entry for each producer id. It borrows the topic names from `request`, which must outlive the task.
   env::Task<kafka::WriteTxnMarkersResponse> WriteAll(const kafka::WriteTxnMarkersRequest& request) const;
 
+  // Stores a result of LossOfUnmarkedTransaction() durably. It must succeed before the transaction is aborted,
+  // because the abort removes the only evidence of the loss.
+  env::Task<Status> RecordLoss(kafka::Loss loss) const;
+
  private:
   const LocalPartitions partitions_;
   coordinator::GroupCoordinator& groups_;
-  const env::Clock& clock_;
+  replica::LossRecorder& losses_;
+  env::Env& env_;
   const absl::Duration timeout_;
 };
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "broker/server/metrics/catalogue.h"
+#include "broker/server/participant/marker_writer.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
@@ -78,7 +79,7 @@ env::Task<std::vector<TransactionVerifier::Unverified>> TransactionVerifier::Tak
     append.error = replica::ErrorCodeOf(begun.status());
     auto start = std::move(begun).value_or(replica::Partition::VerificationStart());
     if (start.guard != nullptr && start.guard != append.verification.guard)
-      unverified.push_back({&append, start.coordinator_epoch});
+      unverified.push_back({&append, start.coordinator_epoch, start.in_transaction});
     append.verification = {true, producer.protocol == TransactionProtocol::kVersion2, std::move(start.guard)};
   }
   co_return unverified;
@@ -125,7 +126,8 @@ env::Task<void> TransactionVerifier::Confirm(const TransactionalProducer& produc
     const bool outdated =
         transaction.verify_only && reply.coordinator_epoch < unverified[i].marker_coordinator_epoch;
     if (append.error == ErrorCode::kNone && outdated) append.error = ErrorCode::kCoordinatorNotAvailable;
-    if (append.error == ErrorCode::kNone && options_.abort_unmarked_transactions) {
+    if (append.error == ErrorCode::kNone && unverified[i].follows_open_transaction &&
+        options_.abort_unmarked_transactions) {
       const bool may_begin = co_await AbortEarlierTransaction(producer, *append.partition);
       if (!may_begin) append.error = ErrorCode::kCoordinatorNotAvailable;
     }
@@ -139,18 +141,22 @@ env::Task<void> TransactionVerifier::Confirm(const TransactionalProducer& produc
 env::Task<bool> TransactionVerifier::AbortEarlierTransaction(const TransactionalProducer& producer,
                                                              replica::Partition& partition) const {
   std::optional<kafka::TransactionMarker> marker;
+  kafka::Loss loss;
   const auto find = [&](const storage::Log& stored, Offset) {
     const storage::ProducerEntry* known = stored.producers().FindTransactional(producer.id);
     // The marker has the earlier epoch, so the log rejects it if another request opens the new transaction first.
     if (known != nullptr && known->in_transaction() && known->epoch < producer.epoch) {
       marker = kafka::TransactionMarker{producer.id, known->epoch, /*commit=*/false,
                                         std::max(known->coordinator_epoch, 0)};
+      loss = LossOfUnmarkedTransaction(partition, *known);
     }
     return OkStatus();
   };
   // If this broker has lost the leadership, the append rejects the batch's guard.
   (co_await partition.WithLog(find)).IgnoreError();
   if (!marker) co_return true;
+  const Status recorded = co_await options_.record_loss(loss);
+  if (!recorded.ok()) co_return false;
   const TopicPartition& name = partition.name();
   log::LimitedWarning("transaction",
                       "Aborting an earlier transaction of producer {} in {}, because its marker was lost.",

@@ -4,7 +4,8 @@
 //
 // A coordinator confirms a producer epoch only after the markers of all earlier epochs are replicated. If such an
 // earlier transaction is still open, all replicas have lost its marker. The verifier aborts it, because its records
-// would otherwise be committed together with the new transaction.
+// would otherwise be committed together with the new transaction. It reports a loss first, because the marker may
+// have been a commit.
 //
 // The class is thread-safe. Verify() must not be called from inside a lane.
 #pragma once
@@ -18,6 +19,7 @@
 #include "broker/replica/partition/partition.h"
 #include "broker/server/participant/coordinator_client.h"
 #include "lib/base/metrics.h"
+#include "lib/kafka/loss.h"
 #include "lib/kafka/transaction_marker.h"
 
 namespace dohle::server {
@@ -60,6 +62,8 @@ class TransactionVerifier {
     // Does the same as MarkerWriter::Write(). It must not be null.
     std::function<env::Task<kafka::ErrorCode>(std::string_view, PartitionIndex, kafka::TransactionMarker)>
         write_marker;
+    // Does the same as MarkerWriter::RecordLoss(). It must not be null.
+    std::function<env::Task<Status>(kafka::Loss)> record_loss;
     bool abort_unmarked_transactions = true;  // See replica::ReplicationRules.
   };
 
@@ -81,6 +85,8 @@ class TransactionVerifier {
     PendingAppend* append;
     // The coordinator epoch of the producer's last marker in the partition.
     int32_t marker_coordinator_epoch;
+    // True if an earlier transaction was open when the guard was issued. Its marker may have arrived since then.
+    bool follows_open_transaction;
   };
 
   // Obtains a guard for each append that needs one, and returns those whose guard is new.
@@ -89,7 +95,7 @@ class TransactionVerifier {
   // Asks the coordinator, and stores the errors.
   env::Task<void> Confirm(const TransactionalProducer& producer, std::vector<Unverified> unverified);
   // Aborts the producer's open transaction if it has an earlier epoch than the confirmed one. Returns false if the
-  // marker has failed.
+  // report of the loss or the marker has failed.
   env::Task<bool> AbortEarlierTransaction(const TransactionalProducer& producer,
                                           replica::Partition& partition) const;
 

@@ -213,6 +213,11 @@ class ReplicationHandlersTest : public ::testing::Test {
     co_return replica::ErrorCodeOf(appended.status());
   }
 
+  env::Task<Status> RecordVerifierLoss(kafka::Loss loss) {
+    if (loss_error_.ok()) lost_offsets_.push_back(kafka::LostOffsetsText(loss));
+    co_return loss_error_;
+  }
+
   env::SimWorld world_;
   env::SimNode& node_;
   env::Env& env_;
@@ -231,10 +236,13 @@ class ReplicationHandlersTest : public ::testing::Test {
   const LocalPartitions local_partitions_;
   FakeCoordinatorClient coordinator_;
   kafka::ErrorCode marker_error_ = kafka::ErrorCode::kNone;
+  Status loss_error_;
+  std::vector<std::string> lost_offsets_;
   TransactionVerifier verifier_{{[] { return true; }, absl::Milliseconds(20), absl::Milliseconds(100),
                                  [this](std::string_view, PartitionIndex, kafka::TransactionMarker marker) {
                                    return AppendVerifierMarker(marker);
-                                 }},
+                                 },
+                                 [this](const kafka::Loss& loss) { return RecordVerifierLoss(loss); }},
                                 coordinator_,
                                 env_.clock,
                                 registry_};
