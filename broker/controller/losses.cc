@@ -62,6 +62,13 @@ const LeaderlessLog* ReportedLog(const DecisionContext& context, const Partition
   return broker == nullptr ? nullptr : context.log_reports.Find(*broker, partition);
 }
 
+// Only the topic's own setting counts, because the defaults can differ between the brokers.
+bool FlushesEveryRecord(const MetadataImage& image, const TopicImage& topic) {
+  const metadata::ConfigMap& config = image.configs.Topic(topic.name);
+  const auto entry = config.find("flush.messages");
+  return entry != config.end() && entry->second == "1";
+}
+
 // Returns why the election of `leader` may lose committed records, or nothing if it cannot.
 std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const PartitionView& partition,
                                      NodeId leader) {
@@ -89,8 +96,8 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
       if (log->lost_power) ++lost_power;
     }
   }
-  // A power failure alone would raise an alarm for every partition, even for the idle ones.
-  if (emptied + given_up == 0) return std::nullopt;
+  // A power failure counts even for a log that looks idle, because unflushed records can vanish without a trace.
+  if (emptied + given_up == 0 && FlushesEveryRecord(context.image, partition.topic)) return std::nullopt;
   // Each committed record was on at least min.insync.replicas replicas. Without eligible leader replicas, that holds
   // only for records with acks=all, which are those that the guarantee covers.
   if (emptied + given_up + lost_power < EffectiveMinIsr(partition)) return std::nullopt;

@@ -27,8 +27,8 @@ void AppendLosses(const DecisionContext& context, std::vector<kafka::Loss> losse
 std::vector<kafka::Loss> LossesOfElections(const DecisionContext& context, const RecordList& records);
 
 // Appends the records that put the existing producer ids in doubt (see metadata/doubtful_producers.h) if `decided`
-// elects a leader of the transaction log that is not known to be complete. A power failure leaves no evidence of a
-// loss, so this applies even if LossesOfElections() finds none. AppendLosses() does the same for each new loss of
+// elects a leader of the transaction log that is not known to be complete. An only replica can lose records without
+// evidence, so this applies even if LossesOfElections() finds none. AppendLosses() does the same for each new loss of
 // that log.
 void AppendDoubtsOfElections(const MetadataImage& image, const RecordList& decided, RecordList* records);
 

@@ -27,11 +27,13 @@ class LossesTest : public ::testing::TestWithParam<bool> {
       Commit(records);
     }
   }
-  void Report(int broker, int64_t end, bool emptied = false, bool was_in_sync = false) {
+  void Report(int broker, int64_t end, bool emptied = false, bool was_in_sync = false,
+              bool lost_power = false) {
     LeaderlessLog log{topic_id,         0, cluster.Partition("orders").leader_epoch.value(),
                       end > 0 ? 0 : -1, 0, end};
     log.emptied = emptied;
     log.was_in_sync = was_in_sync;
+    log.lost_power = lost_power;
     cluster.ReportLogs(broker, std::vector{log});
   }
   void Commit(RecordList records) {
@@ -102,6 +104,28 @@ TEST_P(LossesTest, AnUncleanElectionOrALossOfTheTransactionLogPutsTheExistingPro
 TEST_P(LossesTest, ACrashOfAllReplicasIsNoLoss) {
   CrashAll();
   for (const int broker : {1, 2, 3}) Report(broker, 10 * broker);
+  EXPECT_EQ(Elect(), "");
+}
+
+TEST_P(LossesTest, APowerFailureOfAllReplicasMayBeALoss) {
+  CrashAll();
+  for (const int broker : {1, 2, 3})
+    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true);
+  EXPECT_EQ(Elect(), "unconfirmed from 10 on");
+}
+
+TEST_P(LossesTest, APowerFailureIsNoLossIfEveryRecordIsFlushed) {
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "flush.messages", "1");
+  CrashAll();
+  for (const int broker : {1, 2, 3})
+    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true);
+  EXPECT_EQ(Elect(), "");
+}
+
+TEST_P(LossesTest, APowerFailureIsNoLossIfAReplicaThatWasInSyncHasOnlyCrashed) {
+  CrashAll();
+  for (const int broker : {1, 2, 3})
+    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/broker != 3);
   EXPECT_EQ(Elect(), "");
 }
 

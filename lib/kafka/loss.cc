@@ -32,7 +32,7 @@ constexpr LossCauseText kLossCauses[] = {
     {"archive-truncated", "the elected leader lacks these archived records"},
     {"backup-truncated", "the leader has continued without these records of the backup"},
     {"partial-restore", "a restore left out damaged objects"},
-    {"unconfirmed", "replicas were lost, and the remaining ones cannot prove that they are complete"},
+    {"unconfirmed", "replicas were lost or had a power failure, and none can prove that it is complete"},
     {"lost-marker", "a transaction among them was aborted after all replicas had lost its marker"},
     {"not-listed", ""},
 };
