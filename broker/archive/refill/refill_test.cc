@@ -507,9 +507,12 @@ class InterruptedRefillTest : public RefillTest, public CatalogClient, public re
   env::Task<Status> Commit(LogChange) override { co_return OkStatus(); }
   void SetRecordsMissing(bool) override {}
   ArchiveHealth Health() const override { return {}; }
-  env::Task<Status> Record(kafka::Loss) override { co_return OkStatus(); }
+  env::Task<Status> Record(kafka::Loss) override {
+    if (++record_calls_ <= failing_calls_) co_return absl::ResourceExhaustedError("the disk is full");
+    co_return OkStatus();
+  }
   std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return pending_; }
-  env::Task<bool> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
+  env::Task<StatusOr<bool>> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
 
   // Completes the refill, and returns the offset below which the followers must rebuild their logs.
   Offset Continue() {
@@ -542,7 +545,15 @@ class InterruptedRefillTest : public RefillTest, public CatalogClient, public re
   const kafka::Loss skip_{"t", kId.topic_id, 0, kafka::LossCause::kMissingSegment, 0, 1};
   std::vector<kafka::Loss> stored_;
   std::vector<kafka::Loss> pending_;
+  int record_calls_ = 0;
+  int failing_calls_ = 0;
 };
+
+TEST_F(InterruptedRefillTest, EndsOnlyWhenItsLossIsDurable) {
+  failing_calls_ = 2;
+  EXPECT_EQ(Continue(), Offset(2));
+  EXPECT_EQ(record_calls_, 3);
+}
 
 TEST_F(InterruptedRefillTest, MakesTheFollowersRebuildIfNothingWasSkipped) {
   EXPECT_EQ(Continue(), Offset(2));

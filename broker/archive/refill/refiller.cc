@@ -70,7 +70,8 @@ env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptio
   const RefillProgress& progress = job.progress;
   DOHLE_CHECK(progress.recovered_end != kNoOffset);
   if (options.losses == nullptr) co_return OkStatus();
-  bool is_known = co_await options.losses->JudgesLostEnd(job.id.topic_id, job.id.index);
+  DOHLE_CO_ASSIGN_OR_RETURN(bool is_known,
+                            co_await options.losses->JudgesLostEnd(job.id.topic_id, job.id.index));
   for (kafka::Loss loss : options.archive.stored_losses(job.id.topic_id, job.id.index)) {
     // The copy has caught up with a loss only if it ends with records that the loss can include.
     if (!loss.can_be_narrowed() || loss.leader_epoch < progress.recovered_epoch.value()) continue;
@@ -86,9 +87,7 @@ env::Task<Status> ReportLossesOfRefill(const RefillJob& job, const RefillerOptio
                          .cause = kafka::LossCause::kLogShortened,
                          .first_offset = progress.recovered_end.value(),
                          .leader_epoch = job.leader_epoch.value() - 1};
-  // Another log directory may be full. The recorder then keeps the loss in memory, so the partition need not wait.
-  const Status recorded = co_await options.losses->Record(loss);
-  co_return absl::IsResourceExhausted(recorded) ? OkStatus() : recorded;
+  co_return co_await options.losses->Record(loss);
 }
 
 // A skip must be durable before it takes effect, because a later job would continue behind it without noticing it.

@@ -147,11 +147,20 @@ env::Task<Status> LossWatcher::Record(Loss loss) {
   // An earlier write would replace the suspicions that the start has not read yet.
   if (image_ == nullptr) co_return UnavailableError("the broker has not registered yet");
   while (saving_) co_await env::Sleep(kSuspicionsPollInterval);
-  Add({SuspicionKind::kLost, std::move(loss)});
-  const int64_t failures = failed_saves_;
+  Add({SuspicionKind::kLost, loss});
   co_await Save();
-  if (failed_saves_ == failures) co_return OkStatus();
-  co_return MakeStatus(StatusCode::kResourceExhausted, "the file {} cannot be written", kSuspicionsFile);
+  co_return CheckSaved(loss.topic_id, PartitionIndex(loss.partition));
+}
+
+Status LossWatcher::CheckSaved(const TopicId& topic, PartitionIndex index) const {
+  const std::shared_ptr<Partition> partition = partitions_.Find(topic, index);
+  // The list of directories does not change after the start, so it needs no lane.
+  for (const auto& directory : directories_.registry().directories()) {
+    const bool needed = partition == nullptr || partition->directory_id() == directory->id();
+    if (needed && failed_paths_.contains(directory->path()))
+      return MakeStatus(StatusCode::kResourceExhausted, "the file {} cannot be written", kSuspicionsFile);
+  }
+  return OkStatus();
 }
 
 std::vector<Loss> LossWatcher::PendingLosses(const TopicId& topic, PartitionIndex partition) const {
@@ -165,17 +174,19 @@ std::vector<Loss> LossWatcher::PendingLosses(const TopicId& topic, PartitionInde
   return losses;
 }
 
-env::Task<bool> LossWatcher::JudgesLostEnd(TopicId topic, PartitionIndex partition) {
+env::Task<StatusOr<bool>> LossWatcher::JudgesLostEnd(TopicId topic, PartitionIndex partition) {
   while (saving_) co_await env::Sleep(kSuspicionsPollInterval);
   if (image_ != nullptr) co_await Save();
   const auto start = starts_.find({topic, partition});
   const bool crashed = start == starts_.end() || start->second.crashed;
-  co_return std::ranges::any_of(suspicions_, [&](const auto& entry) {
+  const bool judges = std::ranges::any_of(suspicions_, [&](const auto& entry) {
     const auto& [kind, loss, in_doubt, outvoted] = entry.second;
     if (loss.topic_id != topic || loss.partition != partition.value()) return false;
     if (kind == SuspicionKind::kEmptied) return in_doubt;
     return kind == SuspicionKind::kShortened && loss.end_offset > 0 && (!crashed || loss.first_offset >= 0);
   });
+  if (judges) DOHLE_CO_RETURN_IF_ERROR(CheckSaved(topic, partition));
+  co_return judges;
 }
 
 void LossWatcher::Add(Suspicion suspicion) {
@@ -506,16 +517,21 @@ env::Task<void> LossWatcher::Save() {
   if (lost_power_) text += fmt::format("{}\n", kLostPowerLine);
   if (quorum_was_recovered_) text += fmt::format("{}\n", kQuorumWasRecoveredLine);
   for (const auto& [key, suspicion] : suspicions_) text += FormatSuspicion(suspicion);
+  std::set<std::string> failed;
   auto write = [&] {
     Status result;
-    for (const std::string& directory : paths)
-      result.Update(env_.file_system.WriteFileAtomically(env::JoinPath(directory, kSuspicionsFile), text));
+    for (const std::string& directory : paths) {
+      const Status status =
+          env_.file_system.WriteFileAtomically(env::JoinPath(directory, kSuspicionsFile), text);
+      if (!status.ok()) failed.insert(directory);
+      result.Update(status);
+    }
     return result;
   };
   const Status written = co_await OnIoThread(env_.blocking_pool, write);
   saving_ = false;
+  failed_paths_ = std::move(failed);
   if (written.ok()) co_return;
-  ++failed_saves_;
   unsaved_ = true;
   log::LimitedWarning("replica", "The update of {} will be retried: {}", kSuspicionsFile, Message(written));
 }

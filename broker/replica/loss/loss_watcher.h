@@ -40,7 +40,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   kafka::LossSink sink() const;
   env::Task<Status> Record(kafka::Loss loss) override;
   std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const override;
-  env::Task<bool> JudgesLostEnd(TopicId topic, PartitionIndex partition) override;
+  env::Task<StatusOr<bool>> JudgesLostEnd(TopicId topic, PartitionIndex partition) override;
   // Sets the fields of `logs` from which the controller learns whether an election can lose records.
   void Annotate(std::vector<LeaderlessLogs::Description>& logs) const;
   // Looks for new directories, judges the suspicions, and returns the losses that the caller should send to the
@@ -80,6 +80,9 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   env::Task<void> Settle(std::string key);
   // Writes kSuspicionsFile if it is out of date and no other write is in progress. A later call repeats a failed one.
   env::Task<void> Save();
+  // Fails if the last write has failed in the replica's log directory, or in any directory if there is no replica. A
+  // start reads all directories, so another one that is full need not block the partition.
+  Status CheckSaved(const TopicId& topic, PartitionIndex index) const;
   void Add(Suspicion suspicion);
 
   const NodeId node_id_;
@@ -98,8 +101,8 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   std::map<std::string, Suspicion> suspicions_;
   bool unsaved_ = false;
   bool saving_ = false;
-  int64_t failed_saves_ = 0;
-  env::MonotonicTime next_search_;  // The time of the next search for directories.
+  std::set<std::string> failed_paths_;  // The log directories in which the last write has failed.
+  env::MonotonicTime next_search_;      // The time of the next search for directories.
 };
 
 }  // namespace dohle::replica

@@ -226,6 +226,24 @@ TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
   EXPECT_EQ(Check(), "stray-log 0 to 8;");
 }
 
+TEST_F(LossWatcherTest, EvidenceMustBeDurableInTheLogDirectoryOfItsReplica) {
+  // A directory in the place of the temporary file makes each write fail.
+  const std::string obstacle = std::string(kSuspicionsFile) + ".tmp";
+  Restart([&] {
+    AddDirectory();
+    const std::string bytes = *files().ReadFileToString(SegmentPath());
+    ASSERT_TRUE(files().WriteFileAtomically(SegmentPath(), bytes.substr(0, bytes.size() / 3)).ok());
+  });
+  ASSERT_TRUE(files().CreateDirectories(env::JoinPath(Path(), obstacle)).ok());
+  ASSERT_TRUE(files().CreateDirectories(env::JoinPath(SecondPath(), obstacle)).ok());
+  const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kMissingSegment, 0, 3};
+  EXPECT_FALSE(Run(watcher_->Record(loss)).ok());
+  EXPECT_FALSE(Run(watcher_->JudgesLostEnd(kTopic, PartitionIndex(0))).ok());
+  ASSERT_TRUE(files().RemoveRecursively(env::JoinPath(Path(), obstacle)).ok());
+  EXPECT_TRUE(Run(watcher_->JudgesLostEnd(kTopic, PartitionIndex(0))).value_or(false));
+  EXPECT_EQ(Run(watcher_->Record(loss)), OkStatus());
+}
+
 TEST_F(LossWatcherTest, ARecordedLossSurvivesAnImmediateCrash) {
   Restart([] {});
   const kafka::Loss loss{"t", kTopic, 0, kafka::LossCause::kMissingSegment, 3, 6};

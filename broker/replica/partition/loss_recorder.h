@@ -21,8 +21,9 @@ class LossRecorder {
   virtual std::vector<kafka::Loss> PendingLosses(const TopicId& topic, PartitionIndex partition) const = 0;
   // Returns true if the local files have already shown that this broker's replica has lost its end. The caller must
   // then not report that loss, because the recorder reports it unless the missing records have been recovered.
-  // The call stores that evidence first, because a start after the recovery could not find it again.
-  virtual env::Task<bool> JudgesLostEnd(TopicId topic, PartitionIndex partition) = 0;
+  // The call stores that evidence first, because a start after the recovery could not find it again. It fails
+  // if the evidence is not durable.
+  virtual env::Task<StatusOr<bool>> JudgesLostEnd(TopicId topic, PartitionIndex partition) = 0;
 };
 
 }  // namespace dohle::replica

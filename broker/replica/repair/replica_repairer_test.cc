@@ -261,7 +261,7 @@ struct FakeLossRecorder : LossRecorder {
     if (error.ok()) losses.push_back(std::move(loss));
     co_return error;
   }
-  env::Task<bool> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
+  env::Task<StatusOr<bool>> JudgesLostEnd(TopicId, PartitionIndex) override { co_return false; }
   std::vector<kafka::Loss> PendingLosses(const TopicId&, PartitionIndex) const override { return losses; }
 
   std::vector<kafka::Loss> losses;
