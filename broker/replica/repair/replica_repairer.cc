@@ -76,7 +76,8 @@ bool MayBeUploaded(storage::Log& log, Offset offset) {
   if (log.archive_is_known() && log.tier().listener != nullptr &&
       log.tier().listener->MayHaveUploaded(offset))
     return true;
-  return log.archive_is_known() ? offset < log.archived_end() : log.config().uploads();
+  // A topic that uploads nothing at present may have done so before.
+  return log.archive_is_known() ? offset < log.archived_end() : log.config().remote_storage_enable;
 }
 
 // Returns the first offset of the lost segment in `damage` that the installed `repair` has not brought back, or nothing.
