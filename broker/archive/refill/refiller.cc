@@ -318,7 +318,7 @@ struct Refiller::Driver {
       co_return result;
     DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<const Catalog> current, co_await catalog.Refresh());
     DOHLE_CO_ASSIGN_OR_RETURN(const replica::ObservedLog log, co_await replica::ObserveLog(partition));
-    PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
+    const PartitionBackup backup(*current, {partition.topic_id(), partition.name().partition});
     // During a recall, the chunks serve as a backup without extents.
     if (log.config->remote_storage_enable && log.config->dohle_remote_log_recall &&
         backup.archived->Find(from) != nullptr) {
@@ -326,8 +326,26 @@ struct Refiller::Driver {
       chunks->start_offset = backup.archived->start_offset;
       chunks->chunks_end = chunks->end_offset = backup.archived->end_offset();
       chunks->epochs = backup.archived->epochs;
-      backup.log = chunks;
+      PartitionBackup uploads = backup;
+      uploads.log = chunks;
+      DOHLE_CO_ASSIGN_OR_RETURN(result,
+                                co_await ReadAgreedBatches(uploads, log, current->sequence, from, until));
+      if (!result.unreadable) co_return result;
+      until = result.end;  // An extent may still have these records.
     }
+    const bool chunks_unreadable = result.unreadable;
+    DOHLE_CO_ASSIGN_OR_RETURN(result,
+                              co_await ReadAgreedBatches(backup, log, current->sequence, from, until));
+    result.uploads_are_lost = chunks_unreadable && result.batches.empty();
+    co_return result;
+  }
+
+  // Reads the part of `backup` that has the same history as `log`. `sequence` is that of the catalog.
+  env::Task<StatusOr<replica::BackedUpBatches>> ReadAgreedBatches(const PartitionBackup& backup,
+                                                                  const replica::ObservedLog& log,
+                                                                  int64_t sequence, Offset from,
+                                                                  Offset until) {
+    replica::BackedUpBatches result{{}, until};
     const storage::ArchivedRange range{backup.log->start_offset, backup.log->end_offset, backup.log->epochs};
     const Offset agreed = storage::AgreedEnd(range, log.epochs, log.log_start, log.log_end);
     if (from < range.start_offset) result.end = std::min(until, range.start_offset);
@@ -335,13 +353,14 @@ struct Refiller::Driver {
 
     DownloadContext context = downloads;
     context.budget = std::make_shared<DownloadBudget>(DownloadBudget{1});  // The reader must not read ahead.
-    context.check_access = std::bind_front(&Driver::CheckAccess, this, current->sequence);
+    context.check_access = std::bind_front(&Driver::CheckAccess, this, sequence);
     BackupReader reader(context, backup, from, agreed);
     const StatusOr<std::string_view> batches = co_await reader.Next();
     if (const std::optional<UnreadableOffsets> unreadable = UnreadableOffsetsOf(batches.status())) {
       const Offset begin = std::max(from, unreadable->begin);
       DOHLE_CO_ASSIGN_OR_RETURN(const Offset end, co_await FindEndOfDamage(context, backup, begin, agreed));
       result.end = std::min(until, end);
+      result.unreadable = begin == from;
     } else if (!batches.ok()) {
       co_return batches.status();
     } else if (!batches->empty()) {

@@ -19,6 +19,10 @@ struct BackedUpBatches {
   // If there are batches, this is the offset up to which the backup has the same history as the replica. Otherwise,
   // the backup has no intact copy of the requested offsets below it. It is always above the first requested offset.
   Offset end{0};
+  // True if there are no batches, and a working store has repeatedly failed to provide the offsets below `end`.
+  bool unreadable = false;
+  // True if that applies to the chunks of a topic that is being recalled, so that waiting for them is futile.
+  bool uploads_are_lost = false;
 };
 
 // Reads the backup of a partition at the offset `from`. `until` is above `from`, and only limits an empty result.

@@ -135,6 +135,8 @@ struct ReplicaRepairer::Attempt {
   bool needs_backup = false;
   bool used_backup = false;
   Offset first_hole_end{0};  // The end of the hole at the start of the log, if the backup was asked for it.
+  Offset lost_uploads_end{
+      0};  // The chunks are unusable from the start of the current hole up to this offset.
   Offset backup_removed_end{0};
 
   // Returns the state that replaces `own` when the complete repair is installed.
@@ -437,8 +439,8 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     if (attempt.has_backup) {
       const StatusOr<BackedUpBatches> known = co_await ReadBackup(attempt, damage.first_offset, *lost);
       if (!known.ok()) co_return known.status();
-      if (attempt.uploaded && known->batches.empty())
-        co_return UnavailableError("the uploaded copy of the records is unusable too");
+      if (attempt.uploaded && known->batches.empty() && !known->uploads_are_lost)
+        co_return UnavailableError("the object store may have the records");
     }
   }
 
@@ -489,7 +491,8 @@ env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
     if (replica.leadership.leader_epoch != attempt.leadership.leader_epoch ||
         attempt.partition.role().deposed())
       return MakeStatus(StatusCode::kAborted, "the leader has changed");
-    if (MayBeUploaded(replica.log, needed)) return UnavailableError("the object store may have the records");
+    if (*end > attempt.lost_uploads_end && MayBeUploaded(replica.log, needed))
+      return UnavailableError("the object store may have the records");
     return attempt.repair->GiveUp(replica.log, *end, /*committed=*/*end <= replica.high_watermark);
   };
   co_return co_await attempt.partition.Inspect(give_up);
@@ -501,6 +504,7 @@ env::Task<StatusOr<Offset>> ReplicaRepairer::FetchFromBackup(Attempt& attempt, O
     const StatusOr<BackedUpBatches> read = co_await ReadBackup(attempt, next, end);
     if (!read.ok()) co_return read.status();
     const BackedUpBatches& part = *read;
+    if (next == from) attempt.lost_uploads_end = part.uploads_are_lost ? part.end : from;
     if (part.batches.empty()) co_return next == from ? std::min(part.end, end) : end;
     const std::string_view consistent = next == from ? attempt.ConsistentBatches(part) : std::string_view();
     auto offer = [&] {
