@@ -168,6 +168,14 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     histories_[name].traffic.Update(dependencies_.samples(ToString(name)), context_.env.clock.Now(), pods,
                                     &observation.topology);
   }
+  // An expired sample counts too, because its age does not show that a repair has finished.
+  if (const SampleRef latest = dependencies_.samples ? dependencies_.samples(ToString(name)) : nullptr) {
+    for (const PodState& sampled : pods) {
+      const auto entry = latest->brokers.find(sampled.pod_ip);
+      if (sampled.ready && entry != latest->brokers.end() && entry->second.page->has_damaged_replicas)
+        observation.awaiting_repair.push_back(sampled.id);
+    }
+  }
   co_await ObserveObjectStorage(pods, &observation);
   if (dependencies_.options.addressing == resources::Addressing::kDns) {
     const LiveObjects before = live_(name);

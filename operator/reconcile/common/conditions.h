@@ -85,6 +85,7 @@ inline constexpr char kReasonDiskFailed[] = "DiskFailed";
 inline constexpr char kReasonVolumeLost[] = "VolumeLost";
 inline constexpr char kReasonRepeatedVolumeFailure[] = "RepeatedVolumeFailure";
 inline constexpr char kReasonVolumeUnwritable[] = "VolumeUnwritable";
+inline constexpr char kReasonReplicasDamaged[] = "ReplicasDamaged";
 inline constexpr char kReasonDataDamaged[] = "DataDamaged";
 inline constexpr char kReasonVolumeFull[] = "VolumeFull";
 inline constexpr char kReasonClassNotFound[] = "StorageClassNotFound";

@@ -26,6 +26,7 @@ constexpr std::string_view kDeliveryLimitMetric = "dohle_sharegroup_delivery_lim
 constexpr std::string_view kRemoteBytesMetric = "kafka_server_brokertopicmetrics_remotelogsizebytes";
 constexpr std::string_view kBacklogMetric = "kafka_server_brokertopicmetrics_remotecopylagbytes";
 constexpr std::string_view kUploadedMetric = "dohle_partition_uploaded_local_bytes";
+constexpr std::string_view kDamagedReplicasMetric = "dohle_log_damaged_replicas";
 constexpr std::string_view kStoreCacheMetric = "dohle_object_storage_cache_bytes";
 constexpr std::string_view kStoreHealthyMetric = "dohle_object_storage_healthy";
 constexpr std::string_view kStoreProblemMetric = "dohle_object_storage_problem";
@@ -81,6 +82,7 @@ void AddKeyOrderValue(const MetricSample& sample, const std::string& topic, int3
 
 void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
   if (metric == kCpuMetric) page.cpu_seconds = value;
+  if (metric == kDamagedReplicasMetric) page.has_damaged_replicas = value > 0;
   if (metric == kGroupShardsMetric) page.group_shards = ReportedBytes(value);
   if (metric == kBytesInMetric) page.bytes_in = value;
   if (metric == kBytesOutMetric) page.bytes_out = value;
@@ -159,6 +161,7 @@ MetricsParser BrokerPageParser(BrokerPage* page) {
                         kRemoteBytesMetric,
                         kBacklogMetric,
                         kUploadedMetric,
+                        kDamagedReplicasMetric,
                         kStoreCacheMetric,
                         kStoreHealthyMetric,
                         kStoreProblemMetric,

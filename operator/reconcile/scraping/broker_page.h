@@ -76,6 +76,7 @@ struct BrokerPage {
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
   // The number of partitions of __consumer_offsets, and the number of those whose groups this page covers.
   int64_t group_shards = 0, loaded_group_shards = 0;
+  bool has_damaged_replicas = false;
   // These are unset for a broker without object storage.
   TieredSizes tiered;
   std::optional<bool> object_storage_healthy;

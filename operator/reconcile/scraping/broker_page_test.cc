@@ -13,6 +13,11 @@ BrokerPage ParsePage(std::string_view text, size_t piece_size = 7) {
   return page;
 }
 
+TEST(BrokerPageTest, ReadsWhetherReplicasAreDamaged) {
+  EXPECT_TRUE(ParsePage("dohle_log_damaged_replicas 2\n").has_damaged_replicas);
+  EXPECT_FALSE(ParsePage("dohle_log_damaged_replicas 0\n").has_damaged_replicas);
+}
+
 TEST(BrokerPageTest, ReadsTheOrderOfKeys) {
   const BrokerPage page =
       ParsePage(R"(dohle_partition_matching_keys{topic="t",partition="0",partitioner="fnv1a"} 5

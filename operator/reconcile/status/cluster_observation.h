@@ -62,6 +62,7 @@ struct ClusterObservation {
   std::vector<NodeId> dropped_out;
   // The brokers that do not start because their stored SASL settings are invalid.
   std::vector<NodeId> invalid_sasl;
+  std::vector<NodeId> awaiting_repair;  // The brokers that report damaged replicas.
   // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
   // kFailedPrecondition if no broker was ready.
   Status observe_status;

@@ -139,6 +139,13 @@ TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
             "BrokerCrashLooping\n");
 }
 
+TEST_F(ClusterStatusTest, ReportsARepairThatDoesNotFinish) {
+  observation_.awaiting_repair = {NodeId(0)};
+  EXPECT_EQ(DegradedReason(StatusOf(observation_, 60'000)), "ReplicasDamaged");
+  observation_.in_grace_period = true;
+  EXPECT_EQ(DegradedReason(StatusOf(observation_, 60'000)), "");
+}
+
 TEST_F(ClusterStatusTest, NamesTheMemoryLimitWhileAKilledContainerRunsAgain) {
   cluster_ = TestCluster(R"({"resources":{"limits":{"memory":"256Mi"}}})");
   LiveObjects live = ConvergedObjects(cluster_);

@@ -140,6 +140,7 @@ class ProblemFinder {
     // The cluster serves despite these.
     AddSuspendedUsers();
     if (store.ready == false && !lacks_store && !refills) Add({store.reason, store.message, store.transient});
+    AddDamagedReplicas();  // A repair may be waiting for the store.
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
     if (const auto& routes = s_.routes_condition;
@@ -378,6 +379,18 @@ class ProblemFinder {
         Add({kReasonUnderReplicated, MessageOf(problem), /*transient=*/true});
       }
     }
+  }
+
+  // Unlike with DataDamaged, replacing the volume is no remedy, because it may hold the last copy of other records.
+  void AddDamagedReplicas() {
+    const std::vector<NodeId>& ids = s_.awaiting_repair;
+    if (ids.empty() || IsStopRequested(s_)) return;
+    Add({kReasonReplicasDamaged,
+         fmt::format(
+             "Damaged replicas in Pod {0}{1} are not repaired yet, so consumers may be unable to continue. "
+             "Keep all volumes, and see `kubectl logs {0}`.",
+             PodNameOf(ids.front()), ids.size() == 1 ? "" : fmt::format(" and {} more", ids.size() - 1)),
+         /*transient=*/true});
   }
 
   void AddSuspendedUsers() {
