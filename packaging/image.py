@@ -247,7 +247,7 @@ def settings(program):
     }
 
 
-def make_archive(reference, config, file_systems):
+def make_archive(reference, config, file_systems, gzip_level=6):
     """Returns the archive of the image NAME:TAG, whose containers have the settings `config`.
 
     `file_systems` maps each Architecture to its files. Docker's own format describes only the first one.
@@ -269,7 +269,7 @@ def make_archive(reference, config, file_systems):
     for architecture, files in file_systems.items():
         platform = {"architecture": architecture.name, "os": "linux"}
         tar = make_tar(files)
-        layer = store(LAYER, gzip.compress(tar, compresslevel=6, mtime=0))
+        layer = store(LAYER, gzip.compress(tar, compresslevel=gzip_level, mtime=0))
         configuration = store(
             CONFIG,
             to_json(

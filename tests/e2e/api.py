@@ -3,7 +3,9 @@
 import http.client
 import json
 import re
+import select
 import ssl
+import time
 import urllib.parse
 
 from e2e import deadlines
@@ -32,6 +34,7 @@ GROUPS = {
 }
 
 
+_MAX_IDLE_S = 30  # The API server closes an idle connection after 90 s, which could race with a request.
 _WITHOUT_NAMESPACE = ("nodes", "namespaces", "persistentvolumes", "customresourcedefinitions")
 
 
@@ -49,6 +52,7 @@ class Api:
     def __init__(self, pki):
         self._context = ssl.create_default_context(cafile=pki / "ca.crt")
         self._context.load_cert_chain(pki / "admin.crt", pki / "admin.key")
+        self._idle = []  # Connections are reused, because a handshake costs more than a request.
 
     def get(self, kind, name, namespace=None):
         """Returns the object, or None if it does not exist."""
@@ -79,19 +83,32 @@ class Api:
         Other errors raise Failure, so that eventually() retries them. A loaded server can time out or briefly
         reject requests.
         """
-        connection = http.client.HTTPSConnection(
-            "127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST
-        )
+        connection = self._take_connection()
         try:
             connection.request("GET", path)
             response = connection.getresponse()
             body = response.read()
-            if response.status == 404:
-                return None
-            if response.status != 200:
-                raise Failure(f"GET {path}: {response.status} {body[:300]!r}")
-            return json.loads(body) if parse else body
         except (OSError, http.client.HTTPException) as error:
+            connection.close()
             raise Failure(f"GET {path}: {error!r}") from None
-        finally:
+        if not response.will_close:
+            self._idle.append((connection, time.monotonic()))
+        if response.status == 404:
+            return None
+        if response.status != 200:
+            raise Failure(f"GET {path}: {response.status} {body[:300]!r}")
+        return json.loads(body) if parse else body
+
+    def _take_connection(self):
+        """Returns a connection that no other thread uses."""
+        while True:
+            try:
+                connection, idle_since = self._idle.pop()
+            except IndexError:
+                return http.client.HTTPSConnection(
+                    "127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST
+                )
+            closed_by_server = select.select([connection.sock], [], [], 0)[0]
+            if not closed_by_server and time.monotonic() - idle_since < _MAX_IDLE_S:
+                return connection
             connection.close()

@@ -130,7 +130,8 @@ def write_image(tar, reference, executables, command="/bin/sh", user=None):
     settings = {"Env": ["PATH=/usr/bin:/bin"], "WorkingDir": "/", "Cmd": [command]}
     if user is not None:
         settings["User"] = str(user)
-    tar.write_bytes(image.make_archive(reference, settings, {architectures.native(): files}))
+    # The archive never leaves the machine, and every node would have to decompress it.
+    tar.write_bytes(image.make_archive(reference, settings, {architectures.native(): files}, gzip_level=0))
 
 
 def image_with(program, reference):

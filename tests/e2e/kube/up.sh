@@ -25,6 +25,8 @@ host_bridge=kubelab-n api_ip=10.245.0.254 # This bridge carries the node address
 pods=10.244 services=10.96.0.0/16 balancers=10.97.0.0/24 service_api=10.96.0.1 service_dns=10.96.0.10
 api=https://127.0.0.1:6443
 mkdir -p "$data/volumes" "$RUN" "$logs" "$pki" "$conf"
+# The components are written in Go. Fewer garbage collections leave more processor time for the tests.
+export GOGC=300
 
 kubectl() { "$BIN/kubectl" --kubeconfig="$conf/admin.kubeconfig" "$@"; }
 
