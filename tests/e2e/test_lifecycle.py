@@ -76,6 +76,16 @@ class Story:
         """Adds up the lag on the pages of all brokers and operators, as
         `sum(kafka_consumergroup_lag)` does.
         """
+        lag = self._scrape_lag()
+        # The pages are read one after another, so a group whose coordinator moves can be on two of them.
+        # A group that is still on two pages in the second pass is counted twice.
+        if any(len(values) > 1 for values in lag.values()):
+            print(f"scraping again, because a group was on several pages: {lag}")
+            lag = self._scrape_lag()
+        return {key: sum(values) for key, values in lag.items()}
+
+    def _scrape_lag(self):
+        """Returns {(group, topic): [the lag on each page that publishes it]}."""
         brokers = self.world.objects("Pod", f"dohle.dev/cluster={CLUSTER}")
         lag = {}
         for pod in brokers + self.world.operator_pods():
@@ -87,7 +97,7 @@ class Story:
                 if (
                     value := sum_of(page, "kafka_consumergroup_lag", consumergroup=key[0], topic=key[1])
                 ) is not None:
-                    lag[key] = lag.get(key, 0) + value
+                    lag.setdefault(key, []).append(value)
         return lag
 
     def _sample_lag(self):
