@@ -37,7 +37,6 @@ Log::Log(LogState state, const LogOpenOptions& options)
       snapshots_(std::move(state.snapshots)),
       producers_(std::move(state.producers)),
       offsets_(state.offsets),
-      findings_(std::move(state.findings)),
       compaction_(state.compaction),
       config_(options.config),
       last_flush_ms_(options.now_ms) {
@@ -46,6 +45,7 @@ Log::Log(LogState state, const LogOpenOptions& options)
   DOHLE_CHECK(producers_.end_offset() == log_end_offset());
   DOHLE_CHECK(epochs().entries().empty() || epochs().entries().back().start_offset <= log_end_offset());
   if (has_remote_prefix()) tier().remote_timestamp_ms = state.remote_timestamp_ms;
+  if (state.findings != LoadFindings()) findings_.Mutable() = std::move(state.findings);
 }
 
 Log::~Log() = default;
@@ -478,7 +478,7 @@ Status Log::FinishTruncation() {
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset newest, active.MaxTimestamp());
   DOHLE_RETURN_IF_ERROR(ReplayProducers(segments_, offsets_, newest.timestamp_ms,
                                         config_->producer_id_expiration_ms, snapshots_, producers_,
-                                        findings_.suspects));
+                                        findings_.Mutable().suspects));
   DOHLE_CHECK(snapshots_.latest() <= log_end_offset());  // A restart would load the removed records' state.
   DOHLE_RETURN_IF_ERROR(directory_->Sync());
   truncation_unfinished_ = false;
@@ -661,7 +661,7 @@ Status Log::RebuildProducers(int64_t now_ms) {
   DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAbove(has_remote_prefix() ? local_start_offset() : kNoOffset));
   directory_->MarkChanged();
   const Status replayed = ReplayProducers(segments_, offsets_, now_ms, config_->producer_id_expiration_ms,
-                                          snapshots_, producers_, findings_.suspects);
+                                          snapshots_, producers_, findings_.Mutable().suspects);
   // The next write repeats the replay, as it does after a failed truncation.
   if (!replayed.ok()) truncation_unfinished_ = true;
   DOHLE_RETURN_IF_ERROR(replayed);
@@ -684,7 +684,7 @@ Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   DOHLE_ASSIGN_OR_RETURN(const TimestampOffset newest, segments_.at(i).MaxTimestamp());
   Status replayed =
       ReplayProducers(segments_, offsets_, newest.timestamp_ms, config_->producer_id_expiration_ms,
-                      snapshots_, producers_, findings_.suspects);
+                      snapshots_, producers_, findings_.Mutable().suspects);
   // The next write repeats the replay, as it does after a failed truncation.
   if (!replayed.ok()) truncation_unfinished_ = true;
   return replayed;

@@ -36,6 +36,7 @@
 #include "broker/storage/log_loader.h"
 #include "broker/storage/log_reader.h"
 #include "broker/storage/timestamp_search.h"
+#include "lib/base/on_demand.h"
 #include "lib/kafka/partition_history.h"
 
 namespace dohle::storage {
@@ -66,7 +67,7 @@ class Log {
   ~Log();
 
   // Returns the problems that Open() noticed, or null if there were none.
-  const LoadFindings* load_findings() const { return findings_ == LoadFindings() ? nullptr : &findings_; }
+  const LoadFindings* load_findings() const { return *findings_ == LoadFindings() ? nullptr : &*findings_; }
   // Describes the files of the log for the manifest of its log directory. It performs no I/O.
   LogInventory Inventory() const;
   // Stores `damage` in the log's directory, where the next Open() finds it. Blocks.
@@ -347,7 +348,7 @@ class Log {
   LogOffsets offsets_;
   std::shared_ptr<RemoteLog> remote_;
   std::unique_ptr<TierState> tier_;  // It is null until tier() is called.
-  LoadFindings findings_;
+  OnDemand<LoadFindings> findings_;
   CompactionState compaction_;
   KeyTracker keys_;
   kafka::PartitionHistory history_;

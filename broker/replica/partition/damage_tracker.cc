@@ -25,29 +25,31 @@ VerificationRequest SuspicionAt(Offset offset) { return {.from = offset, .max_by
 }  // namespace
 
 void DamageTracker::Load(const storage::LoadFindings& findings) {
+  Lists& lists = lists_.Mutable();
   for (const Damage& damage : findings.missing) {
-    if (entries_.size() == kMaxEntries) {
+    if (lists.entries.size() == kMaxEntries) {
       // A loss must not be dropped, because no reader finds it again in a compacted log.
-      Damage& last = entries_.back().damage;
+      Damage& last = lists.entries.back().damage;
       last = {damage.kind, std::min(last.first_offset, damage.first_offset),
               std::max(last.end_offset, damage.end_offset)};
     } else if (Add(damage)) {
-      entries_.back().lost = true;
+      lists.entries.back().lost = true;
     }
   }
   for (const Offset offset : findings.suspects) RequestVerification(SuspicionAt(offset));
   for (const Damage& damage : findings.checkpointed) {
     // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
-    if (std::ranges::count(verification_requests_, SuspicionAt(damage.first_offset)) > 0)
-      unverified_.push_back(damage);
+    if (std::ranges::count(lists.verification_requests, SuspicionAt(damage.first_offset)) > 0)
+      lists.unverified.push_back(damage);
   }
   checkpoint_outdated_ = checkpoint_outdated_ || findings.has_damage_checkpoint;
 }
 
 void DamageTracker::RequestVerification(VerificationRequest verification) {
-  if (verification_requests_.size() < kMaxEntries &&
-      std::ranges::find(verification_requests_, verification) == verification_requests_.end())
-    verification_requests_.push_back(verification);
+  Lists& lists = lists_.Mutable();
+  if (lists.verification_requests.size() < kMaxEntries &&
+      std::ranges::find(lists.verification_requests, verification) == lists.verification_requests.end())
+    lists.verification_requests.push_back(verification);
 }
 
 bool DamageTracker::RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms) {
@@ -59,37 +61,42 @@ bool DamageTracker::RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int
 }
 
 bool DamageTracker::Add(const Damage& damage) {
-  const bool known = std::ranges::any_of(entries_, [&](const Entry& entry) {
+  Lists& lists = lists_.Mutable();
+  const bool known = std::ranges::any_of(lists.entries, [&](const Entry& entry) {
     return entry.damage.first_offset <= damage.first_offset && damage.first_offset < entry.damage.end_offset;
   });
-  DOHLE_CHECK(entries_.size() <= kMaxEntries);
-  if (known || entries_.size() == kMaxEntries) return false;
-  const bool recurs = std::ranges::count(repaired_offsets_, damage.first_offset) >= kMaxRepairsOfOneOffset;
-  entries_.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kRepairPending});
+  DOHLE_CHECK(lists.entries.size() <= kMaxEntries);
+  if (known || lists.entries.size() == kMaxEntries) return false;
+  const bool recurs =
+      std::ranges::count(lists.repaired_offsets, damage.first_offset) >= kMaxRepairsOfOneOffset;
+  lists.entries.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kRepairPending});
   checkpoint_outdated_ = true;
   return true;
 }
 
 void DamageTracker::MarkLost(const Damage& damage) {
+  Lists& lists = lists_.Mutable();
   DOHLE_CHECK(damage.kind == Damage::Kind::kMissing);
-  const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
-  if (entry != entries_.end()) entry->lost = true;
+  const auto entry = std::ranges::find(lists.entries, damage, &Entry::damage);
+  if (entry != lists.entries.end()) entry->lost = true;
 }
 
 void DamageTracker::Trim(Offset local_start_offset, Offset log_end_offset) {
-  for (Entry& entry : entries_) {
+  if (!damaged()) return;
+  Lists& lists = lists_.Mutable();
+  for (Entry& entry : lists.entries) {
     entry.damage.first_offset = std::max(entry.damage.first_offset, local_start_offset);
     entry.damage.end_offset = std::min(entry.damage.end_offset, log_end_offset);
   }
   const auto is_empty = [](const Entry& entry) {
     return entry.damage.first_offset >= entry.damage.end_offset;
   };
-  if (std::erase_if(entries_, is_empty) > 0) checkpoint_outdated_ = true;
+  if (std::erase_if(lists.entries, is_empty) > 0) checkpoint_outdated_ = true;
 }
 
 ReadDecision DamageTracker::DecideRead(Offset offset, bool can_wait, bool from_follower) const {
   ReadDecision decision;
-  for (const Entry& entry : entries_) {
+  for (const Entry& entry : lists_->entries) {
     const bool keeps_waiting = entry.lost && entry.state == State::kOverdue && !from_follower;
     const bool repair_pending = can_wait && (entry.state == State::kRepairPending || keeps_waiting);
     // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
@@ -107,51 +114,54 @@ ReadDecision DamageTracker::DecideRead(Offset offset, bool can_wait, bool from_f
 
 Offset DamageTracker::FirstDamagedOffset(Offset from) const {
   Offset first(INT64_MAX);
-  for (const Entry& entry : entries_) {
+  for (const Entry& entry : lists_->entries) {
     if (entry.damage.end_offset > from) first = std::min(first, std::max(entry.damage.first_offset, from));
   }
   return first;
 }
 
 bool DamageTracker::ExpectsRepair() const {
-  if (entries_.empty()) return !unexplained_failure_;
-  return std::ranges::any_of(entries_,
+  if (lists_->entries.empty()) return !unexplained_failure_;
+  return std::ranges::any_of(lists_->entries,
                              [](const Entry& entry) { return entry.state == State::kRepairPending; });
 }
 
 bool DamageTracker::HasRepairableDamage() const {
-  return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.state != State::kAbandoned; });
+  return std::ranges::any_of(lists_->entries,
+                             [](const Entry& entry) { return entry.state != State::kAbandoned; });
 }
 
 Offset DamageTracker::FirstRepairableOffset() const {
   Offset first(INT64_MAX);
-  for (const Entry& entry : entries_) {
+  for (const Entry& entry : lists_->entries) {
     if (entry.state != State::kAbandoned) first = std::min(first, entry.damage.first_offset);
   }
   return first;
 }
 
 std::optional<VerificationRequest> DamageTracker::TakeVerificationRequest(int64_t now_ms) {
-  if (verification_requests_.empty() || now_ms < next_check_ms_) return std::nullopt;
-  const VerificationRequest first = verification_requests_.front();
-  verification_requests_.erase(verification_requests_.begin());
+  Lists& lists = lists_.Mutable();
+  if (lists.verification_requests.empty() || now_ms < next_check_ms_) return std::nullopt;
+  const VerificationRequest first = lists.verification_requests.front();
+  lists.verification_requests.erase(lists.verification_requests.begin());
   return first;
 }
 
 void DamageTracker::FinishVerification(const VerificationRequest& verification, int64_t started_ms,
                                        int64_t now_ms) {
+  Lists& lists = lists_.Mutable();
   DOHLE_CHECK(started_ms <= now_ms);
   next_check_ms_ = now_ms + std::max(kMinCheckPauseMs, kCheckPauseFactor * (now_ms - started_ms));
-  if (verification.read_failed) unexplained_failure_ = entries_.empty();
+  if (verification.read_failed) unexplained_failure_ = lists.entries.empty();
   const auto is_verified = [&](const Damage& damage) {
     return SuspicionAt(damage.first_offset) == verification;
   };
-  if (std::erase_if(unverified_, is_verified) > 0) checkpoint_outdated_ = true;
+  if (std::erase_if(lists.unverified, is_verified) > 0) checkpoint_outdated_ = true;
 }
 
 std::optional<Damage> DamageTracker::NextRepair(int64_t now_ms) const {
   const Entry* next = nullptr;
-  for (const Entry& entry : entries_) {
+  for (const Entry& entry : lists_->entries) {
     if (entry.state == State::kAbandoned || entry.next_attempt_ms > now_ms) continue;
     if (next == nullptr || entry.next_attempt_ms < next->next_attempt_ms) next = &entry;
   }
@@ -159,17 +169,18 @@ std::optional<Damage> DamageTracker::NextRepair(int64_t now_ms) const {
 }
 
 void DamageTracker::RecordRepair(const Damage& damage, Offset base_offset, Offset end_offset, bool changed) {
-  for (Entry& entry : entries_) {
+  Lists& lists = lists_.Mutable();
+  for (Entry& entry : lists.entries) {
     // A gap can span several segments, and its remainder is repaired next.
     if (entry.damage.first_offset >= base_offset)
       entry.damage.first_offset = std::max(entry.damage.first_offset, end_offset);
   }
   Trim(Offset(0), Offset(INT64_MAX));
-  std::erase_if(verification_requests_,
+  std::erase_if(lists.verification_requests,
                 [](const VerificationRequest& verification) { return verification.read_failed; });
-  if (repaired_offsets_.size() >= kMaxEntries * kMaxRepairsOfOneOffset)
-    repaired_offsets_.erase(repaired_offsets_.begin());
-  repaired_offsets_.push_back(damage.first_offset);
+  if (lists.repaired_offsets.size() >= kMaxEntries * kMaxRepairsOfOneOffset)
+    lists.repaired_offsets.erase(lists.repaired_offsets.begin());
+  lists.repaired_offsets.push_back(damage.first_offset);
   gaps_confirmed_ = gaps_confirmed_ || (!changed && damage.kind == Damage::Kind::kMissing);
   checkpoint_outdated_ = true;
   unexplained_failure_ = false;
@@ -177,8 +188,9 @@ void DamageTracker::RecordRepair(const Damage& damage, Offset base_offset, Offse
 }
 
 bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t now_ms) {
-  const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
-  if (entry == entries_.end()) return false;
+  Lists& lists = lists_.Mutable();
+  const auto entry = std::ranges::find(lists.entries, damage, &Entry::damage);
+  if (entry == lists.entries.end()) return false;
   DOHLE_CHECK(entry->failures < kMaxFailures || entry->state == State::kAbandoned);
   if (entry->first_attempt_ms == kNever || (entry->lost && failure == Failure::kBlocked))
     entry->first_attempt_ms = now_ms;
@@ -190,8 +202,9 @@ bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t
 }
 
 std::vector<Damage> DamageTracker::TakeUnreported() {
+  Lists& lists = lists_.Mutable();
   std::vector<Damage> unreported;
-  for (Entry& entry : entries_) {
+  for (Entry& entry : lists.entries) {
     if (!std::exchange(entry.reported, true)) unreported.push_back(entry.damage);
   }
   return unreported;
@@ -199,18 +212,19 @@ std::vector<Damage> DamageTracker::TakeUnreported() {
 
 std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
   // After a restart, the old entries must stay on disk until they have been verified.
-  if (!checkpoint_outdated_ || (entries_.empty() && !verification_requests_.empty())) return std::nullopt;
+  if (!checkpoint_outdated_ || (lists_->entries.empty() && !lists_->verification_requests.empty()))
+    return std::nullopt;
   checkpoint_outdated_ = false;
   std::vector<Damage> all;
-  for (const Entry& entry : entries_) all.push_back(entry.damage);
-  for (const Damage& damage : unverified_) {
+  for (const Entry& entry : lists_->entries) all.push_back(entry.damage);
+  for (const Damage& damage : lists_->unverified) {
     if (std::ranges::count(all, damage.first_offset, &Damage::first_offset) == 0) all.push_back(damage);
   }
   return all;
 }
 
 bool DamageTracker::has_work() const {
-  return checkpoint_outdated_ || !verification_requests_.empty() || HasRepairableDamage();
+  return checkpoint_outdated_ || !lists_->verification_requests.empty() || HasRepairableDamage();
 }
 
 }  // namespace dohle::replica

@@ -15,6 +15,7 @@
 
 #include "broker/storage/files/damage.h"
 #include "lib/base/ids.h"
+#include "lib/base/on_demand.h"
 
 namespace dohle::replica {
 
@@ -79,10 +80,11 @@ class DamageTracker {
   // returns the time, so that the usual fetch of a new offset does not have to read the clock.
   template <typename Clock>
   bool RecordFetch(Offset offset, uint64_t bytes, const Clock& now_ms) {
-    for (RecentFetch& recent : recent_fetches_) {
+    auto& fetches = recent_fetches_.Mutable();
+    for (RecentFetch& recent : fetches) {
       if (recent.offset == offset) return RecordRepeatedFetch(recent, bytes, now_ms());
     }
-    recent_fetches_[next_recent_fetch_++ % recent_fetches_.size()] = {offset, kNever};
+    fetches[next_recent_fetch_++ % fetches.size()] = {offset, kNever};
     return false;
   }
 
@@ -153,7 +155,7 @@ class DamageTracker {
   std::optional<std::vector<storage::Damage>> TakeCheckpoint();
 
   // Returns true if any damage is known, including abandoned damage.
-  bool damaged() const { return !entries_.empty(); }
+  bool damaged() const { return !lists_->entries.empty(); }
   // Returns true if ReplicaRepairer has anything to do, now or later.
   bool has_work() const;
   // Returns true if other replicas have confirmed a gap, which means that the topic was once compacted.
@@ -189,15 +191,19 @@ class DamageTracker {
     Offset offset{-1};
     int64_t check_after_ms = kNever;
   };
+  // These lists stay empty in a replica that has never been suspected of damage.
+  struct Lists {
+    std::vector<Entry> entries;
+    std::vector<VerificationRequest> verification_requests;
+    // The entries of the previous run's damage checkpoint whose verification has not finished.
+    std::vector<storage::Damage> unverified;
+    std::vector<Offset> repaired_offsets;
+  };
 
   bool RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms);
 
-  std::vector<Entry> entries_;
-  std::vector<VerificationRequest> verification_requests_;
-  // The entries of the previous run's damage checkpoint whose verification has not finished.
-  std::vector<storage::Damage> unverified_;
-  std::vector<Offset> repaired_offsets_;
-  std::array<RecentFetch, 4> recent_fetches_;
+  OnDemand<Lists> lists_;
+  OnDemand<std::array<RecentFetch, 4>> recent_fetches_;
   int64_t next_check_ms_ = kNever;
   uint32_t repair_count_ = 0;
   uint8_t next_recent_fetch_ = 0;

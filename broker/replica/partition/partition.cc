@@ -233,7 +233,7 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
     if (marker->bumps_epoch() && log.HasOngoingTransaction(marker->producer_id, marker->producer_epoch))
       return storage::AppendResult{.rejection = kafka::ErrorCode::kInvalidProducerEpoch};
     StatusOr<storage::AppendResult> appended = append();
-    if (appended.ok() && appended->bytes > 0) guards_.OnMarker(*marker);
+    if (appended.ok() && appended->bytes > 0) guards_.Mutable().OnMarker(*marker);
     return appended;
   }
   if (options.verification == nullptr || !options.verification->required) return append();
@@ -241,12 +241,12 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   const storage::BatchHeader batch = storage::DecodeBatchHeader(batches.data());
   if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch))
     return append();
-  if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(),
-                                    rules.check_verification_guard))
+  if (auto rejected = guards_->Check(batch, origin, *options.verification, log.producers(),
+                                     rules.check_verification_guard))
     return *std::move(rejected);
   StatusOr<storage::AppendResult> appended = append();
   if (appended.ok() && appended->bytes > 0)
-    guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
+    guards_.Mutable().OnTransactionOpened(batch.producer_id, batch.producer_epoch);
   return appended;
 }
 
@@ -276,8 +276,8 @@ env::Task<StatusOr<Partition::VerificationStart>> Partition::BeginVerification(P
     start.in_transaction = known->in_transaction();
   }
   if (!local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
-    start.guard =
-        guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
+    start.guard = guards_.Mutable().Issue(batch.producer, batch.epoch, batch.base_sequence,
+                                          role_.leadership().leader_epoch);
   co_return start;
 }
 

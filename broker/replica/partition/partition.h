@@ -29,6 +29,7 @@
 #include "broker/replica/partition/replica_follower.h"
 #include "broker/replica/partition/verification_guards.h"
 #include "broker/storage/retention.h"
+#include "lib/base/on_demand.h"
 
 namespace dohle::replica {
 
@@ -315,7 +316,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   FutureReplica future_replica_;
   ReplicaFollower follower_;
   RejectedProducers rejected_producers_;
-  VerificationGuards guards_;
+  OnDemand<VerificationGuards> guards_;
   std::unique_ptr<KeyGate> key_gate_;  // It is null unless the topic keeps the order of its keys.
   std::atomic<bool> has_key_samples_{false};
   // The state in which HandOverAfter() has last returned a proposal.

@@ -207,7 +207,7 @@ const ProducerEntry* ProducerStates::FindTransactional(ProducerId producer_id) c
 }
 
 ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id, bool transactional) {
-  if (producers_.size() >= kMaxProducers + ongoing_.size() && !producers_.contains(producer_id))
+  if (producers_.size() >= kMaxProducers + ongoing_->size() && !producers_.contains(producer_id))
     EvictIdleProducers(kMaxProducers - kEvictedProducers);
   const auto [place, is_new] = producers_.try_emplace(producer_id);
   ProducerEntry& entry = place->second;
@@ -241,7 +241,7 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
     entry.last_timestamp_ms = batch.max_timestamp;
     if (batch.transactional() && !entry.in_transaction()) {
       entry.current_transaction_first_offset = batch.base_offset;
-      ongoing_.emplace(batch.base_offset, Transaction{batch.producer_id});
+      ongoing_.Mutable().emplace(batch.base_offset, Transaction{batch.producer_id});
     }
     return std::nullopt;
   }
@@ -268,34 +268,35 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
 AbortedTransactionEntry ProducerStates::Complete(ProducerId producer_id, Offset first_offset,
                                                  Offset last_offset) {
   AbortedTransactionEntry completed{producer_id, first_offset, last_offset, last_offset + 1};
-  for (const auto& [first, transaction] : ongoing_) {
+  for (const auto& [first, transaction] : *ongoing_) {
     if (transaction.producer_id == producer_id) continue;
     completed.last_stable_offset = first;
     break;
   }
-  ongoing_.erase(first_offset);
-  unreplicated_[first_offset] = Transaction{producer_id, last_offset};
+  ongoing_.Mutable().erase(first_offset);
+  unreplicated_.Mutable()[first_offset] = Transaction{producer_id, last_offset};
   return completed;
 }
 
 std::optional<Offset> ProducerStates::first_unstable_offset() const {
   std::optional<Offset> first;
-  if (!ongoing_.empty()) first = ongoing_.begin()->first;
-  if (!unreplicated_.empty() && (!first || unreplicated_.begin()->first < *first))
-    first = unreplicated_.begin()->first;
+  if (!ongoing_->empty()) first = ongoing_->begin()->first;
+  if (!unreplicated_->empty() && (!first || unreplicated_->begin()->first < *first))
+    first = unreplicated_->begin()->first;
   return first;
 }
 
 std::optional<int64_t> ProducerStates::oldest_transaction_timestamp_ms() const {
-  if (ongoing_.empty()) return std::nullopt;
-  const auto producer = producers_.find(ongoing_.begin()->second.producer_id);
+  if (ongoing_->empty()) return std::nullopt;
+  const auto producer = producers_.find(ongoing_->begin()->second.producer_id);
   if (producer == producers_.end()) return std::nullopt;
   return producer->second.last_timestamp_ms;
 }
 
 void ProducerStates::OnHighWatermark(Offset high_watermark) {
-  if (unreplicated_.empty()) return;
-  std::erase_if(unreplicated_, [&](const auto& entry) { return entry.second.last_offset < high_watermark; });
+  if (unreplicated_->empty()) return;
+  std::erase_if(unreplicated_.Mutable(),
+                [&](const auto& entry) { return entry.second.last_offset < high_watermark; });
 }
 
 bool ProducerStates::HasOngoingTransaction(ProducerId producer_id, ProducerEpoch epoch) const {
@@ -328,13 +329,13 @@ void ProducerStates::Insert(ProducerId producer_id, const ProducerEntry& entry) 
   inserted.batches_forgotten = true;
   inserted.transactional = entry.in_transaction() || entry.coordinator_epoch >= 0;
   if (entry.in_transaction())
-    ongoing_.emplace(entry.current_transaction_first_offset, Transaction{producer_id});
+    ongoing_.Mutable().emplace(entry.current_transaction_first_offset, Transaction{producer_id});
 }
 
 void ProducerStates::Clear() {
   producers_.clear();
-  ongoing_.clear();
-  unreplicated_.clear();
+  ongoing_.Reset();
+  unreplicated_.Reset();
   last_leader_epoch_ = kNoLeaderEpoch;
 }
 

@@ -17,6 +17,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/storage/segment/append.h"
 #include "broker/storage/segment/transaction_index.h"
+#include "lib/base/on_demand.h"
 
 namespace dohle::storage {
 
@@ -153,9 +154,9 @@ class ProducerStates {
   AbortedTransactionEntry Complete(ProducerId producer_id, Offset first_offset, Offset last_offset);
 
   absl::flat_hash_map<ProducerId, ProducerEntry> producers_;
-  std::map<Offset, Transaction> ongoing_;  // The open transactions, by first offset.
+  OnDemand<std::map<Offset, Transaction>> ongoing_;  // The open transactions, by first offset.
   // The completed transactions whose markers are not yet below the high watermark, by first offset.
-  std::map<Offset, Transaction> unreplicated_;
+  OnDemand<std::map<Offset, Transaction>> unreplicated_;
   Offset end_offset_{0};
   LeaderEpoch last_leader_epoch_ = kNoLeaderEpoch;
 };
