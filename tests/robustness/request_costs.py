@@ -1,9 +1,12 @@
 """Measures what a request costs a broker.
 
-Processor time and memory hardly depend on the load of the machine.
+Processor time and memory hardly depend on the load of the machine, unless that load makes the broker hand its
+work to I/O threads. The number of context switches reveals that.
 """
 
 import collections
+import contextlib
+import pathlib
 import select
 import socket
 import struct
@@ -19,7 +22,7 @@ _POLL_INTERVAL_S = 0.05
 _MAX_IDLE_POLLS = 300 * PATIENCE / _POLL_INTERVAL_S
 
 # `response_bytes` is None if the broker closed the connection instead of responding.
-Cost = collections.namedtuple("Cost", "cpu_s growth_bytes response_bytes")
+Cost = collections.namedtuple("Cost", "cpu_s growth_bytes response_bytes switches")
 
 
 def peak_resident_bytes(node):
@@ -27,16 +30,29 @@ def peak_resident_bytes(node):
         return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM:"))
 
 
+def _voluntary_switches(node):
+    total = 0
+    for path in pathlib.Path(f"/proc/{node.pid}/task").glob("*/status"):
+        with contextlib.suppress(OSError):  # The thread may have ended.
+            total += int(path.read_text().partition("\nvoluntary_ctxt_switches:")[2].split()[0])
+    return total
+
+
 def measure(node, port, request, baseline_bytes, max_cpu_s=15 * PATIENCE):
     """Sends `request`, discards the response, and returns the Cost.
 
     Growth is the peak memory above `baseline_bytes`.
     """
-    cpu_before_s = node.cpu_s()
+    cpu_before_s, switches_before = node.cpu_s(), _voluntary_switches(node)
 
     def cost(response_bytes):
         check(node.alive(), f"the broker ended:\n{node.program.log_tail()}")
-        return Cost(node.cpu_s() - cpu_before_s, peak_resident_bytes(node) - baseline_bytes, response_bytes)
+        return Cost(
+            node.cpu_s() - cpu_before_s,
+            peak_resident_bytes(node) - baseline_bytes,
+            response_bytes,
+            max(0, _voluntary_switches(node) - switches_before),
+        )
 
     with socket.create_connection((node.host, port), timeout=60 * PATIENCE) as connection:
         try:

@@ -22,6 +22,7 @@ ELEMENTS = 100_000
 NEGLIGIBLE_CPU_S = 1.0
 # A quadratic handler needs 16 times as long for four times as many elements.
 MAX_COST_RATIO = 8
+MAX_COMPARISONS = 10
 # Clients do not accept larger responses by default.
 MAX_RESPONSE_BYTES = 100 * MB
 AUTO_CREATE = {"auto.create.topics.enable": "true"}
@@ -196,7 +197,44 @@ def describe(cost):
     response = (
         "connection closed" if cost.response_bytes is None else f"response of {cost.response_bytes} bytes"
     )
-    return f"{cost.cpu_s:.2f} s, {cost.growth_bytes // MB} MB, {response}"
+    return f"{cost.cpu_s:.2f} s, {cost.growth_bytes // MB} MB, {cost.switches} switches, {response}"
+
+
+def check_linear(new_target, array, kind, cost):
+    """Compares `cost` with that of a quarter of the elements. `array` is (API, version, path).
+
+    After one slow append, the broker hands all appends to I/O threads for a while, which multiplies their
+    processor time. Two requests are therefore compared only if their elements caused similar numbers of
+    context switches. The cost of a switch varies too, so requests with many are judged by their totals.
+    """
+
+    def send(kinds, elements):
+        with new_target() as target:
+            return [target.send(target.requests.with_array(*array, one, elements)) for one in kinds][-1]
+
+    def far_more(switches, others):
+        return switches > 1.5 * others + ELEMENTS / 20
+
+    total_s = quarters_s = 0
+    for attempt in range(MAX_COMPARISONS):
+        if attempt > 0:
+            # The equal elements must again meet the state that the distinct ones have left.
+            cost = send([DISTINCT, EQUAL] if kind == EQUAL else [kind], ELEMENTS)
+        if cost.cpu_s <= NEGLIGIBLE_CPU_S:
+            return
+        quarter = send([kind], ELEMENTS // 4)
+        result = (
+            f"{ELEMENTS} {kind} elements took {describe(cost)}, and a quarter of them {describe(quarter)}"
+        )
+        print(result, flush=True)
+        if far_more(cost.switches, 4 * quarter.switches) or far_more(4 * quarter.switches, cost.switches):
+            continue
+        total_s += cost.cpu_s
+        quarters_s += quarter.cpu_s
+        if total_s <= MAX_COST_RATIO * quarters_s:
+            return
+        check(far_more(cost.switches, 0), result)
+    raise Failure(f"none of {MAX_COMPARISONS} comparisons has shown a linear cost. In the last one, {result}")
 
 
 def test_huge_arrays_cost_linear_time_and_bounded_memory(new_target, protocol, apis):
@@ -208,17 +246,7 @@ def test_huge_arrays_cost_linear_time_and_bounded_memory(new_target, protocol, a
                 for kind in (DISTINCT, EQUAL):
                     cost = target.send(target.requests.with_array(api, version, path, kind, ELEMENTS))
                     print(f"{label}, {kind}: {describe(cost)}", flush=True)
-                    if cost.cpu_s <= NEGLIGIBLE_CPU_S:
-                        continue
-                    with new_target() as other:
-                        quarter = other.send(
-                            other.requests.with_array(api, version, path, kind, ELEMENTS // 4)
-                        )
-                    check(
-                        cost.cpu_s <= MAX_COST_RATIO * quarter.cpu_s,
-                        f"{ELEMENTS} {kind} elements took {cost.cpu_s:.2f} s, and a quarter of them "
-                        f"{quarter.cpu_s:.2f} s",
-                    )
+                    check_linear(new_target, (api, version, path), kind, cost)
     equal([], failures, "requests that cost too much")
 
 
