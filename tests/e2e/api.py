@@ -3,9 +3,7 @@
 import http.client
 import json
 import re
-import select
 import ssl
-import time
 import urllib.parse
 
 from e2e import deadlines
@@ -34,7 +32,6 @@ GROUPS = {
 }
 
 
-_MAX_IDLE_S = 30  # The API server closes an idle connection after 90 s, which could race with a request.
 _WITHOUT_NAMESPACE = ("nodes", "namespaces", "persistentvolumes", "customresourcedefinitions")
 
 
@@ -83,32 +80,31 @@ class Api:
         Other errors raise Failure, so that eventually() retries them. A loaded server can time out or briefly
         reject requests.
         """
-        connection = self._take_connection()
+        try:
+            try:
+                status, body = self._get(self._idle.pop(), path)
+            except (IndexError, OSError, http.client.HTTPException):
+                # No connection is idle, or the server has closed it.
+                connection = http.client.HTTPSConnection(
+                    "127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST
+                )
+                status, body = self._get(connection, path)
+        except (OSError, http.client.HTTPException) as error:
+            raise Failure(f"GET {path}: {error!r}") from None
+        if status == 404:
+            return None
+        if status != 200:
+            raise Failure(f"GET {path}: {status} {body[:300]!r}")
+        return json.loads(body) if parse else body
+
+    def _get(self, connection, path):
+        """Returns the status and the body, and keeps the connection for the next request."""
         try:
             connection.request("GET", path)
             response = connection.getresponse()
             body = response.read()
-        except (OSError, http.client.HTTPException) as error:
+        except BaseException:
             connection.close()
-            raise Failure(f"GET {path}: {error!r}") from None
-        if not response.will_close:
-            self._idle.append((connection, time.monotonic()))
-        if response.status == 404:
-            return None
-        if response.status != 200:
-            raise Failure(f"GET {path}: {response.status} {body[:300]!r}")
-        return json.loads(body) if parse else body
-
-    def _take_connection(self):
-        """Returns a connection that no other thread uses."""
-        while True:
-            try:
-                connection, idle_since = self._idle.pop()
-            except IndexError:
-                return http.client.HTTPSConnection(
-                    "127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST
-                )
-            closed_by_server = select.select([connection.sock], [], [], 0)[0]
-            if not closed_by_server and time.monotonic() - idle_since < _MAX_IDLE_S:
-                return connection
-            connection.close()
+            raise
+        self._idle.append(connection)
+        return response.status, body
