@@ -74,6 +74,8 @@ class RolledCluster {
       voter.ms_since_caught_up = up && Chance(3) > 0 ? 0 : voter.ms_since_caught_up + 4'000;
       if (up && topology_.brokers[static_cast<size_t>(quorum.leader.value())].fenced)
         quorum.leader = voter.id;
+      // A leader is always caught up with itself (see QuorumVoter).
+      if (up && voter.id == quorum.leader) voter.ms_since_caught_up = 0;
     }
   }
 
