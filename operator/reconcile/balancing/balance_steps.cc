@@ -341,13 +341,15 @@ ThrottleState ObserveThrottle(const std::map<std::string, std::string>& defaults
 
 BalanceGoals GoalsOf(const Membership& membership, const Topology& topology) {
   BalanceGoals goals;
-  goals.temporary_drain = membership.broker_replacement.node.has_value();
+  // During a removal, only a broker that is down gets new volumes, and its replicas stay assigned to it.
+  goals.temporary_drain = membership.broker_replacement.node.has_value() && membership.leaving.empty();
   goals.load = membership.leaving.empty() && !goals.temporary_drain;
   for (const resources::Member& member : membership.brokers()) {
     const NodeId id(member.id);
-    if (std::ranges::count(membership.unschedulable, member.id) > 0 && !membership.NeedsDrain(member.id))
-      continue;
-    if (!membership.NeedsDrain(member.id)) {
+    const bool drains =
+        goals.temporary_drain ? membership.IsReplacingVolumes(member.id) : membership.IsLeaving(member.id);
+    if (std::ranges::count(membership.unschedulable, member.id) > 0 && !drains) continue;
+    if (!drains) {
       goals.brokers.push_back(id);
     } else if (RejectsNewReplicas(topology, id)) {
       goals.drained.push_back(id);

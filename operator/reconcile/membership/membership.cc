@@ -347,7 +347,9 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
   PreserveZoneRefusal(cluster.spec, membership);
   membership->broker_replacement =
       ChooseVolumeReplacement(cluster, *membership, Role::kBroker, topology, scope.storage);
-  DOHLE_CHECK(leaving.empty() || !membership->broker_replacement.node);
+  if (const VolumeReplacementPlan& plan = membership->broker_replacement; plan.node) {
+    DOHLE_CHECK(leaving.empty() || (plan.down && !membership->IsLeaving(*plan.node)));
+  }
 
   for (Member& member : membership->members) {
     const Node& node = membership->nodes[member.id];

@@ -21,16 +21,21 @@ using resources::Member;
 using resources::Removal;
 
 // Returns why no replacement for `role` may start or continue.
-std::optional<std::string> HoldReason(const ClusterResource& cluster, const Membership& membership, Role role,
-                                      const Topology* topology) {
-  if (role == Role::kBroker && !membership.leaving.empty())
-    return fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", "));
+std::optional<std::string> HoldReason(const ClusterResource& cluster, Role role, const Topology* topology) {
   if (!cluster.meta.Annotation(resources::kFenceAnnotation).empty())
     return fmt::format("the annotation {} is set", resources::kFenceAnnotation);
   if (cluster.spec.hibernated) return "spec.hibernated is set";
   if (role == Role::kController && (topology == nullptr || topology->quorum.voters.empty()))
     return "no broker answers, so the operator cannot check the quorum";
   return std::nullopt;
+}
+
+// Returns true if `replacement` must wait for the brokers that are being removed. A broker that is down and
+// stays does not wait, because it needs no drain of its own, and their drain may need it as a destination.
+bool WaitsForLeavingBrokers(const Membership& membership, const VolumeReplacement& replacement) {
+  if (resources::IsDedicated(replacement.node) || membership.leaving.empty()) return false;
+  // A further removal state on the claims could make a refused list of zones look accepted.
+  return !replacement.down || membership.IsLeaving(replacement.node) || !membership.zone_refusal.empty();
 }
 
 PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
@@ -68,7 +73,7 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
 VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const Membership& membership,
                                               Role role, const Topology* topology,
                                               const StorageState* storage) {
-  std::vector<VolumeReplacement> cases;
+  std::vector<VolumeReplacement> cases, postponed;
   std::vector<int32_t> ids;
   std::optional<int32_t> departing;
   for (const Member& member : WithRole(membership.members, role)) {
@@ -99,10 +104,17 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
     if (replacement.reason.empty()) continue;
     replacement.checked =
         storage == nullptr || NewVolumesAreAvailable(cluster, member, membership.nodes, *storage);
-    cases.push_back(std::move(replacement));
+    auto& list = WaitsForLeavingBrokers(membership, replacement) ? postponed : cases;
+    list.push_back(std::move(replacement));
   }
-  return PlanVolumeReplacements(std::move(cases), ids, topology,
-                                HoldReason(cluster, membership, role, topology), departing);
+  VolumeReplacementPlan plan =
+      PlanVolumeReplacements(std::move(cases), ids, topology, HoldReason(cluster, role, topology), departing);
+  if (postponed.empty()) return plan;
+  const VolumeReplacementPlan later = PlanVolumeReplacements(
+      std::move(postponed), ids, topology,
+      fmt::format("the removal of broker {} must finish first", fmt::join(membership.leaving, ", ")));
+  plan.waiting.insert(plan.waiting.end(), later.waiting.begin(), later.waiting.end());
+  return plan;
 }
 
 Removal NextReplacementState(const Member& member, const Membership& membership, const Topology* topology) {
