@@ -4,6 +4,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <utility>
+#include <variant>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/adoption/volume_identity.h"
@@ -141,6 +142,20 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   needed.deferred =
       DeferRestarts(WindowBlocker(cluster, windows.restarts), observation.pods, urgent, &needed.pending);
   return needed;
+}
+
+// The requested restart of a broker with an offline directory overrides the pause for a drain. It must still
+// wait for a change of the voters in `scaling`, because its safety was judged with the present voters.
+void HoldRequestsWhileVotersChange(const PlannedSteps& scaling, PlannedSteps* requested) {
+  const auto changes_voters = [](const PlannedStep& step) {
+    return step.request<AddVoter>() != nullptr || step.request<RemoveVoter>() != nullptr;
+  };
+  if (std::ranges::none_of(scaling, changes_voters)) return;
+  for (PlannedStep& step : *requested) {
+    if (step.wish() == nullptr || step.wish()->intent != Intent::kRestart) continue;
+    step.obstacle = Obstacle::Brief("the quorum's voters are changing");
+    step.action = std::monostate();
+  }
 }
 
 // The result refers to `expected`.
@@ -317,6 +332,7 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .now_ms = dependencies_.clock.WallTimeMs(),
        .kept = std::move(kept)},
       pending);
+  HoldRequestsWhileVotersChange(scaling, &steps.requested);
   clients_.Hold(&steps.restarts);
   clients_.Hold(&steps.requested);
   return steps;

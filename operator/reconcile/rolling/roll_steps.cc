@@ -71,12 +71,19 @@ RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vecto
 
 // Returns why the serving node `id` cannot restart now.
 std::optional<Obstacle> RequestObstacle(const RestartInput& input, NodeId id) {
-  if (!input.pause.empty()) return Obstacle::Brief(input.pause);
+  const Node& node = input.membership.nodes[id.value()];
+  const resources::Member* member = input.membership.Find(id.value());
+  const auto offline = [](const Claim& claim) { return claim.failed || claim.unwritable; };
+  // A drain may need the replicas or the space in an offline directory, which only a restart brings back.
+  // ClusterPlanner still holds such a restart while the voters change.
+  const bool repairs = member != nullptr && member->runs && std::ranges::any_of(node.claims, offline);
+  if (!input.pause.empty() && (!repairs || input.membership.controller_replacement.node))
+    return Obstacle::Brief(input.pause);
   for (const PodState& other : input.pods) {
     if (other.id != id && (!other.ready || input.changing(other.id)))
       return Obstacle::Brief(fmt::format("{} is not ready", resources::NodeText(other.id.value())));
   }
-  return Judge(Intent::kRestart, input.membership.nodes[id.value()], input.topology);
+  return Judge(Intent::kRestart, node, input.topology);
 }
 
 // Plans the restarts of single nodes that users request with `kubectl dohle restart`. Unlike a rolling restart,
