@@ -36,9 +36,10 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
       !from_debugging_replica)
     return retry_later();
   if (damage.damaged() && read.offset >= log.local_start_offset()) {
-    // The store serves damaged records that were uploaded, as soon as their segment has been dropped.
-    if (log.config().uploads() && !from_debugging_replica &&
-        damage.FirstDamagedOffset(read.offset) == read.offset &&
+    // The store serves damaged records that were uploaded, as soon as their segment has been dropped. That
+    // also happens while further uploads are disabled.
+    if (log.config().remote_storage_enable && !log.config().dohle_remote_log_recall &&
+        !from_debugging_replica && damage.FirstDamagedOffset(read.offset) == read.offset &&
         (log.archive_is_known() ? read.offset < storage::DroppableEnd(log, local.LastStableOffset())
                                 : !fetch.follower))
       return retry_later();

@@ -133,6 +133,25 @@ TEST_F(TieredLogTest, DamagedSegmentIsNeverExportedButDroppedIfItIsArchived) {
   EXPECT_FALSE(partition_->local_log().damaged());
 }
 
+TEST_F(TieredLogTest, ConsumerWaitsForTheUploadedCopyOfACorruptBatchWhileUploadsAreDisabled) {
+  config_.remote_log_copy_disable = true;
+  Configure();
+  const storage::Damage corrupt{storage::Damage::Kind::kUnreadable, Offset(1), Offset(2)};
+  DamageTracker& tracker = partition_->local_log().damage();
+  ASSERT_TRUE(tracker.Add(corrupt));
+  ASSERT_TRUE(tracker.RecordFailure(corrupt, DamageTracker::Failure::kImpossible, 0));
+  FetchOptions options;
+  options.offset = Offset(1);
+  options.max_bytes = 1 << 20;
+  const auto consume = [&] { return Run(partition_->Fetch(options, nullptr)).status; };
+  EXPECT_EQ(ErrorCodeOf(consume()), kafka::ErrorCode::kNotLeaderOrFollower);  // The archive is unknown.
+  Archive(1);
+  EXPECT_TRUE(absl::IsDataLoss(consume()));
+  Archive(3);
+  EXPECT_EQ(ErrorCodeOf(consume()), kafka::ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(Retain(), std::pair(0, 2));
+}
+
 TEST_F(TieredLogTest, RecallAcceptsOnlyTheWholeIntactSegment) {
   const std::string intact = storage::testing::ReadSlice(Export(1).value().records);
   ASSERT_TRUE(log().DropSegmentsBelow(Offset(2)).ok());
