@@ -46,6 +46,7 @@ constexpr size_t kMaxPendingConfirmations = 1000;
 constexpr int32_t kMaxCopyAppendBytes = 1 << 20;
 constexpr size_t kMaxInlineCheckBytes = 64 << 10, kMaxInlineCheckDecompressedBytes = 256 << 10;
 constexpr int kMaxProblemsPerReason = 3;
+constexpr int kMaxCopiedBatchesWithoutTimestamp = 8;
 
 // The work of one leader for one partition in one epoch.
 struct CopyJob : FetchedMirror {
@@ -86,6 +87,7 @@ struct CopyJob : FetchedMirror {
   int64_t failing_since_ms = 0;
   int64_t failures = 0;
   std::optional<int64_t> markers;  // The number of a failover's markers, once all of them are written.
+  bool may_lack_tail = false;  // True if a power failure may have taken records since Mirror::complete_ms.
   bool diverged = false;
   bool retired = false;
 };
@@ -122,6 +124,18 @@ env::Task<StatusOr<std::string>> LoadLastHeader(CopyJob& job, const replica::Res
   DOHLE_CO_RETURN_IF_ERROR(fetched.status);
   auto read = [&] { return ReadLastHeader(fetched.records, local.end_offset); };
   co_return co_await replica::OnIoThread(job.partition->local_log().pool(), read);
+}
+
+// Returns the timestamp of the last batch, or 0 if it is unknown. It skips the batches that fill gaps, which have none.
+env::Task<StatusOr<int64_t>> LoadLastCopiedTimestamp(CopyJob& job, replica::RestoredLog::State local) {
+  for (int i = 0; i < kMaxCopiedBatchesWithoutTimestamp; ++i) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const std::string header, co_await LoadLastHeader(job, local));
+    if (header.empty()) break;
+    const kafka::RecordBatchView batch(header);
+    if (batch.max_timestamp() > 0) co_return batch.max_timestamp();
+    local.end_offset = batch.base_offset();
+  }
+  co_return int64_t{0};
 }
 
 // A comparison with the source would advise deleting records that exist nowhere else.
@@ -174,9 +188,10 @@ struct Copier::Driver {
         if (job == nullptr) {
           job = std::make_shared<CopyJob>(TopicPartition{topic.name, index}, id, partition.leader_epoch);
           for (const kafka::Loss& loss : metadata::LossesOf(image, id, index)) {
-            job->outdated |=
-                loss.time_ms >= mirror->complete_ms && (loss.cause == kafka::LossCause::kUncleanElection ||
-                                                        loss.cause == kafka::LossCause::kDisksLost);
+            if (loss.time_ms < mirror->complete_ms) continue;
+            job->outdated |= loss.cause == kafka::LossCause::kUncleanElection ||
+                             loss.cause == kafka::LossCause::kDisksLost;
+            job->may_lack_tail |= loss.cause == kafka::LossCause::kUnconfirmed;
           }
         }
         const std::shared_ptr<const Mirror> previous = std::exchange(job->mirror, mirror);
@@ -372,6 +387,13 @@ struct Copier::Driver {
     StatusOr<std::string> last = co_await LoadLastHeader(job, *local);
     if (!last.ok()) co_return job.CannotWrite(last.status());
     if (CopyOutcome promoted = CheckLostPromotion(job, *last)) co_return promoted;
+    // The source has received the lost records after the last remaining batch. The time of the failure says nothing
+    // about their age, because the mirror may have been catching up.
+    if (job.may_lack_tail) {
+      const StatusOr<int64_t> last_ms = co_await LoadLastCopiedTimestamp(job, *local);
+      if (!last_ms.ok()) co_return job.CannotWrite(last_ms.status());
+      job.max_complete_ms = *last_ms;
+    }
 
     const std::shared_ptr<SourceLookup> lookup = LookUp(job.name.topic);
     co_await lookup->done.SleepFor(absl::InfiniteDuration());

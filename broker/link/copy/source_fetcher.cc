@@ -189,10 +189,10 @@ void SourceFetcher::Handle(const Key& key, const kafka::FetchResponse::Partition
   if (data.error_code != 0)
     return Deliver(mirror, {.error = kafka::client::StatusFromKafka(data.error_code)}, nullptr);
   const std::shared_ptr<const storage::LogConfig> config = mirror.partition->config();
+  const int64_t complete_ms = std::min(mirror.mirror->complete_ms, mirror.max_complete_ms);
   const CompactionPolicy policy{
       config->cleanup_compact, config->delete_retention_ms,
-      mirror.outdated ? INT64_MIN
-                      : now_ms - (context_.executor.clock().WallTimeMs() - mirror.mirror->complete_ms)};
+      mirror.outdated ? INT64_MIN : now_ms - (context_.executor.clock().WallTimeMs() - complete_ms)};
   const FetchedRecords fetched{Offset(data.log_start_offset), Offset(data.high_watermark),
                                data.records ? data.records->contiguous() : std::string_view(), sent_ms,
                                alone};

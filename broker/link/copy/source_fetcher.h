@@ -34,6 +34,8 @@ struct FetchedMirror {
   Offset committed = kNoOffset;  // The local high watermark after the last step.
   // True if an election may have chosen a replica that lacks what Mirror::complete_ms promises.
   bool outdated = false;
+  // Mirror::complete_ms holds only up to this wall time, which is not negative.
+  int64_t max_complete_ms = INT64_MAX;
   std::deque<Delivery> deliveries = {};
   env::AutoResetEvent wake = {};
   // Partitions share a fetcher only within a group. An unreadable response splits its group, to isolate the cause.
