@@ -381,6 +381,14 @@ def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(
     equal(2, fetched["lastStableOffset"], "the last stable offset")
     equal(aborted, len(fetched["abortedTransactions"] or []), "the number of aborted transactions")
 
+    def reported():
+        losses = cluster.dohle.json("cluster", "losses")
+        found = [(row["topic"], row["cause"], row["first_offset"], row["last_offset"]) for row in losses]
+        equal([("orders", "lost-marker", 0, 0)] if aborted else [], found, "the losses")
+        return True
+
+    eventually(reported, "only an aborted transaction is reported as a loss")
+
 
 def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluster):
     # The test writes the transaction and its marker without a coordinator.
