@@ -135,8 +135,8 @@ struct ReplicaRepairer::Attempt {
   bool needs_backup = false;
   bool used_backup = false;
   Offset first_hole_end{0};  // The end of the hole at the start of the log, if the backup was asked for it.
-  Offset lost_uploads_end{
-      0};  // The chunks are unusable from the start of the current hole up to this offset.
+  // The chunks are unusable from the start of the current hole up to this offset.
+  Offset lost_uploads_end{0};
   Offset backup_removed_end{0};
 
   // Returns the state that replaces `own` when the complete repair is installed.
