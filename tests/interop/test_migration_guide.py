@@ -162,7 +162,7 @@ def test_guide_migrates_a_cluster_and_back(testbed):
         live, shared, written = (ground.topic(name) for name in ("live", "shared", "written"))
         levels = _feature_levels(ground)
         equal(
-            ["1", "1", "1", "1", "2"],
+            ["1", "1", "2", "1", "2"],
             [
                 levels[f"{name}.version"]
                 for name in ("eligible.leader.replicas", "group", "share", "streams", "transaction")
