@@ -11,7 +11,7 @@ import pytest
 
 from harness.broker import free_port
 from harness.process import Failure
-from harness.scenario import equal
+from harness.scenario import equal, eventually
 from interop import drivers, transactions
 from interop.applications import (
     Instances,
@@ -114,12 +114,19 @@ def test_kafka_connect_copies_each_line_once(testbed):
     worker = connect_command()
     with Ground(testbed, "connect") as ground:
         topic, ports = ground.topic("lines", 1), [free_port(), free_port()]
-        path, numbers = ground.directory / "input.txt", itertools.count()
+        path, written = ground.directory / "input.txt", 0
         path.touch()
 
         def feed():
+            # Without a limit, the backlog grows for as long as the workers take to start. The high watermark
+            # also counts markers and aborted records, so the limit never leaves the task without input.
+            nonlocal written
+            limit = eventually(lambda: ground.state.high_watermark(topic, 0) + 2000, f"{topic} has a leader")
+            if written >= limit:
+                return
             with path.open("a") as file:
-                file.writelines(f"{number}\n" for number in itertools.islice(numbers, 20))
+                file.writelines(f"{number}\n" for number in range(written, written + 20))
+            written += 20
 
         def command(i):
             return [*worker, worker_properties(ground.directory, ground.cluster.bootstrap, ports[i])]
