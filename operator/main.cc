@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 #include <malloc.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "lib/base/screen_text.h"
 #include "lib/base/shell_word.h"
 #include "lib/base/text_list.h"
+#include "lib/env/executor.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
@@ -44,6 +46,7 @@ namespace {
 
 constexpr int kUsageError = 2;
 constexpr absl::Duration kTableInterval = absl::Milliseconds(500);
+constexpr absl::Duration kMaxTableInterval = absl::Seconds(10);
 
 int Fail(const Status& status) {
   std::fprintf(stderr, "dohle-operator: %.*s\n", static_cast<int>(Message(status).size()),
@@ -176,17 +179,24 @@ void LogLines(const std::vector<std::string>& lines) {
   for (const std::string& line : lines) log::Info("operator", "{}", line);
 }
 
+// A refresh visits all Topics on the reconcilers' thread. Returns a pause that leaves them 90 % of the time.
+absl::Duration PauseAfterConsoleRefresh(env::MonotonicTime began) {
+  const absl::Duration length = env::Executor::Current()->clock().Now() - began;
+  return std::clamp(9 * length, kTableInterval, kMaxTableInterval);
+}
+
 env::Task<void> ShowLines(const LocalMode* local, const Operator* dohle, env::StopSignal* stop) {
   ChangedLines cluster_lines, topic_lines;
   // There may be thousands of Topics, so they are compared only when their change counter has moved.
   std::optional<uint64_t> logged_topic_changes;
   while (!stop->stopped()) {
+    const env::MonotonicTime began = env::Executor::Current()->clock().Now();
     LogLines(cluster_lines.Update({dohle->clusters(), {}, local->errors(), local->hints()}));
     if (const uint64_t changes = dohle->topic_changes(); changes != logged_topic_changes) {
       logged_topic_changes = changes;
       LogLines(topic_lines.Update({{}, dohle->topics(), {}}));
     }
-    co_await stop->SleepFor(kTableInterval);
+    co_await stop->SleepFor(PauseAfterConsoleRefresh(began));
   }
 }
 
@@ -206,17 +216,19 @@ env::Task<void> ShowTable(env::BlockingPool* pool, const LocalMode* local, const
                           std::function<std::string(std::string_view)> adapt_advice, env::StopSignal* stop) {
   std::string drawn;
   while (!stop->stopped()) {
+    const env::MonotonicTime began = env::Executor::Current()->clock().Now();
     TableInput input = {dohle->clusters(), dohle->topics(), local->errors(), local->hints(), adapt_advice};
     input.hints.emplace_back("Press Ctrl-C to stop the brokers. Their data is kept.");
     const env::TerminalSize size = env::StandardOutputTerminal().value_or(env::TerminalSize());
     std::string frame = Repaint(StatusTable(input, size.columns, size.rows), size.columns);
+    const absl::Duration rest = PauseAfterConsoleRefresh(began);
     // Drawing the same text again would undo a selection that the user is about to copy.
     if (frame != drawn) {
       drawn = frame;
       const bool shown = co_await Show(pool, std::move(frame));
       if (!shown) co_return;
     }
-    co_await stop->SleepFor(kTableInterval);
+    co_await stop->SleepFor(rest);
   }
   co_await Show(pool, fmt::format("{}\n", kStopping));
 }
