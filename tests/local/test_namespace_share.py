@@ -16,15 +16,19 @@ class TestLargeNamespace:
         world.up(brokers=1)
         world.write("topics.yaml", *[topic(f"topic-{i}", partitions=1) for i in range(TOPICS)])
 
-        def measured_beyond(before):
-            count = world.page("/metrics").count("\ndohle_topic_records_in_per_second{")
-            return count > before and count
+        def progress_beyond(before):
+            page = world.page("/metrics")
+            count = page.count("\ndohle_topic_records_in_per_second{")
+            # Topics are created in batches of 2,000. Between two batches, only their statuses show progress.
+            now = (count, page.count("\ndohle_topic_condition{"))
+            return now > before and now
 
         # The duration depends on the load of the machine, so only a lack of progress counts as a failure.
-        measured = 0
+        measured = conditions = 0
         while measured < TOPICS:
-            more = functools.partial(measured_beyond, measured)
-            measured = eventually(more, f"the operator measures over {measured} topics", 2 * LONG, 5)
+            more = functools.partial(progress_beyond, (measured, conditions))
+            what = f"the operator measures over {measured} topics or reports over {conditions} conditions"
+            measured, conditions = eventually(more, what, 2 * LONG, 5)
         equal(None, world.metric("dohle_operator_namespace_ignored"), "the number of ignored kinds")
         used = world.metric("dohle_operator_namespace_share_used_ratio")
         print(f"The namespace uses {used:.0%} of its share.")
