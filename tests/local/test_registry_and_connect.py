@@ -5,6 +5,7 @@ the variables and the files from the manifests, and replace only addresses, port
 """
 
 import contextlib
+import functools
 import json
 import os
 
@@ -141,7 +142,7 @@ def test_connect_captures_the_changes_of_a_table(world, tmp_path):
         path.write_text(text.replace("/mnt/plugins", str(debezium.plugin_path())))
         worker = Child([*command, path], path.with_suffix(".log"), env={**os.environ, **pod.environment()})
         stack.callback(worker.kill)
-        return f"http://127.0.0.1:{port}"
+        return f"http://127.0.0.1:{port}", worker
 
     def ready(worker):
         return http("GET", worker + pod.probe_path)[0] == 200
@@ -158,8 +159,10 @@ def test_connect_captures_the_changes_of_a_table(world, tmp_path):
         return True
 
     with debezium.Inventory(tmp_path / "postgres.log") as inventory, contextlib.ExitStack() as stack:
-        workers = [start_worker(stack) for _ in range(2)]
-        eventually(lambda: all(map(ready, workers)), "the workers are ready", LONG, 1)
+        children = dict(start_worker(stack) for _ in range(2))
+        workers = list(children)
+        for url, child in children.items():
+            child.await_start(functools.partial(ready, url), f"the worker {url} is ready", LONG)
         # One of the workers is not the leader, so it forwards its request to the advertised address.
         eventually(lambda: all(map(configured, workers)), "both workers accept the connector", LONG, 1)
         eventually(captured, "the topic has the snapshot", LONG, 1)

@@ -1,7 +1,9 @@
 """Runs child processes, and ensures that none of them outlives the test run."""
 
+import contextlib
 import ctypes
 import os
+import pathlib
 import queue
 import signal
 import subprocess
@@ -58,6 +60,20 @@ def _short(argv):
 
 def _tail(text, lines=25):
     return "\n".join(text.splitlines()[-lines:])
+
+
+def _activity(pid):
+    """Returns the processor seconds of a process, and whether any of its threads is runnable."""
+
+    def fields(directory):
+        return (directory / "stat").read_bytes().rpartition(b")")[2].split()
+
+    process = pathlib.Path(f"/proc/{pid}")
+    runnable = False
+    for thread in (process / "task").iterdir():
+        with contextlib.suppress(OSError):  # The thread may have ended.
+            runnable = runnable or fields(thread)[:1] == [b"R"]
+    return sum(map(int, fields(process)[11:13])) / os.sysconf("SC_CLK_TCK"), runnable
 
 
 class Child:
@@ -141,6 +157,32 @@ class Child:
                     f"{what}\n{self.output_tail()}\n{self.log_tail()}"
                 )
             time.sleep(0.02)
+
+    def await_start(self, ready, what, budget_s=180):
+        """Polls until ready() returns a true value. A Failure that it raises counts as false.
+
+        Raises Failure if the process exits, or if its processor time and its idle time together exceed the
+        budget. Waiting for a processor does not count. The process must not delegate its work to a child.
+        """
+        idle_s, sampled_at = 0, time.monotonic()
+        while self.process.poll() is None:
+            # The sample comes first, because the probe wakes the process.
+            used_s, runnable = _activity(self.process.pid)
+            before, sampled_at = sampled_at, time.monotonic()
+            if not runnable:
+                idle_s += sampled_at - before
+            try:
+                if last := ready():
+                    return
+            except Failure as error:
+                last = error
+            if used_s + idle_s > budget_s * PATIENCE:
+                raise Failure(
+                    f"timed out after {used_s:.0f} s of processor time and {idle_s:.0f} s of idle time "
+                    f"waiting for this condition: {what} (last result: {last})"
+                )
+            time.sleep(0.5)
+        raise Failure(f"{_short(self.argv)} exited while the test was waiting for this condition: {what}")
 
     def finish(self, timeout_s=60):
         """Waits for the process to exit and returns its exit code.

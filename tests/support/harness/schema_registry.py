@@ -14,7 +14,7 @@ import urllib.request
 from . import java, packages
 from .broker import free_port
 from .process import PATIENCE, Child, Failure
-from .scenario import check, eventually
+from .scenario import check
 
 VERSION = "3.3.3"
 API_PATH = "/apis/ccompat/v7"
@@ -85,8 +85,7 @@ class SchemaRegistry:
 
     def __enter__(self):
         try:
-            eventually(lambda: self._exited() or self.passes("/health/ready"), "the registry is ready", 180)
-            check(not self._exited(), "the registry has exited")
+            self._child.await_start(lambda: self.passes("/health/ready"), "the registry is ready")
         except Failure as error:
             self.kill()
             raise Failure(f"{error}\n{self.describe_failure()}") from None
@@ -94,9 +93,6 @@ class SchemaRegistry:
 
     def __exit__(self, *_):
         self.kill()
-
-    def _exited(self):
-        return self._child.process.poll() is not None
 
     def kill(self):
         self._child.kill()
