@@ -484,6 +484,7 @@ void Broker::Parts::ServeMetrics() {
                                                      [this] { return data->CheckLogs(); },
                                                      &transactions->coordinator()};
   components.share_persister = &shares->persister();
+  components.count_damaged_replicas = [this] { return data->CountDamagedReplicas(); };
   if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
     components.write_archive = [this, tiering](metrics::Exposition& out) {
       tiering->WriteMetrics(out);

@@ -128,9 +128,13 @@ void DataPlane::MakeFetchers() {
   replicas_->SetFetchers(fetchers_.get());
 }
 
+uint64_t DataPlane::CountDamagedReplicas() const {
+  return repairer_->CountDamagedReplicas() + rebuilder_->withholding_leaders();
+}
+
 env::Task<replica::LogsHealth> DataPlane::CheckLogs() {
   replica::LogsHealth health = co_await replicas_->CheckHealth();
-  health.damaged_replicas = repairer_->CountDamagedReplicas() + rebuilder_->withholding_leaders();
+  health.damaged_replicas = CountDamagedReplicas();
   health.damage_found = repairer_->damage_found();
   health.repairs = repairer_->repairs();
   health.scrubbed_bytes = scrubber_->verified_bytes();

@@ -51,6 +51,8 @@ class DataPlane {
 
   // Returns the state of the logs, the fetchers and the repairs, for the metrics.
   env::Task<replica::LogsHealth> CheckLogs();
+  // Returns LogsHealth::damaged_replicas. Unlike CheckLogs(), it does not wait for the log directories.
+  uint64_t CountDamagedReplicas() const;
 
  private:
   void MakeReplicas(const Uuid& incarnation_id);

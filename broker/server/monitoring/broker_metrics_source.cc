@@ -393,9 +393,9 @@ env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry&
   const metadata::ImagePtr image = components_.metadata_log.cache().Current();
   const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
   const GroupsSample groups = co_await CollectGroups(*image, MetricsView::kOperator);
-  const replica::LogsHealth logs = co_await components_.check_logs();
   Exposition out;
-  WriteMetric(out, "dohle_log_damaged_replicas", logs.damaged_replicas);
+  if (components_.count_damaged_replicas != nullptr)
+    WriteMetric(out, "dohle_log_damaged_replicas", components_.count_damaged_replicas());
   WriteMetric(out, "dohle_metrics_scrapes_total", ++scrapes_);
   co_await replica::OnIoThread(env_.blocking_pool, [&] {
     registry.CollectOnly(

@@ -61,6 +61,8 @@ class BrokerMetricsSource {
     std::function<void(metrics::Exposition&)> write_archive = nullptr;
     std::function<void(replica::PartitionSummary&)> include_archive = nullptr;
     share::SharePersister* share_persister = nullptr;  // It may be null in tests.
+    // Returns LogsHealth::damaged_replicas without waiting for a disk. It may be null in tests.
+    std::function<uint64_t()> count_damaged_replicas = nullptr;
   };
 
   // `env` must outlive this object.
