@@ -117,6 +117,7 @@ struct TopicBounds {
   std::string topic;
   TopicId id;
   std::vector<std::optional<LogBounds>> partitions;
+  bool carried_over = false;  // True if some of the bounds come from an earlier measurement.
 };
 
 struct LagSnapshot {

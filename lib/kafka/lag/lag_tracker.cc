@@ -415,6 +415,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
     TopicBounds& bounds = snapshot->topics.emplace_back(TopicBounds{name, topic.id, {}});
     for (Partition& partition : topic.partitions) {
       bounds.partitions.push_back(partition.bounds);
+      if (partition.bounds && !partition.bounds_are_current) bounds.carried_over = true;
       partition.truncated = false;
     }
   }

@@ -15,19 +15,27 @@ void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBou
                           const ClusterSample& sample) {
   if (previous_ms_ && now_ms < *previous_ms_) *this = TopicThroughput();  // The clock was set back.
   if (!first_ms_) first_ms_ = now_ms;
-  AddRecords(topics);
+  AddRecords(now_ms, topics);
   AddBytes(now_ms, sample);
-  for (auto& [name, topic] : topics_) {
-    topic.samples.push_back({now_ms, sample.time, topic.total});
-    while (topic.samples.size() > 2 && now_ms - topic.samples[1].time_ms >= kThroughputWindowMs) {
-      topic.samples.erase(topic.samples.begin());
+  const auto append = [&](std::vector<Sample>& samples, const Throughput& total) {
+    samples.push_back({now_ms, sample.time, total});
+    while (samples.size() > 2 && now_ms - samples[1].time_ms >= kThroughputWindowMs) {
+      samples.erase(samples.begin());
     }
+  };
+  for (auto& [name, topic] : topics_) {
+    append(topic.samples, topic.total);
+    // A partition that was not read seems idle, which would lower this rate and raise a later one. The previous
+    // rate therefore stays, but for less than one window, because the partition may be offline.
+    const bool briefly_missed =
+        topic.complete_ms < now_ms && now_ms - topic.complete_ms < kThroughputWindowMs;
+    if (!briefly_missed || topic.record_samples.size() < 2) append(topic.record_samples, topic.total);
   }
   previous_ms_ = now_ms;
   previous_bytes_time_ = sample.time;
 }
 
-void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& topics) {
+void TopicThroughput::AddRecords(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics) {
   StringMap<Topic> known = std::exchange(topics_, {});
   for (const kafka::lag::TopicBounds& bounds : topics) {
     Topic& topic = topics_[bounds.topic];
@@ -36,8 +44,10 @@ void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& top
       topic = std::move(before->second);
     } else if (previous_ms_) {
       topic.samples.push_back({*previous_ms_, previous_bytes_time_, {}});
+      topic.record_samples = topic.samples;
     }
     topic.id = bounds.id;
+    if (!bounds.carried_over) topic.complete_ms = now_ms;
     // A partition that has appeared since the previous measurement started at offset 0.
     std::optional<int64_t> first_end;
     if (previous_ms_) first_end = 0;
@@ -92,10 +102,13 @@ std::optional<Throughput> TopicThroughput::Of(std::string_view name) const {
   if (topic == topics_.end()) return std::nullopt;
   const Sample& first = topic->second.samples.front();
   const Sample& last = topic->second.samples.back();
-  if (last.time_ms <= first.time_ms || last.bytes_time <= first.bytes_time) return std::nullopt;
-  const double seconds = static_cast<double>(last.time_ms - first.time_ms) / 1000;
+  const Sample& first_records = topic->second.record_samples.front();
+  const Sample& last_records = topic->second.record_samples.back();
+  if (last_records.time_ms <= first_records.time_ms || last.bytes_time <= first.bytes_time)
+    return std::nullopt;
+  const double seconds = static_cast<double>(last_records.time_ms - first_records.time_ms) / 1000;
   const double bytes_seconds = absl::ToDoubleSeconds(last.bytes_time - first.bytes_time);
-  return Throughput{(last.total.records_in - first.total.records_in) / seconds,
+  return Throughput{(last_records.total.records_in - first_records.total.records_in) / seconds,
                     (last.total.bytes_in - first.total.bytes_in) / bytes_seconds,
                     (last.total.bytes_out - first.total.bytes_out) / bytes_seconds};
 }

@@ -47,13 +47,15 @@ class TopicThroughput {
     std::vector<std::optional<int64_t>> ends;  // The last known high watermark of each partition.
     Throughput total;
     std::vector<Sample> samples;
+    std::vector<Sample> record_samples;  // Omits the measurements that briefly missed a partition.
+    int64_t complete_ms = 0;             // The time of the last measurement without carried-over bounds.
   };
   struct Broker {
     int64_t seen_ms = 0;
     std::shared_ptr<const BrokerPage> page;
   };
 
-  void AddRecords(const std::vector<kafka::lag::TopicBounds>& topics);
+  void AddRecords(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics);
   void AddBytes(int64_t now_ms, const ClusterSample& sample);
 
   StringMap<Topic> topics_;

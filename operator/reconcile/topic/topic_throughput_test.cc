@@ -11,8 +11,8 @@ class TopicThroughputTest : public testing::Test {
  protected:
   // Adds a measurement of topic t, five seconds after the previous one.
   void Measure(const std::vector<std::optional<int64_t>>& ends,
-               const std::map<std::string, BrokerPage>& pages = {}) {
-    kafka::lag::TopicBounds topic{"t", id_, {}};
+               const std::map<std::string, BrokerPage>& pages = {}, bool carried_over = false) {
+    kafka::lag::TopicBounds topic{"t", id_, {}, carried_over};
     for (const std::optional<int64_t>& end : ends) {
       topic.partitions.push_back(end ? std::optional(kafka::lag::LogBounds{0, *end}) : std::nullopt);
     }
@@ -41,6 +41,17 @@ TEST_F(TopicThroughputTest, CountsNewPartitionsFromTheirStartAndFallsToZero) {
   EXPECT_EQ(Rates().records_in, 10);
   for (int i = 0; i < 3; ++i) Measure({1060, 7010, 30});
   EXPECT_EQ(Rates().records_in, 0);
+}
+
+TEST_F(TopicThroughputTest, AMissedPartitionLowersTheRateOnlyIfItStaysOffline) {
+  Measure({0, 0});
+  for (int i = 1; i <= 10; ++i) {
+    const bool missed = i == 4 || i == 5;
+    Measure({50 * i, missed ? 150 : 50 * i}, {}, missed);
+    EXPECT_EQ(Rates().records_in, 20) << i;
+  }
+  for (int i = 11; i <= 13; ++i) Measure({50 * i, 500}, {}, /*carried_over=*/true);
+  EXPECT_EQ(Rates().records_in, 10);
 }
 
 TEST_F(TopicThroughputTest, ARecreatedTopicStartsAtZero) {
