@@ -173,13 +173,13 @@ object-stores:  ## Runs the client for object stores against MinIO, SeaweedFS an
 	@$(SCENARIOS) tests/object_stores -- --times $(ARGS)
 
 interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
-	@$(SCENARIOS) tests/interop -- --times -n $$(($(JOBS) + 1)) $(ARGS)
+	@$(SCENARIOS) tests/interop -- --times -m 'not alone' -n $$(($(JOBS) + 1)) $(ARGS)
 
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
 	@$(SCENARIOS) tests/chaos -- --times -m 'not alone' -n 2 $(ARGS)
 
-chaos-alone:  ## Runs the chaos tests that overload the machine or measure latency; needs root
-	@$(SCENARIOS) tests/chaos -- --times -m alone $(ARGS)
+chaos-alone:  ## Runs the chaos and interop tests that overload the machine or measure latency; needs root
+	@$(SCENARIOS) tests/chaos tests/interop -- --times -m alone $(ARGS)
 
 soak:  ## Checks that memory use and latency stay flat during an hour of faults and two hours of steady load (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)

@@ -53,6 +53,7 @@ def _stable(group):
     )
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("client", CLIENTS)
 def test_partition_moves_in_300_ms(ground, client):
     """Measures from the revocation, which follows the old owner's heartbeat, to the assignment at the new
