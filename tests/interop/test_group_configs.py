@@ -114,7 +114,10 @@ def test_settings_of_a_running_group(ground):
 
 def test_invalid_settings_are_rejected(ground):
     for settings, message in (
-        ("consumer.session.timeout.ms=60001", "group.consumer.max.session.timeout.ms"),
+        (
+            "consumer.session.timeout.ms=60001",
+            "consumer.session.timeout.ms must be in the range 1000 to 60000",
+        ),
         ("consumer.session.timeout.ms=5000", "must be greater than consumer.heartbeat.interval.ms"),
     ):
         contains(
