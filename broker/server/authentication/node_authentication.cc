@@ -62,8 +62,11 @@ class NodeAuthentication::LoginTransport final : public env::Transport {
 };
 
 std::vector<sasl::Mechanism*> NodeAuthentication::Mechanisms::Without(const Mechanisms& other) const {
-  std::vector<sasl::Mechanism*> own = {broker_login.mechanism.get(), controller_login.mechanism.get()};
+  // The servers start first, so that a wrong keytab is reported before a login contacts the KDC.
+  std::vector<sasl::Mechanism*> own;
   for (const auto& server : servers) own.push_back(server.mechanism.get());
+  own.push_back(broker_login.mechanism.get());
+  own.push_back(controller_login.mechanism.get());
   for (const auto& server : other.servers) std::erase(own, server.mechanism.get());
   std::erase(own, other.broker_login.mechanism.get());
   std::erase(own, other.controller_login.mechanism.get());
