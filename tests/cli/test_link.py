@@ -86,8 +86,9 @@ def m(tmp_path_factory):
             migration.source.create_topic(name, 1, 1)
         migration.client("produce", "orders", [30, 20], 0, "lz4")
         migration.client("produce", "prices", [5])
-        migration.client("commit", "billing", "orders", [7, 3])
-        migration.client("commit", "audit", "orders", [1, 1])
+        # The first commit makes Apache Kafka create __consumer_offsets, whose partitions load one by one.
+        eventually(lambda: migration.client("commit", "billing", "orders", [7, 3]) is None, "billing commits")
+        eventually(lambda: migration.client("commit", "audit", "orders", [1, 1]) is None, "audit commits")
         yield migration
 
 
