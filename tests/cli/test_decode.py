@@ -120,6 +120,9 @@ def test_the_records_of_real_serializers(cluster, dohle, new_topic, registry):
     with Browser() as browser:
         browser.open(page.url)
         page.await_item("cluster", "topics", topic)
+        # The table shows only the busiest topics, and other tests have left theirs in the shared cluster.
+        browser.wait_for_text("#topics tbody", "partition")
+        browser.type("#topics input", topic)
         browser.wait_for_text("#topics tbody", topic)
         browser.click("#topics tbody tr", topic)
         browser.wait_for_text("#records", f'"id": {2**53 + 1},')

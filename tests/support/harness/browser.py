@@ -91,6 +91,11 @@ class Browser:
         matches = f"[...document.querySelectorAll({json.dumps(selector)})]"
         self.evaluate(f"{matches}.find((e) => e.textContent.includes({json.dumps(text)})).click()")
 
+    def type(self, selector, text):
+        """Types `text` into the first element that matches."""
+        self.evaluate(f"document.querySelector({json.dumps(selector)}).focus()")
+        self._call("Input.insertText", text=text)
+
     def wait_for_text(self, selector, text):
         """Waits until the first element that matches shows `text`."""
         deadline = time.monotonic() + TIMEOUT_S
