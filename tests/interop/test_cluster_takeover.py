@@ -149,7 +149,6 @@ def test_transactions_one_by_one_and_back(testbed):
                 _replace_node(ground, node, kind, kill=number % 2 == 1)
                 ground.state.elect_preferred()
                 producer.do("abort" if number % 3 == 2 else "commit")
-                load.restart_hung_librdkafka()
                 load.await_progress(f"with node {node.node_id} as {kind}")
             load.finish()
         committed = [number for number in range(len(steps)) if number % 3 != 2]

@@ -205,7 +205,6 @@ def test_guide_migrates_a_cluster_and_back(testbed):
             before = _stable_group(ground, TEAM, len(team))[1]
             for node in nodes:
                 _replace(ground, node, kind)
-                load.restart_hung_librdkafka()
                 await_progress(f"with node {node.node_id} as {kind}")
                 equal(
                     (kind, before),

@@ -4,16 +4,13 @@ import concurrent.futures
 import itertools
 import os
 import threading
-import time
 
 from harness import packages
 from harness.process import Child, Failure, run
 from harness.scenario import check, equal, eventually
-from interop import drivers
 
 MAX_TIMEOUT_MS = 900_000
 _STEP_TIMEOUT_S = 180
-_LIVENESS_TIMEOUT_S = 45
 
 
 class Hang(Exception):
@@ -31,7 +28,6 @@ class Producer:
 
     def __init__(self, ground, client, transactional_id, source, timeout_ms=MAX_TIMEOUT_MS, group=None):
         self.id, self.group = transactional_id, group or f"{transactional_id}.group"
-        self._offset_since = None  # Holds the start time of the step `offset` while write() waits for it.
         self._child = Child(
             client.command("transact", source, self.group, transactional_id, timeout_ms),
             ground.directory / f"{transactional_id}.log",
@@ -76,20 +72,7 @@ class Producer:
         for topic, partition in partitions:
             self.do(f"send {topic} {partition} {value}")
         if offset is not None:
-            self._offset_since = time.monotonic()
-            try:
-                self.do(f"offset {offset}")
-            finally:
-                self._offset_since = None
-
-    def kill_if_offset_hangs(self):
-        """Kills the driver and returns True if write() hangs in the step `offset` on another thread."""
-        since = self._offset_since
-        if since is None or time.monotonic() - since < _LIVENESS_TIMEOUT_S:
-            return False
-        print(f"Killing the producer {self.id}, because it hangs while sending an offset.", flush=True)
-        self._child.process.kill()
-        return True
+            self.do(f"offset {offset}")
 
 
 def read(ground, topic, partition=None, line_format="%s"):
@@ -152,17 +135,6 @@ class _Writer:
         # The first two hold the numbers of transactions.
         self.committed, self.unknown, self.errors = [], [], []
         self._ground, self._client, self._partitions = ground, client, partitions
-        self._producer = None
-
-    def restart_hung_librdkafka(self):
-        if self._client is not drivers.CONFLUENT:
-            return
-        goal = len(self.committed) + 2  # The current transaction may have sent its offset already.
-        eventually(
-            lambda: len(self.committed) >= goal or self._producer.kill_if_offset_hangs(),
-            f"{self.name} commits transactions or hangs while sending an offset",
-            _STEP_TIMEOUT_S,
-        )
 
     def run(self, stopping):
         numbers = itertools.count(1)
@@ -172,7 +144,6 @@ class _Writer:
                 with Producer(
                     self._ground, self._client, self.name, self._partitions[0][0], timeout_ms=60_000
                 ) as producer:
-                    self._producer = producer
                     while not stopping.is_set():
                         self._transact(producer, next(numbers))
                     return
@@ -218,15 +189,6 @@ class Load:
 
     def errors(self):
         return [error for writer in self._writers for error in writer.errors]
-
-    def restart_hung_librdkafka(self):
-        """Restarts the librdkafka producer once if it hangs while sending an offset, like a liveness probe.
-
-        Call it only after a restart in a cluster with Apache Kafka brokers. They stop listing a stopped
-        broker at once, which triggers the client bug that docs/how-to/transactions.md describes.
-        """
-        for writer in self._writers:
-            writer.restart_hung_librdkafka()
 
     def await_progress(self, what):
         for writer in self._writers:
