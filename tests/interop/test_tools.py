@@ -342,11 +342,11 @@ def test_cluster_tools_describe_the_node(tools):
         "Produce(0): 0 to 13",
         "Fetch(1): 4 to 18",
         "Metadata(3): 0 to 13",
-        "ApiVersions(18): 0 to 4",
+        "ApiVersions(18): 0 to 5",
         "CreateTopics(19): 2 to 7",
     ):
         contains(text, api, "the list of API versions")
-    equal(75, text.count("[usable: "), "the number of usable APIs")
+    equal(77, text.count("[usable: "), "the number of usable APIs")
     text = tools.ask(QUORUM, "describe", "--status")
     check(re.search(r"LeaderId: +1\nLeaderEpoch: +1\n", text), text)
     table = rows(tools.ask(QUORUM, "describe", "--replication"), "NodeId")
