@@ -387,8 +387,8 @@ struct Copier::Driver {
     StatusOr<std::string> last = co_await LoadLastHeader(job, *local);
     if (!last.ok()) co_return job.CannotWrite(last.status());
     if (CopyOutcome promoted = CheckLostPromotion(job, *last)) co_return promoted;
-    // The source has received the lost records after the last remaining batch. The time of the failure says nothing
-    // about their age, because the mirror may have been catching up.
+    // The source has received the lost records after the last remaining batch. The time of the failure does not
+    // limit their age, because the mirror may have been catching up.
     if (job.may_lack_tail) {
       const StatusOr<int64_t> last_ms = co_await LoadLastCopiedTimestamp(job, *local);
       if (!last_ms.ok()) co_return job.CannotWrite(last_ms.status());
