@@ -169,12 +169,23 @@ class HealPlanner {
     if (may_recover)
       return Obstacle::Brief(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
+    // Without the finalizer, Kubernetes may erase the volume of a deleted claim as soon as its Pod ends.
+    const auto is_unprotected = [](const Claim& claim) { return claim.deleting && !claim.has_finalizer; };
+    std::vector<NodeId> unprotected;
     for (const HealNode& other : input_.brokers) {
       if (other.id == broker.id) continue;
+      if (std::ranges::any_of(other.claims, is_unprotected)) unprotected.push_back(other.id);
       // A Pod that still uses its deleted claim may be unable to stop until this broker is repaired.
       if (other.has_terminating_claim() && !other.has_claim_deleted_under_pod())
         return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
       if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
+    }
+    if (auto refusal = Judge(intent, broker, input_.topology, {.stopping = unprotected, .failed = failed})) {
+      DOHLE_CHECK(!unprotected.empty());
+      return Obstacle::NeedsUser(fmt::format(
+          "{} does not count, because its deleted claim lacks the operator's finalizer, and {}; repair the "
+          "disk, or reattach the volume of that claim, as docs/how-to/recover.md describes",
+          resources::NodeText(unprotected.front().value()), refusal->text));
     }
     if (wiping_) return Obstacle::Brief("another disk is replaced first");
     return std::nullopt;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <string>
 
 #include "operator/reconcile/common/testing/test_plan_cases.h"
 #include "operator/reconcile/healing/testing/test_input.h"
@@ -32,6 +33,21 @@ TEST(HealPlanTest, MatchesGoldenFile) {
     EXPECT_LE(taken, 1) << one.name;
     return ToText(plan, nodes);
   });
+}
+
+TEST(HealPlanTest, DeletedClaimIsACopyOnlyWithTheFinalizer) {
+  const auto wipes = [](const std::string& partition, bool has_finalizer) {
+    const HealingInputText text(
+        "broker 0\nbroker 1\nbroker 2\nclaims 0 ok failed\nclaims 1 going\ntopic t min=1: " + partition);
+    HealingInput input = text.input();
+    Claim& deleted = input.brokers[1].claims[0];
+    deleted.deleted_under_pod = true;
+    deleted.has_finalizer = has_finalizer;
+    return !PlanHealing(input).wipes.empty();
+  };
+  EXPECT_TRUE(wipes("0,1/1", true));
+  EXPECT_FALSE(wipes("0,1/1", false));
+  EXPECT_TRUE(wipes("0,1,2/1,2", false));
 }
 
 }  // namespace
