@@ -39,7 +39,12 @@ bool HasOtherDestination(const Topology& topology, const PartitionInfo& partitio
 }
 
 // Returns a temporary reason not to start replacing a broker's volumes.
-std::optional<std::string> BrokerStartBlocker(const Topology& topology, const std::vector<int32_t>& members) {
+std::optional<std::string> BrokerStartBlocker(const Topology& topology, const VolumeReplacement& replacement,
+                                              const std::vector<int32_t>& members) {
+  // The drain could never end, because the broker stops only after that report.
+  if (replacement.replaces_failed_volume && MayExist(replacement.copies))
+    return "a broker with a failed volume cannot report whether it holds unverified records; repair the disk "
+           "and restart the broker, or let spec.healing.mode Auto replace the failed volume first";
   for (const int32_t id : members) {
     const BrokerInfo* broker = FindBroker(topology, NodeId(id));
     if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
@@ -48,7 +53,11 @@ std::optional<std::string> BrokerStartBlocker(const Topology& topology, const st
   for (const PartitionInfo& partition : topology.partitions) {
     if (partition.reassigned())
       return fmt::format("partitions are being reassigned, such as {}", NameOf(topology, partition));
-    if (partition.in_sync.size() < partition.replicas.size())
+    // A replica on the failed volume cannot catch up before the replacement.
+    const NodeId replaced(replacement.node);
+    const bool offline = replacement.replaces_failed_volume && Has(partition.replicas, replaced) &&
+                         !Has(partition.in_sync, replaced);
+    if (partition.in_sync.size() + (offline ? 1U : 0U) < partition.replicas.size())
       return fmt::format("partition {} has replicas that are not in sync", NameOf(topology, partition));
   }
   for (const QuorumVoter& voter : topology.quorum.voters) {
@@ -185,7 +194,7 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
       wait = "no broker answers, so the operator cannot check where the replicas are";
     if (!wait && !continues && !one.down)
       wait = dedicated ? ControllerStartBlocker(*topology, members, departing)
-                       : BrokerStartBlocker(*topology, members);
+                       : BrokerStartBlocker(*topology, one, members);
     if (!wait && !one.checked) {
       plan.checking = one.node;
       wait = "the operator first checks that the new volumes can be provisioned";

@@ -44,6 +44,7 @@ struct VolumeReplacement {
   bool down = false;
   bool checked = true;  // False until the new volumes are known to be available (see volume_trial.h).
   resources::UnverifiedCopies copies = resources::UnverifiedCopies::kNotTiered;
+  bool replaces_failed_volume = false;  // True if the user's request includes a failed log directory.
 };
 
 struct VolumeReplacementPlan {
