@@ -25,6 +25,8 @@ namespace {
 
 constexpr absl::Duration kObserveTimeoutWithMissingNodes = absl::Seconds(3);
 constexpr absl::Duration kBrokerListTimeout = absl::Milliseconds(1500);
+// An observation within this time shows that the cluster is not overloaded. Such a delay would stretch no timeout.
+constexpr absl::Duration kFastObservation = absl::Milliseconds(500);
 // An observation that has timed out continues, and it connects to every broker. Further ones would only slow it down.
 constexpr size_t kMaxAbandonedObservations = 3;
 constexpr absl::Duration kTransactionSearchInterval = absl::Seconds(10);
@@ -328,6 +330,12 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     }
     if (!topology.ok()) continue;
     history.duration = context_.env.clock.Now() - start;
+    // The recorded delays came from the wait for a quorum, because an overloaded cluster would still be slow.
+    // The objects are replaced, so that the abandoned requests cannot record that wait later.
+    if (history.duration <= kFastObservation && std::exchange(history.quorum_was_lost, false)) {
+      history.observations = std::make_shared<Patience>();
+      history.broker_lists = std::make_shared<Patience>();
+    }
     if (quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
@@ -346,6 +354,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
   }
+  if (IsNoQuorumLeader(observation->observe_status)) history.quorum_was_lost = true;
 }
 
 env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observation) {

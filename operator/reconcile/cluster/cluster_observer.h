@@ -98,6 +98,7 @@ class ClusterObserver {
     // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
     std::shared_ptr<Patience> observations = std::make_shared<Patience>();
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
+    bool quorum_was_lost = false;  // True from a loss of the quorum until the next fast observation.
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
     std::optional<env::MonotonicTime> broker_lost_at;  // See TimeSinceBrokerLoss().
