@@ -219,12 +219,10 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
     DOHLE_ASSIGN_OR_RETURN(std::optional<ReadResult> result,
                            ReadSegment(segments.at(i), end, segments.recent(), epochs, options));
     if (!result.has_value()) continue;
-    // Unflushed records count as cached, as they do for sendfile. A file system without non-blocking reads would
-    // otherwise send all these fetches to the I/O threads.
-    const bool suspect =
-        result->from_recent_position && options.check_newest_offsets &&
-        !OffsetsAreConsecutive(result->records, options.offset,
-                               options.may_block || options.offset >= offsets.recovery_point());
+    // The kernel can evict even unflushed records after their write-back. CheckBaseOffsets() then returns
+    // kUnavailable if the read must not block.
+    const bool suspect = result->from_recent_position && options.check_newest_offsets &&
+                         !OffsetsAreConsecutive(result->records, options.offset, options.may_block);
     if (suspect || ShouldCheckBaseOffsets(segments, i, options, *result))
       DOHLE_RETURN_IF_ERROR(
           CheckBaseOffsets(segments.at(i), segments.EndOf(i, offsets.end()), options, *result));

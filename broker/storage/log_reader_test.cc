@@ -99,10 +99,11 @@ TEST_F(DamagedBaseOffsetTest, AGapBeforeTheNewestBatchIsNoDamage) {
   EXPECT_EQ(ReadNewest(2).value().records.length, batch_bytes_);
 }
 
-TEST_F(DamagedBaseOffsetTest, OnlyFlushedBatchesCanNeedAnIoThread) {
+TEST_F(DamagedBaseOffsetTest, EvictedBatchesNeedAnIoThreadEvenIfTheyAreUnflushed) {
   AddSegment({1000, 1000});
-  disk_.set_cold_read_chance(1);
   EXPECT_EQ(ReadNewest(1).value().records.length, batch_bytes_);
+  disk_.set_cold_read_chance(1);
+  EXPECT_TRUE(absl::IsUnavailable(ReadNewest(1).status()));
   EXPECT_TRUE(absl::IsUnavailable(ReadNewest(1, /*recovery_point=*/end_).status()));
 }
 
