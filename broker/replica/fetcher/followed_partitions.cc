@@ -12,6 +12,9 @@ namespace {
 constexpr int64_t kThrottledResponsesPerSecond = 20;
 // Each sync occupies one of the I/O threads, which the in-sync replicas need too.
 constexpr size_t kMaxConcurrentSyncs = 2;
+// Two large responses within the first time make a partition busy. It stays busy until it has had none for the second time.
+constexpr int64_t kBusyWithinMs = 1000;
+constexpr int64_t kCalmAfterMs = 10'000;
 
 bool SameTail(const FetchPosition& a, const FetchPosition& b) {
   return a.fetch_offset == b.fetch_offset && a.last_fetched_epoch == b.last_fetched_epoch &&
@@ -50,6 +53,7 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
              found != partitions_.end() && found->second == change.partition) {
     plan_.Forget(key);
     unsynced_.erase(key);
+    large_response_ms_.erase(key);
     partitions_.erase(found);
   }
   DOHLE_CHECK(partitions_.size() == plan_.size());
@@ -134,11 +138,25 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   }
   if (until_ms > 0) plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, until_ms);
   HoldIfUnsynced(key, position);
+  if (const FetcherKind next = ChooseFetcher(key, records.size()); next != kind_)
+    co_await context_.move(FetcherContext::FetcherId(leader_, index_), partition, next);
+}
+
+FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_t bytes) {
+  const bool large = bytes >= static_cast<size_t>(context_.options.replica_fetch_max_bytes) / 2;
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
-  // replicas are in sync, although the log keeps growing. The response must also be far from full.
-  const bool last = records.size() < static_cast<size_t>(context_.options.replica_fetch_max_bytes) / 2;
-  if (copies_ && last && plan_.lag(key) == 0)
-    co_await context_.end_copy(FetcherContext::FetcherId(leader_, index_), partition);
+  // replicas are in sync, although the log keeps growing.
+  if (kind_ == FetcherKind::kCopy) return !large && plan_.lag(key) == 0 ? FetcherKind::kRegular : kind_;
+  if (kind_ == FetcherKind::kRegular && !large) return kind_;
+  const int64_t now_ms = NowMs();
+  const auto [latest, is_first] = large_response_ms_.try_emplace(key, now_ms);
+  const int64_t age_ms = now_ms - latest->second;
+  if (large) latest->second = now_ms;
+  if (kind_ == FetcherKind::kBulk) return !large && age_ms >= kCalmAfterMs ? FetcherKind::kRegular : kind_;
+  // A move interrupts a long poll, which costs a new connection if the leader runs Apache Kafka.
+  const bool moves =
+      !is_first && age_ms <= kBusyWithinMs && plan_.size() > 1 && context_.options.dohle_epoch_of(leader_);
+  return moves ? FetcherKind::kBulk : kind_;
 }
 
 void FollowedPartitions::HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position) {
@@ -196,7 +214,7 @@ env::Task<bool> FollowedPartitions::SyncHeld() {
 // The quota is charged only after a response has arrived. The first responses arrive from all leaders at
 // once, so their size is limited.
 int32_t FollowedPartitions::MaxResponseBytes() const {
-  if (!copies_ || context_.quota == nullptr) return INT32_MAX;
+  if (kind_ != FetcherKind::kCopy || context_.quota == nullptr) return INT32_MAX;
   const int64_t share = context_.quota->bytes_per_second() / kThrottledResponsesPerSecond;
   return static_cast<int32_t>(
       std::clamp<int64_t>(share, context_.options.replica_fetch_max_bytes, INT32_MAX));
@@ -206,7 +224,7 @@ int64_t FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) 
   const bool caught_up = plan_.lag(key) == 0;
   // The regular traffic of a replica that has caught up is not charged, so that full copies get the whole
   // rate.
-  if (caught_up && !copies_) return 0;
+  if (caught_up && kind_ != FetcherKind::kCopy) return 0;
   const int64_t now_ms = NowMs();
   const int64_t free_at_ms = context_.quota->Record(bytes, now_ms);
   return free_at_ms <= now_ms || caught_up ? 0 : free_at_ms;

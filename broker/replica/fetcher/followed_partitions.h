@@ -50,6 +50,13 @@ struct FetcherCounters {
   metrics::Counter reassignment_bytes;  // The part of `bytes` for replicas that a reassignment is adding.
 };
 
+// A response is only as fast as its slowest partition, so partitions with large responses have their own fetchers.
+enum class FetcherKind : uint8_t {
+  kRegular,
+  kCopy,  // It serves replicas that copy a whole log, until they have caught up.
+  kBulk,  // It serves the other replicas while they keep receiving large responses.
+};
+
 // The state that all fetchers of a broker share.
 struct FetcherContext {
   using FetcherId = std::pair<NodeId, int>;  // The leader and the index among its fetchers.
@@ -58,9 +65,8 @@ struct FetcherContext {
   env::Transport& transport;
   FetcherCounters counters;
   ReplicationQuota* quota = nullptr;  // The follower's replication quota. It may be null.
-  // A fetcher for full copies calls this when `partition` has caught up, so that it moves to a regular
-  // fetcher.
-  std::function<env::Task<void>(FetcherId from, std::shared_ptr<Partition>)> end_copy;
+  // Calls ReplicaFetchers::Move(). The fetcher `from` must have no fetch in flight.
+  std::function<env::Task<void>(FetcherId from, std::shared_ptr<Partition>, FetcherKind to)> move;
 };
 
 // A snapshot of one fetcher, for metrics.
@@ -77,16 +83,17 @@ struct FetcherView {
 
 class FollowedPartitions {
  public:
-  // `context` and `clock` must outlive the object. See ReplicaFetcher for the other arguments.
+  // `context` and `clock` must outlive the object.
   FollowedPartitions(FetcherContext& context, const env::Clock& clock, FetcherContext::FetcherId id,
-                     bool copies)
+                     FetcherKind kind)
       : context_(context),
         clock_(clock),
         leader_(id.first),
         index_(id.second),
-        copies_(copies),
+        kind_(kind),
         plan_(context.options) {}
 
+  FetcherKind kind() const { return kind_; }
   // Returns the plan, from which the caller takes the requests. Only this class adds or removes its
   // partitions.
   FetchPlan& plan() { return plan_; }
@@ -129,6 +136,8 @@ class FollowedPartitions {
  private:
   env::Task<void> Append(TopicIdPartition key, LeaderEpoch leader_epoch,
                          const kafka::FetchResponse::PartitionData& data);
+  // Records that the partition has received `bytes`, and returns the kind of fetcher that should serve it next.
+  FetcherKind ChooseFetcher(const TopicIdPartition& key, size_t bytes);
   // Holds the partition if it must not be fetched at `position` yet. It must follow every change of a
   // position.
   void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);
@@ -148,13 +157,15 @@ class FollowedPartitions {
   const env::Clock& clock_;
   const NodeId leader_;
   const int index_;
-  const bool copies_;
+  const FetcherKind kind_;
   FetchPlan plan_;
   // It has the keys of `plan_`.
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>> partitions_;
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   std::vector<PendingTruncation> pending_starts_;
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.
+  // The time of the latest large response, for the partitions that have had one.
+  std::map<TopicIdPartition, int64_t> large_response_ms_;
   int64_t bytes_ = 0;
   int64_t lagging_paused_until_ms_ = 0;  // The appends of the current response have asked for this pause.
   bool stopped_ = false;

@@ -34,6 +34,40 @@ TEST_F(ReplicaFetchersTest, FullCopiesUseSeparateFetcherUntilCaughtUp) {
   }
 }
 
+// Follows two partitions from a leader that runs Dohle.
+class BusyPartitionTest : public ReplicaFetchersTest {
+ protected:
+  BusyPartitionTest() {
+    options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
+    options_.replica_fetch_max_bytes = 1000;
+    options_.on_leader_lost = [](NodeId) { ADD_FAILURE() << "A working leader was reported as lost."; };
+    for (const int32_t i : {0, 1}) AppendTo(Lead(i), LeaderEpoch(0), 1);
+    Follow({0, 1});
+    EXPECT_TRUE(CatchesUp(0));
+  }
+
+  // Replicates `batches` of partition 0, and returns the number of partitions that the regular fetcher then has.
+  size_t Replicate(int batches) {
+    for (int i = 0; i < batches; ++i) AppendTo(*leader_logs_[0], LeaderEpoch(0), 10);
+    EXPECT_TRUE(CatchesUp(0));
+    world_.RunFor(absl::Milliseconds(20));
+    return Get(Fetchers().Health()).fetchers.front().partitions;
+  }
+};
+
+TEST_F(BusyPartitionTest, LeavesTheRegularFetcherUntilItIsCalm) {
+  EXPECT_EQ(Replicate(3), 2U);
+  EXPECT_EQ(Replicate(80), 1U);
+  EXPECT_EQ(Replicate(1), 1U);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(Replicate(1), 2U);
+}
+
+TEST_F(BusyPartitionTest, KeepsItsConnectionIfNoOtherCanBeOpened) {
+  endpoints_[kLeader] = env::Endpoint{"other", kPort};
+  EXPECT_EQ(Replicate(80), 2U);
+}
+
 TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
   Throttle(100'000);
   counters_.bytes = registry_.AddCounter("fetched", "");

@@ -19,6 +19,7 @@ constexpr absl::Duration kInterruptTimeout = absl::Milliseconds(200);
 constexpr int64_t kOverdueFetchMs = 5000;
 // The batches of a reassignment would otherwise repeat the handshakes between all pairs of brokers.
 constexpr int64_t kUnusedConnectionMs = 60'000;
+constexpr int64_t kExpectedPartitionMs = 2000;
 
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
@@ -71,6 +72,16 @@ void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
     Wake();
     if (std::ranges::any_of(changes, &Change::follow)) env::Spawn(executor_, InterruptFetch(self));
   });
+}
+
+env::Task<bool> ReplicaFetcher::ExpectPartition() {
+  bool connected = false;
+  co_await env::CallOn(executor_, [&] {
+    expecting_until_ms_ = NowMs() + kExpectedPartitionMs;
+    connected = !connecting_ && leader_.connected();
+    Wake();
+  });
+  co_return connected;
 }
 
 env::Task<void> ReplicaFetcher::Stop() {
@@ -147,10 +158,16 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
 
 env::Task<void> ReplicaFetcher::WaitForPartitions() {
   partitions_.plan().OnConnectionLost();  // The leader may evict an unused session.
+  if (NowMs() < expecting_until_ms_) {
+    if (!leader_.connected() && connect_at_ms_ <= NowMs())
+      env::Spawn(executor_, OpenConnection(shared_from_this()));
+    co_await WaitForChange(expecting_until_ms_);
+    co_return;
+  }
   const int64_t until_ms = response_due_ms_ + kUnusedConnectionMs;
-  // Only the fetchers that copy, which have the odd indexes, keep an unused connection. It can break silently, and
+  // Only the fetchers that copy keep an unused connection. It can break silently, and
   // producers would then wait for the next in-sync replica of any other fetcher.
-  const bool copies = id_.second % 2 == 1;
+  const bool copies = kind() == FetcherKind::kCopy;
   const auto is_reusable = [&] { return copies && NowMs() < until_ms && IsConnectedToDohle(); };
   if (is_reusable()) {
     co_await WaitForChange(until_ms);
@@ -291,12 +308,13 @@ env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<
   leader_.SetEndpoint(endpoint);
   connected_epoch_ = options_.dohle_epoch_of(id_.first);
   connecting_ = true;
+  const bool had_partitions = !partitions_.plan().empty();
   const Status connected = co_await leader_.Connect();
   connecting_ = false;
   if (stopped_) co_return;
   if (!connected.ok()) {
     OnConnectionLost("connection", connected);
-    if (endpoint) ReportLeaderLost();
+    if (endpoint && had_partitions) ReportLeaderLost();
   }
   Wake();
 }

@@ -20,18 +20,21 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
  public:
   using Change = FollowedPartitions::Change;
 
-  // `context` and `executor` must stay valid until Stop() has completed. If `copies` is true, the fetcher
-  // serves replicas that copy a whole log, and keeps each of them only until it has caught up.
-  ReplicaFetcher(FetcherContext& context, env::Executor& executor, FetcherContext::FetcherId id, bool copies)
-      : context_(context), executor_(executor), id_(id), partitions_(context, executor.clock(), id, copies) {}
+  // `context` and `executor` must stay valid until Stop() has completed.
+  ReplicaFetcher(FetcherContext& context, env::Executor& executor, FetcherContext::FetcherId id,
+                 FetcherKind kind)
+      : context_(context), executor_(executor), id_(id), partitions_(context, executor.clock(), id, kind) {}
 
   FetcherContext::FetcherId id() const { return id_; }
+  FetcherKind kind() const { return partitions_.kind(); }
 
   // Starts the fetch loop. It must be called only once.
   void Start();
   // Adds or removes partitions asynchronously. Partition::SetLeadership() must have been called before,
   // because the fetcher reads the leader and the fetch position from the partition.
   void PostChanges(std::vector<Change> changes);
+  // Returns true if the fetcher is connected. For the next seconds, it connects even if it has no partitions.
+  env::Task<bool> ExpectPartition();
   // Stops the fetcher and waits until all its work has ended.
   env::Task<void> Stop();
   // Returns a snapshot of the fetcher's counters and of the lag of its partitions, for the metrics.
@@ -83,7 +86,8 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   std::optional<kafka::client::NodeClient> start_client_;
   // The result of `dohle_epoch_of` when the connection was opened.
   std::optional<BrokerEpoch> connected_epoch_;
-  int64_t response_due_ms_ = 0;  // The time at which the wait of the latest fetch ends.
+  int64_t response_due_ms_ = 0;     // The time at which the wait of the latest fetch ends.
+  int64_t expecting_until_ms_ = 0;  // See ExpectPartition().
   int64_t sent_fetches_ = 0;
   bool was_unused_ = false;  // True if the connection was kept without partitions since that fetch.
   int connect_failures_ = 0;

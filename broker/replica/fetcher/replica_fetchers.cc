@@ -7,6 +7,7 @@ namespace dohle::replica {
 namespace {
 
 constexpr int kMaxFetchersPerLeader = 1 << 16;
+constexpr int kFetcherKinds = static_cast<int>(FetcherKind::kBulk) + 1;
 
 // Distributes a topic's partitions over the fetchers. Unlike absl::Hash, the result is the same in every run.
 int FetcherIndex(const TopicIdPartition& key, int fetchers) {
@@ -20,23 +21,30 @@ int FetcherIndex(const TopicIdPartition& key, int fetchers) {
 ReplicaFetchers::ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherCounters counters,
                                  ReplicationQuota* quota)
     : context_{std::move(options), env.transport, std::move(counters), quota,
-               [this](FetcherId from, std::shared_ptr<Partition> partition) {
-                 return EndCopy(from, std::move(partition));
+               [this](FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to) {
+                 return Move(from, std::move(partition), to);
                }},
       env_(env) {}
 
 std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
                                                            const TopicIdPartition& key) {
+  return FetcherOf(change.leader, change.copies ? FetcherKind::kCopy : FetcherKind::kRegular, key);
+}
+
+std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(NodeId leader, FetcherKind kind,
+                                                           const TopicIdPartition& key) {
   // A fetcher that is created after Stop() would never be stopped.
-  DOHLE_CHECK(!stopped_ && change.leader != kNoNode);
+  DOHLE_CHECK(!stopped_ && leader != kNoNode);
   const int share = FetcherIndex(key, std::clamp(per_leader_, 1, kMaxFetchersPerLeader));
-  // The fetchers that copy have the odd indexes, so a fetcher keeps its kind when the number changes.
-  const int index = 2 * share + (change.copies ? 1 : 0);
-  std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
+  // With these indexes, a fetcher keeps its kind when the number changes.
+  const int index = kFetcherKinds * share + static_cast<int>(kind);
+  std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{leader, index}];
   if (fetcher == nullptr) {
-    const size_t loop = static_cast<size_t>(change.leader.value() + index - share) % env_.executors.size();
-    fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop],
-                                               FetcherId(change.leader, index), change.copies);
+    const size_t loop =
+        static_cast<size_t>(leader.value() + share + (kind == FetcherKind::kRegular ? 0 : 1)) %
+        env_.executors.size();
+    fetcher =
+        std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop], FetcherId(leader, index), kind);
     fetcher->Start();
   }
   return fetcher;
@@ -66,9 +74,9 @@ env::Task<void> ReplicaFetchers::Resize(int per_leader) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   if (stopped_ || std::exchange(per_leader_, per_leader) == per_leader) co_return;
   for (const auto& [key, place] : placement_) {
-    const auto [leader, index] = place.fetcher->id();
+    const bool copies = place.fetcher->kind() == FetcherKind::kCopy;
     if (auto partition = place.partition.lock())
-      changes.push_back({std::move(partition), leader, index % 2 == 1, place.leader_epoch});
+      changes.push_back({std::move(partition), place.fetcher->id().first, copies, place.leader_epoch});
   }
   // The order of a hash map would make simulations irreproducible.
   std::ranges::sort(changes, {}, [](const Change& change) { return change.partition->name(); });
@@ -80,7 +88,7 @@ env::Task<void> ReplicaFetchers::Resize(int per_leader) {
   co_await Follow(std::move(changes));
 }
 
-env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partition> partition) {
+env::Task<void> ReplicaFetchers::Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to) {
   const TopicIdPartition key = KeyOf(*partition);
   env::LaneGuard in_lane = co_await lane_.Enter();
   const auto found = placement_.find(key);
@@ -89,9 +97,14 @@ env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partiti
   // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
   // name.
   if (place.fetcher->id() != from || place.partition.lock() != partition) co_return;
+  const std::shared_ptr<ReplicaFetcher> next = FetcherOf(from.first, to, key);
+  DOHLE_CHECK(next->id() != from);
+  if (place.fetcher->kind() != FetcherKind::kCopy) {
+    const bool connected = co_await next->ExpectPartition();
+    if (!connected) co_return;
+  }
   place.fetcher->PostChanges({{partition, false}});
-  place.fetcher = FetcherOf({partition, from.first, false}, key);
-  DOHLE_CHECK(place.fetcher->id() != from);
+  place.fetcher = next;
   place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
 }
 

@@ -1,9 +1,8 @@
 // Manages the replica fetchers of this broker. It creates up to num.replica.fetchers fetchers for each leader
 // on demand. A fetcher without partitions closes its connection and does no work.
 //
-// Replicas that copy a whole log, for example after a reassignment or the loss of a disk, use separate
-// fetchers until they have caught up. Otherwise, producers with acks=all would have to wait for their large
-// responses.
+// That number applies to each FetcherKind, so that producers with acks=all do not wait for the large responses of a
+// reassignment, a recovery or a busy partition.
 //
 // Only the metadata publisher calls Follow() and Resize(), one call at a time. The other methods may be called
 // from any executor.
@@ -52,9 +51,11 @@ class ReplicaFetchers {
  private:
   using FetcherId = FetcherContext::FetcherId;
 
-  // Moves a partition that has caught up to a regular fetcher, unless it has already left the fetcher `from`.
-  env::Task<void> EndCopy(FetcherId from, std::shared_ptr<Partition> partition);
+  // Moves a partition to a fetcher of another kind, unless it has already left the fetcher `from`. A replica that may
+  // be in sync moves only if that fetcher is connected, so the caller repeats the call after each response.
+  env::Task<void> Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to);
   std::shared_ptr<ReplicaFetcher> FetcherOf(const Change& change, const TopicIdPartition& key);
+  std::shared_ptr<ReplicaFetcher> FetcherOf(NodeId leader, FetcherKind kind, const TopicIdPartition& key);
   env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> All();
 
   FetcherContext context_;
