@@ -18,11 +18,15 @@ constexpr std::chrono::seconds kIdleThreadTimeout{30};
 
 void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
   PoolState& pool_state = *pool_state_;
-  const std::lock_guard<std::mutex> lock(pool_state.mutex);
+  std::unique_lock<std::mutex> lock(pool_state.mutex);
   if (pool_state.stopping) return;
   pool_state.queue.push_back(std::move(work));
   if (static_cast<size_t>(pool_state.idle) >= pool_state.queue.size() || pool_state.threads >= max_threads_) {
-    pool_state.work_or_stop.notify_one();
+    // The woken thread often preempts this one, and other event loops would then wait for the mutex. After the unlock,
+    // the work may finish and its owner may destroy the pool.
+    const std::shared_ptr<PoolState> alive = pool_state_;
+    lock.unlock();
+    alive->work_or_stop.notify_one();
     return;
   }
   JoinEnded();
