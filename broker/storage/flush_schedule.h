@@ -25,7 +25,8 @@ struct FlushLimits {
 };
 
 // Returns the ids of the logs to flush, largest first. The result contains every log that has reached its
-// size or age limit, and the largest logs until the remaining total is within `limits.total_bytes`.
+// size or age limit, and the largest logs until the remaining total is within `limits.total_bytes`. If a log has
+// reached `limits.age_ms`, it also contains the logs that have reached three quarters of that age.
 std::vector<size_t> PlanBackgroundFlush(std::span<const UnflushedLog> logs, const FlushLimits& limits);
 
 }  // namespace dohle::storage

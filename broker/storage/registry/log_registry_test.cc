@@ -332,6 +332,13 @@ TEST_F(LogRegistryTest, ABadPartitionDoesNotStopTheOthers) {
   EXPECT_EQ(report.logs.size(), 1u) << "a directory with a segment's name is not a segment";
 }
 
+TEST(BackgroundFlushTest, LogsOfASimilarAgeShareOnePass) {
+  std::vector<UnflushedLog> logs{{0, 3, 59'000}, {1, 2, 46'000}, {2, 1, 44'000}};
+  EXPECT_TRUE(PlanBackgroundFlush(logs, {}).empty());
+  logs[0].age_ms = 60'000;
+  EXPECT_EQ(PlanBackgroundFlush(logs, {}), (std::vector<size_t>{0, 1}));
+}
+
 TEST(FlushScheduleTest, LimitsUnflushedBytesPerLogInTotalAndByAge) {
   const FlushLimits limits{.log_bytes = 100, .total_bytes = 150, .age_ms = 1000};
   EXPECT_TRUE(PlanBackgroundFlush(std::vector<UnflushedLog>{{1, 50, 10}, {2, 0, 5000}}, limits).empty());
