@@ -139,7 +139,21 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   if (until_ms > 0) plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, until_ms);
   HoldIfUnsynced(key, position);
   if (const FetcherKind next = ChooseFetcher(key, records.size()); next != kind_)
-    co_await context_.move(FetcherContext::FetcherId(leader_, index_), partition, next);
+    co_await TryMove(partition, next);
+}
+
+env::Task<void> FollowedPartitions::TryMove(std::shared_ptr<Partition> partition, FetcherKind to) {
+  const bool moved = co_await context_.move(FetcherContext::FetcherId(leader_, index_), partition, to);
+  // The posted change could arrive after the next fetch, and two fetchers would then request the partition.
+  const Change removal{std::move(partition), false};
+  if (moved) co_await Apply(removal);
+}
+
+env::Task<void> FollowedPartitions::ReturnAll() {
+  DOHLE_CHECK(kind_ == FetcherKind::kBulk);
+  // The order of a hash map would make simulations irreproducible.
+  const std::map<TopicIdPartition, std::shared_ptr<Partition>> all(partitions_.begin(), partitions_.end());
+  for (const auto& [key, partition] : all) co_await TryMove(partition, FetcherKind::kRegular);
 }
 
 FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_t bytes) {

@@ -66,7 +66,9 @@ struct FetcherContext {
   FetcherCounters counters;
   ReplicationQuota* quota = nullptr;  // The follower's replication quota. It may be null.
   // Calls ReplicaFetchers::Move(). The fetcher `from` must have no fetch in flight.
-  std::function<env::Task<void>(FetcherId from, std::shared_ptr<Partition>, FetcherKind to)> move;
+  std::function<env::Task<bool>(FetcherId from, std::shared_ptr<Partition>, FetcherKind to)> move;
+  // The fetchers repeat slow handshakes in this lane. If they all did so at once, all would time out again.
+  std::shared_ptr<env::Lane> slow_handshakes = std::make_shared<env::Lane>();
 };
 
 // A snapshot of one fetcher, for metrics.
@@ -130,6 +132,8 @@ class FollowedPartitions {
   // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
   // calls again, because a sync has failed.
   env::Task<bool> SyncHeld();
+  // Returns the partitions to their regular fetcher if that is connected. No fetch may be in flight.
+  env::Task<void> ReturnAll();
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
 
@@ -138,6 +142,7 @@ class FollowedPartitions {
                          const kafka::FetchResponse::PartitionData& data);
   // Records that the partition has received `bytes`, and returns the kind of fetcher that should serve it next.
   FetcherKind ChooseFetcher(const TopicIdPartition& key, size_t bytes);
+  env::Task<void> TryMove(std::shared_ptr<Partition> partition, FetcherKind to);
   // Holds the partition if it must not be fetched at `position` yet. It must follow every change of a
   // position.
   void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);

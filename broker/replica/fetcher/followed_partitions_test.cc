@@ -40,6 +40,7 @@ class BusyPartitionTest : public ReplicaFetchersTest {
   BusyPartitionTest() {
     options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
     options_.replica_fetch_max_bytes = 1000;
+    leader_.has_sessions = false;  // It could keep only one.
     options_.on_leader_lost = [](NodeId) { ADD_FAILURE() << "A working leader was reported as lost."; };
     for (const int32_t i : {0, 1}) AppendTo(Lead(i), LeaderEpoch(0), 1);
     Follow({0, 1});
@@ -61,6 +62,11 @@ TEST_F(BusyPartitionTest, LeavesTheRegularFetcherUntilItIsCalm) {
   EXPECT_EQ(Replicate(1), 1U);
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(Replicate(1), 2U);
+}
+
+TEST_F(BusyPartitionTest, TheLastPartitionKeepsTheRegularConnectionOpen) {
+  for (int i = 0; i < 80; ++i) AppendTo(*leader_logs_[1], LeaderEpoch(0), 10);
+  EXPECT_EQ(Replicate(80), 1U);
 }
 
 TEST_F(BusyPartitionTest, KeepsItsConnectionIfNoOtherCanBeOpened) {

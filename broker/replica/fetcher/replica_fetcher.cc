@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/run_on.h"
 #include "lib/env/sleep.h"
@@ -24,6 +25,8 @@ constexpr int64_t kExpectedPartitionMs = 2000;
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
+// After this time, a repeated handshake continues outside its turn, so that a frozen leader does not block the others.
+constexpr int64_t kMaxHandshakeTurnMs = 4000;
 
 // The producer snapshot in a starting state can exceed 1 MiB, and the size of a response is limited.
 constexpr size_t kMaxStartsPerRequest = 32;
@@ -111,6 +114,9 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
   const env::RunningTasks::Hold hold = running_.Take();
   FetchPlan& plan = partitions_.plan();
   while (!stopped_) {
+    // The leader may refuse new connections although the regular one still works.
+    if (kind() == FetcherKind::kBulk && connect_failures_ > 0 && !leader_.connected())
+      co_await partitions_.ReturnAll();
     while (!changes_.empty()) {
       const std::vector<Change> changes = std::exchange(changes_, {});
       for (const Change& change : changes) co_await partitions_.Apply(change);
@@ -304,19 +310,36 @@ kafka::client::NodeClientOptions ReplicaFetcher::ClientOptions() const {
 env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
   DOHLE_CHECK(!connecting_ && !waiting_at_leader_);
   partitions_.plan().OnConnectionLost();
-  const std::optional<env::Endpoint> endpoint = options_.endpoint_of(id_.first);
-  leader_.SetEndpoint(endpoint);
-  connected_epoch_ = options_.dohle_epoch_of(id_.first);
+  const bool is_needed = !partitions_.plan().empty() && options_.endpoint_of(id_.first);
   connecting_ = true;
-  const bool had_partitions = !partitions_.plan().empty();
-  const Status connected = co_await leader_.Connect();
+  env::Task<Status> attempt = handshake_was_slow_ && !leader_.connecting() ? ConnectInTurn() : Connect();
+  const Status connected = co_await std::move(attempt);
   connecting_ = false;
   if (stopped_) co_return;
+  if (!leader_.connecting()) handshake_was_slow_ = CauseOf(connected) == ErrorCause::kSlowHandshake;
   if (!connected.ok()) {
     OnConnectionLost("connection", connected);
-    if (endpoint && had_partitions) ReportLeaderLost();
+    if (is_needed && !absl::IsCancelled(connected)) ReportLeaderLost();
   }
   Wake();
+}
+
+env::Task<Status> ReplicaFetcher::Connect() {
+  leader_.SetEndpoint(options_.endpoint_of(id_.first));
+  connected_epoch_ = options_.dohle_epoch_of(id_.first);
+  return leader_.Connect();
+}
+
+env::Task<Status> ReplicaFetcher::ConnectInTurn() {
+  // Stop() does not wait for this task, so the context may be destroyed first.
+  const std::shared_ptr<env::Lane> lane = context_.slow_handshakes;
+  const env::LaneGuard in_lane = co_await lane->Enter();
+  if (stopped_ || (partitions_.plan().empty() && NowMs() >= expecting_until_ms_))
+    co_return absl::CancelledError("no partition needs the connection");
+  const int64_t until_ms = NowMs() + kMaxHandshakeTurnMs;
+  Status connected = co_await Connect();
+  while (leader_.connecting() && NowMs() < until_ms) connected = co_await leader_.Connect();
+  co_return connected;
 }
 
 void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
@@ -326,7 +349,7 @@ void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause
   connect_at_ms_ =
       NowMs() +
       Backoff::FromMs(kFirstReconnectMs, options_.replica_fetch_backoff_ms).DelayMs(connect_failures_);
-  if (connect_failures_++ == 0) {
+  if (connect_failures_++ == 0 && !partitions_.plan().empty()) {
     log::Warning("replica",
                  "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
                  "until the leader responds or changes.",

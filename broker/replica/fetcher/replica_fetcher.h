@@ -61,6 +61,10 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
   // Waits for a change while no partition is followed, and keeps the connection for a while.
   env::Task<void> WaitForPartitions();
+  // Connects to the leader's current address.
+  env::Task<Status> Connect();
+  // Calls Connect() in FetcherContext::slow_handshakes.
+  env::Task<Status> ConnectInTurn();
   // Closes the connection soon if the current fetch has not ended, unless the leader may only be slow.
   void WatchFetch();
   // Returns true if the connection leads to the current process of a leader that runs Dohle.
@@ -96,6 +100,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   bool fetch_interrupted_ = false;  // True if the leader was asked to end the current fetch.
   bool fetch_aborted_ = false;      // True if the connection was closed to end the current fetch.
   bool connecting_ = false;
+  bool handshake_was_slow_ = false;  // True if the latest attempt has ended with ErrorCause::kSlowHandshake.
   bool truncating_ = false;
   bool syncing_ = false;
   bool copying_times_ = false;

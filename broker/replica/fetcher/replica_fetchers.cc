@@ -88,24 +88,25 @@ env::Task<void> ReplicaFetchers::Resize(int per_leader) {
   co_await Follow(std::move(changes));
 }
 
-env::Task<void> ReplicaFetchers::Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to) {
+env::Task<bool> ReplicaFetchers::Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to) {
   const TopicIdPartition key = KeyOf(*partition);
   env::LaneGuard in_lane = co_await lane_.Enter();
   const auto found = placement_.find(key);
-  if (stopped_ || found == placement_.end()) co_return;
+  if (stopped_ || found == placement_.end()) co_return false;
   Placement& place = found->second;
   // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
   // name.
-  if (place.fetcher->id() != from || place.partition.lock() != partition) co_return;
+  if (place.fetcher->id() != from || place.partition.lock() != partition) co_return false;
   const std::shared_ptr<ReplicaFetcher> next = FetcherOf(from.first, to, key);
   DOHLE_CHECK(next->id() != from);
   if (place.fetcher->kind() != FetcherKind::kCopy) {
     const bool connected = co_await next->ExpectPartition();
-    if (!connected) co_return;
+    if (!connected) co_return false;
   }
   place.fetcher->PostChanges({{partition, false}});
   place.fetcher = next;
   place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
+  co_return true;
 }
 
 env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> ReplicaFetchers::All() {

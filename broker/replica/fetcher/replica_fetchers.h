@@ -53,7 +53,8 @@ class ReplicaFetchers {
 
   // Moves a partition to a fetcher of another kind, unless it has already left the fetcher `from`. A replica that may
   // be in sync moves only if that fetcher is connected, so the caller repeats the call after each response.
-  env::Task<void> Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to);
+  // Returns true if the partition has moved.
+  env::Task<bool> Move(FetcherId from, std::shared_ptr<Partition> partition, FetcherKind to);
   std::shared_ptr<ReplicaFetcher> FetcherOf(const Change& change, const TopicIdPartition& key);
   std::shared_ptr<ReplicaFetcher> FetcherOf(NodeId leader, FetcherKind kind, const TopicIdPartition& key);
   env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> All();

@@ -1,7 +1,9 @@
 #include "broker/replica/fetcher/replica_fetchers.h"
 
 #include "broker/replica/testing/test_replica_fetchers.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
+#include "lib/env/sleep.h"
 
 namespace dohle::replica {
 namespace {
@@ -158,6 +160,59 @@ TEST_F(ReplicaFetchersTest, CopiesShareAConnectionIfTheyFollowEachOtherSoon) {
   EXPECT_EQ(connections_after_copy(0, absl::Seconds(10)), 2);
   EXPECT_EQ(connections_after_copy(1, absl::Seconds(70)), 2);
   EXPECT_EQ(connections_after_copy(2, absl::Seconds(10)), 3);
+}
+
+// Shares one slow processor among its handshakes, each of which needs it for a second.
+class SlowHandshakeTransport : public env::Transport {
+ public:
+  explicit SlowHandshakeTransport(env::Transport& inner) : inner_(inner) {}
+
+  StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint&, std::span<env::Executor* const>,
+                                                  env::AcceptHandler) override {
+    return absl::UnimplementedError("");
+  }
+  env::Task<StatusOr<std::unique_ptr<env::Connection>>> Connect(env::Executor& executor,
+                                                                env::Endpoint endpoint,
+                                                                absl::Duration timeout) override {
+    constexpr absl::Duration kStep = absl::Milliseconds(100);
+    absl::Duration work;
+    ++running_;
+    for (absl::Duration waited; work < absl::Seconds(1) && waited < timeout; waited += kStep) {
+      co_await env::Sleep(kStep);
+      work += kStep / running_;
+    }
+    --running_;
+    if (work < absl::Seconds(1))
+      co_return MakeStatus(StatusCode::kDeadlineExceeded, ErrorCause::kSlowHandshake,
+                           "the handshake timed out");
+    ++completed;
+    co_return co_await inner_.Connect(executor, endpoint, timeout);
+  }
+
+  int completed = 0;
+
+ private:
+  env::Transport& inner_;
+  int running_ = 0;
+};
+
+TEST_F(ReplicaFetchersTest, RepeatedHandshakesDoNotStarveEachOther) {
+  constexpr int kLeaders = 40;
+  const env::Env& real = follower_node_.env();
+  SlowHandshakeTransport slow(real.transport);
+  env::Env env{real.clock, real.random, real.file_system, slow, real.blocking_pool, real.executors};
+  fetchers_ = std::make_unique<ReplicaFetchers>(options_, env);
+  leader_.broker.delay = absl::Milliseconds(500);
+  leader_.has_sessions = false;
+  for (int i = 0; i < kLeaders; ++i) {
+    Lead(i);
+    endpoints_[NodeId(10 + i)] = endpoints_.at(kLeader);
+    Follow({i}, 0, NodeId(10 + i));
+  }
+  world_.RunFor(absl::Seconds(kLeaders + 5));
+  EXPECT_EQ(slow.completed, kLeaders);
+  Run(fetchers_->Stop());
+  fetchers_.reset();
 }
 
 TEST_F(ReplicaFetchersTest, InSyncReplicaDoesNotRelyOnAnUnusedConnection) {
