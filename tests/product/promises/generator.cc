@@ -634,6 +634,15 @@ void DrawPacedWrites(uint64_t seed, DrawnScenario& drawn) {
   drawn.text.insert(drawn.text.find("log.cleaner.backoff.ms"), "dohle.log.max.dirty.bytes: 16384, ");
 }
 
+// With this limit, a few records make a partition busy, so that it moves between the fetchers of its followers.
+void DrawBusyPartitions(uint64_t seed, DrawnScenario& drawn) {
+  if (!Xoshiro(seed ^ 0x62756c6b).Chance(0.25) ||
+      drawn.text.find("replica.fetch.max.bytes") != std::string::npos)
+    return;
+  drawn.features.insert("busy-partitions");
+  drawn.text.insert(drawn.text.find("log.cleaner.backoff.ms"), "replica.fetch.max.bytes: 256, ");
+}
+
 }  // namespace
 
 DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
@@ -642,7 +651,10 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   // These three features multiply the cost of a scenario.
   if (is_short && random.Chance(0.8)) extras.key_order = extras.zones = extras.link = false;
   DrawnScenario drawn = Generator(seed, is_short).Run();
-  if (extras.paced_writes) DrawPacedWrites(seed, drawn);
+  if (extras.paced_writes) {
+    DrawPacedWrites(seed, drawn);
+    DrawBusyPartitions(seed, drawn);
+  }
   if (extras.key_order) DrawKeyOrder(seed, drawn);
   if (extras.zones) DrawZones(seed, drawn);
   if (extras.accidents) DrawAccidents(seed, drawn);

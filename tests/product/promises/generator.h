@@ -27,7 +27,7 @@ struct Extras {
   bool zones = true;            // Its feature is "zones".
   bool link = true;             // Its feature is "link".
   bool dead_letters = true;     // Its features are "dead-letters" and "dead-copies".
-  bool paced_writes = true;     // Its feature is "paced-writes".
+  bool paced_writes = true;     // Its features are "paced-writes" and "busy-partitions".
   bool short_scenarios = true;  // Its feature is "short". Unlike the others, it replaces the whole scenario.
 };
 
