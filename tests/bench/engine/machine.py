@@ -17,6 +17,12 @@ def cpu_s(pids):
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
+def total_cpu_s():
+    """Returns the CPU time that all processes and the kernel have used, including processes that have ended."""
+    user, nice, system, _, _, irq, softirq = map(int, pathlib.Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
 def compiler_cpu_s(pids):
     """Returns the CPU time that the JIT compiler threads of the processes have used."""
     ticks = 0
@@ -66,7 +72,7 @@ def warm_free_memory(size_bytes):
     cache. This function therefore touches the memory, and releases all of it except for one page in each
     megabyte.
     """
-    size_bytes = min(size_bytes, _field("/proc/meminfo", "MemAvailable") * 1024 // 2)
+    size_bytes = min(size_bytes, _field("/proc/meminfo", "MemAvailable") * 1024 * 2 // 3)
     with mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE) as memory:
         for start in range(0, size_bytes - mmap.PAGESIZE, MIB):
             memory.madvise(mmap.MADV_DONTNEED, start + mmap.PAGESIZE, MIB - mmap.PAGESIZE)

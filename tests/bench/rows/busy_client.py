@@ -86,8 +86,8 @@ def _one_node(trial):
                 lambda: window(seconds=1, rate=1000)[0]["cpu_s_per_gb"], [node.pid], trial.sizes.node_warmup_s
             )
             os.sync()
-            began = time.monotonic()
-            with _timer_lateness() as timer:
+            with machine.warm_free_memory(MAX_BYTES), _timer_lateness() as timer:
+                began = time.monotonic()
                 writer, others = window(seconds=trial.sizes.busy_window_s, bytes=MAX_BYTES)
             os.sync()
             written = writer["bytes"] / 1e6 / (time.monotonic() - began)
@@ -207,6 +207,7 @@ def _three_nodes(trial):
             cluster.create_topic(topic, 4, assignment=assignment, configs=bounded)
         events = _Events(trial, cluster, store)
         with (
+            machine.warm_free_memory(MAX_BYTES),
             _count_failovers(cluster, ["heavy", "small"]) as failovers,
             background_load(
                 "produce", trial.directory, port=ports, topic="heavy", partitions=4, **HEAVY

@@ -45,9 +45,9 @@ def _values(page, series):
 class LargeCluster:
     """Starts an operator with one Cluster in `directory`. On exit, the context stops the operator."""
 
-    def __init__(self, directory, brokers, more=""):
+    def __init__(self, directory, brokers, more="", topics_per_broker=TOPICS_PER_BROKER):
         self.brokers, self.port = brokers, free_port()
-        self.topics = [f"topic-{i}" for i in range(round(brokers * TOPICS_PER_BROKER))]
+        self.topics = [f"topic-{i}" for i in range(round(brokers * topics_per_broker))]
         self.status_bytes = 0  # The size of the largest status that the Cluster was seen to have.
         self._more = more  # Further lines of the spec.
         self._bootstrap = Door(self.port)
@@ -115,7 +115,11 @@ class LargeCluster:
                 if (name, index) not in written:
                     led[partition.leader][name].append(index)
         for leader in led.keys() & self._doors.keys():
-            self._produce(leader, led[leader])
+            try:
+                self._produce(leader, led[leader])
+            except Failure as failure:  # Reading all leaders again takes seconds, so the others come first.
+                print(f"{failure} The setup retries it.", flush=True)
+                continue
             written.update((name, index) for name, indexes in led[leader].items() for index in indexes)
         return len(written) == len(self.topics) * PARTITIONS
 
@@ -155,9 +159,10 @@ class LargeCluster:
     def fill(self, scattered=False):
         """Creates the topics and the groups. Every group then has a lag in each partition of its topic."""
         self._await_settled()
-        self._create_scattered() if scattered else self._create_from_manifests()
+        # The creation can overload the machine, and a fenced broker would then be missing from this list.
         for broker in self._state.metadata([])["brokers"]:
             self._doors[broker["nodeId"]] = Door(broker["port"], broker["host"])
+        self._create_scattered() if scattered else self._create_from_manifests()
         written = set()
         eventually(lambda: self._produce_except(written), "all partitions have a record", LONG_S)
         for topic in self.topics:
@@ -281,18 +286,21 @@ def _curve(trial):
     return [_measure(trial, brokers) for brokers in reversed(trial.sizes.broker_counts)][::-1]
 
 
-def _change(trial, brokers, change, more=""):
-    with new_directory(trial.directory) as directory, LargeCluster(directory, brokers, more) as cluster:
+def _change(trial, brokers, change, **layout):
+    with new_directory(trial.directory) as directory, LargeCluster(directory, brokers, **layout) as cluster:
         cluster.fill()
-        result = change(cluster)
+        trial.say(f"Changing {brokers} brokers.")
+        began_cpu_s = machine.total_cpu_s()
+        result = {**change(cluster), "cpu_s": machine.total_cpu_s() - began_cpu_s}
         trial.say(f"Changed {brokers} brokers: {result}")
         return result
 
 
-def _compare(trial, brokers, change, key, more=""):
+def _compare(trial, brokers, change, key, **layout):
     """Measures the same change of a large Cluster and of one with three brokers."""
-    large, small = (_change(trial, count, change, more)[key] for count in (brokers, 3))
-    return [{"large_s": large, "small_s": small, "ratio": large / small}]
+    large, small = (_change(trial, count, change, **layout) for count in (brokers, 3))
+    times = {"large_s": large[key], "small_s": small[key], "ratio": large[key] / small[key]}
+    return [{**times, "large_cpu_s": large["cpu_s"], "small_cpu_s": small["cpu_s"]}]
 
 
 def _growth(trial):
@@ -300,7 +308,9 @@ def _growth(trial):
 
 
 def _zone_restart(trial):
-    return _compare(trial, trial.sizes.broker_counts[-1], LargeCluster.roll, "roll_s", ZONES)
+    # With zones, each broker replicates from 40 others. Two slow cores cannot also hold all the usual topics.
+    layout = {"more": ZONES, "topics_per_broker": TOPICS_PER_BROKER / 10}
+    return _compare(trial, trial.sizes.broker_counts[-1], LargeCluster.roll, "roll_s", **layout)
 
 
 def _overloaded_growth(trial):
@@ -382,6 +392,8 @@ BENCHMARKS = [
             Row("Growth from 3 to 4 brokers", "small_s", "s"),
             Row("Growth from 30 to 40 brokers", "large_s", "s"),
             Row("Ratio of the two growths", "ratio", "times", limit=2),
+            Row("CPU time of the growth from 3 to 4 brokers", "small_cpu_s", "CPU-s"),
+            Row("CPU time of the growth from 30 to 40 brokers", "large_cpu_s", "CPU-s"),
         ],
         servers=("dohle",),
         slow=True,
@@ -405,6 +417,8 @@ BENCHMARKS = [
             Row("Rolling restart of 3 brokers in three zones", "small_s", "s"),
             Row("Rolling restart of 60 brokers in three zones", "large_s", "s"),
             Row("Ratio of the two restarts", "ratio", "times", limit=3),
+            Row("CPU time of the restart of 3 brokers", "small_cpu_s", "CPU-s"),
+            Row("CPU time of the restart of 60 brokers", "large_cpu_s", "CPU-s"),
         ],
         servers=("dohle",),
         slow=True,
