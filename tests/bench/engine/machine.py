@@ -18,7 +18,7 @@ def cpu_s(pids):
 
 
 def total_cpu_s():
-    """Returns the CPU time that all processes and the kernel have used, including processes that have ended."""
+    """Returns the CPU time that all processes and the kernel have used, including ended processes."""
     user, nice, system, _, _, irq, softirq = map(int, pathlib.Path("/proc/stat").read_text().split()[1:8])
     return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
 
