@@ -104,6 +104,11 @@ bool FetchPlan::AnyReady(int64_t now_ms) {
   return counts_[kReady] > 0;
 }
 
+bool FetchPlan::IsReady(const TopicIdPartition& key, int64_t now_ms) {
+  WakeDelayed(now_ms);
+  return entries_.at(key).state == kReady;
+}
+
 std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t now_ms) {
   if (!AnyReady(now_ms)) return std::nullopt;
   DOHLE_CHECK(session_epoch_ == 0 || (session_epoch_ > 0 && session_id_ != 0));

@@ -95,6 +95,8 @@ class FetchPlan {
 
   // Returns true if Next() would return a request.
   bool AnyReady(int64_t now_ms);
+  // Returns true if the partition, which must be known, is neither delayed nor held and has not failed.
+  bool IsReady(const TopicIdPartition& key, int64_t now_ms);
   // Returns the next request, or nothing if no partition is ready. The caller must report its outcome with
   // OnResponse() or OnConnectionLost() before it calls Next() again.
   std::optional<kafka::FetchRequest> Next(BrokerEpoch broker_epoch, int64_t now_ms);

@@ -153,7 +153,10 @@ env::Task<void> FollowedPartitions::ReturnAll() {
   DOHLE_CHECK(kind_ == FetcherKind::kBulk);
   // The order of a hash map would make simulations irreproducible.
   const std::map<TopicIdPartition, std::shared_ptr<Partition>> all(partitions_.begin(), partitions_.end());
-  for (const auto& [key, partition] : all) co_await TryMove(partition, FetcherKind::kRegular);
+  for (const auto& [key, partition] : all) {
+    // A pending truncation could otherwise remove records that the next fetcher has confirmed to the leader.
+    if (plan_.IsReady(key, NowMs())) co_await TryMove(partition, FetcherKind::kRegular);
+  }
 }
 
 FetcherKind FollowedPartitions::ChooseFetcher(const TopicIdPartition& key, size_t bytes) {

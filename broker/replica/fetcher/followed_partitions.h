@@ -132,7 +132,7 @@ class FollowedPartitions {
   // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
   // calls again, because a sync has failed.
   env::Task<bool> SyncHeld();
-  // Returns the partitions to their regular fetcher if that is connected. No fetch may be in flight.
+  // Returns the ready partitions to their regular fetcher if that is connected. No fetch may be in flight.
   env::Task<void> ReturnAll();
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }

@@ -74,6 +74,25 @@ TEST_F(BusyPartitionTest, KeepsItsConnectionIfNoOtherCanBeOpened) {
   EXPECT_EQ(Replicate(80), 2U);
 }
 
+TEST_F(BusyPartitionTest, ReturnsToTheRegularFetcherIfItsConnectionFails) {
+  ASSERT_EQ(Replicate(80), 1U);
+  endpoints_[kLeader] = env::Endpoint{"other", kPort};
+  leader_.fail_next_fetch_of = Key(0);
+  EXPECT_EQ(Replicate(80), 2U);
+}
+
+TEST_F(BusyPartitionTest, DoesNotReturnWhileItsLogIsAboutToBeReset) {
+  for (int i = 0; i < 80; ++i) AppendTo(Lead(2), LeaderEpoch(0), 10);
+  Follow({2});
+  ASSERT_TRUE(CatchesUp(2));
+  ASSERT_EQ(Replicate(80), 1U);
+  leader_.led[Key(2)].error = kafka::ErrorCode::kOffsetMovedToTieredStorage;
+  leader_.led[Key(2)].uploading = true;
+  world_.RunFor(absl::Milliseconds(100));
+  leader_.fail_next_fetch_of = Key(0);
+  EXPECT_EQ(Replicate(1), 2U) << "Only partition 0 returns.";
+}
+
 TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
   Throttle(100'000);
   counters_.bytes = registry_.AddCounter("fetched", "");

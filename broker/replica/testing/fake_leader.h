@@ -53,6 +53,8 @@ class FakeLeader {
   int fetches = 0;
   int32_t max_wait_ms = 0;   // The value in the last fetch.
   bool has_sessions = true;  // False simulates a full session cache.
+  // The next fetch whose session contains this partition gets a top-level error.
+  std::optional<TopicIdPartition> fail_next_fetch_of;
   void ForgetSession() { session_id_ = -1; }
 
  private:
@@ -81,6 +83,11 @@ class FakeLeader {
     ++session_epoch_;
     response.session_id = session_id_;
     RecordRequest(request);
+    if (fail_next_fetch_of && session_.contains(*fail_next_fetch_of)) {
+      fail_next_fetch_of.reset();
+      response.error_code = static_cast<int16_t>(kafka::ErrorCode::kUnknownServerError);
+      return response;
+    }
     int64_t left_bytes = request.max_bytes;
     for (auto& [key, asked] : session_) {
       kafka::FetchResponse::PartitionData data = Look(key, asked);
