@@ -48,12 +48,14 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
   if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) co_return;
   if (position.leader == leader_) {
     if (plan_.Follow(key, position)) HoldIfUnsynced(key, position);
+    delayed_moves_.erase(key);
     partitions_[key] = change.partition;
   } else if (const auto found = partitions_.find(key);
              found != partitions_.end() && found->second == change.partition) {
     plan_.Forget(key);
     unsynced_.erase(key);
     large_response_ms_.erase(key);
+    delayed_moves_.erase(key);
     partitions_.erase(found);
   }
   DOHLE_CHECK(partitions_.size() == plan_.size());
@@ -138,8 +140,25 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   }
   if (until_ms > 0) plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, until_ms);
   HoldIfUnsynced(key, position);
-  if (const FetcherKind next = ChooseFetcher(key, records.size()); next != kind_)
+  delayed_moves_.erase(key);
+  const FetcherKind next = ChooseFetcher(key, records.size());
+  if (next == kind_) co_return;
+  if (until_ms > 0) {
+    delayed_moves_[key] = next;
+  } else {
     co_await TryMove(partition, next);
+  }
+}
+
+env::Task<void> FollowedPartitions::MoveAfterDelays() {
+  for (auto next = delayed_moves_.begin(); next != delayed_moves_.end();) {
+    const TopicIdPartition key = next->first;
+    const FetcherKind to = next->second;
+    ++next;
+    if (!plan_.IsReady(key, NowMs())) continue;
+    delayed_moves_.erase(key);
+    co_await TryMove(partitions_.at(key), to);
+  }
 }
 
 env::Task<void> FollowedPartitions::TryMove(std::shared_ptr<Partition> partition, FetcherKind to) {

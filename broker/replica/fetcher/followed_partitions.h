@@ -134,6 +134,9 @@ class FollowedPartitions {
   env::Task<bool> SyncHeld();
   // Returns the ready partitions to their regular fetcher if that is connected. No fetch may be in flight.
   env::Task<void> ReturnAll();
+  bool has_delayed_moves() const { return !delayed_moves_.empty(); }
+  // Moves the partitions that were waiting for the end of a delay to do so. No fetch may be in flight.
+  env::Task<void> MoveAfterDelays();
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
 
@@ -171,6 +174,8 @@ class FollowedPartitions {
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.
   // The time of the latest large response, for the partitions that have had one.
   std::map<TopicIdPartition, int64_t> large_response_ms_;
+  // The next fetcher would not know the delays of these partitions, so they move only afterwards.
+  std::map<TopicIdPartition, FetcherKind> delayed_moves_;
   int64_t bytes_ = 0;
   int64_t lagging_paused_until_ms_ = 0;  // The appends of the current response have asked for this pause.
   bool stopped_ = false;

@@ -93,6 +93,25 @@ TEST_F(BusyPartitionTest, DoesNotReturnWhileItsLogIsAboutToBeReset) {
   EXPECT_EQ(Replicate(1), 2U) << "Only partition 0 returns.";
 }
 
+TEST_F(ReplicaFetchersTest, AMoveToAnotherFetcherSkipsNoDelay) {
+  Throttle(4000);
+  options_.dohle_epoch_of = [](NodeId) { return BrokerEpoch(7); };
+  options_.replica_fetch_max_bytes = 1000;
+  leader_.has_sessions = false;
+  for (int i = 0; i < 80; ++i) AppendTo(Lead(0), LeaderEpoch(0), 10);
+  leader_.led[Key(0)].high_watermark = leader_logs_[0]->log_end_offset();
+  Lead(1);
+  Follow({0, 1});
+  Offset end(0);
+  for (int response = 0; response < 8; ++response) {
+    ASSERT_TRUE(world_.RunUntil([&] { return End(0) > end; }, absl::Seconds(1)));
+    end = End(0);
+    world_.RunFor(absl::Milliseconds(50));
+    EXPECT_EQ(End(0), end) << response;
+  }
+  EXPECT_EQ(Get(Fetchers().Health()).fetchers.front().partitions, 1U);
+}
+
 TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
   Throttle(100'000);
   counters_.bytes = registry_.AddCounter("fetched", "");

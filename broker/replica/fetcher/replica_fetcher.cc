@@ -117,6 +117,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     // The leader may refuse new connections although the regular one still works.
     if (kind() == FetcherKind::kBulk && connect_failures_ > 0 && !leader_.connected())
       co_await partitions_.ReturnAll();
+    if (partitions_.has_delayed_moves()) co_await partitions_.MoveAfterDelays();
     while (!changes_.empty()) {
       const std::vector<Change> changes = std::exchange(changes_, {});
       for (const Change& change : changes) co_await partitions_.Apply(change);
