@@ -1,5 +1,5 @@
 // Manages the replica fetchers of this broker. It creates up to num.replica.fetchers fetchers for each leader
-// on demand. A fetcher without partitions closes its connection and does no work.
+// on demand. A fetcher without partitions does no work, and closes its connection within a minute.
 //
 // That number applies to each FetcherKind, so that producers with acks=all do not wait for the large responses of a
 // reassignment, a recovery or a busy partition.
