@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 #include <vector>
@@ -63,6 +64,24 @@ StatusOr<std::unique_ptr<Listener>> PosixTransport::Listen(const Endpoint& endpo
                                          std::move(handler));
 }
 
+// The turns do not depend on the resolver's order. A name server may shuffle the addresses, and getaddrinfo() may
+// always put the same one first (RFC 6724).
+void PosixTransport::ChooseFirstAddress(const Endpoint& endpoint, std::vector<SocketAddress>& addresses) {
+  std::map<std::string, std::vector<SocketAddress>::iterator> candidates;
+  for (auto it = addresses.begin(); it != addresses.end(); ++it) {
+    if (it->family() == addresses.front().family()) candidates.emplace(ToString(ToEndpoint(*it)), it);
+  }
+  if (candidates.size() < 2) return;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  const auto [last, is_first_call] =
+      last_choices_.try_emplace(ToString(endpoint), ToString(ToEndpoint(addresses.front())));
+  if (is_first_call) return;
+  auto next = candidates.upper_bound(last->second);
+  if (next == candidates.end()) next = candidates.begin();
+  last->second = next->first;
+  std::rotate(addresses.begin(), next->second, next->second + 1);
+}
+
 Task<StatusOr<std::unique_ptr<Connection>>> PosixTransport::Connect(Executor& executor, Endpoint endpoint,
                                                                     absl::Duration timeout) {
   DOHLE_CHECK(Executor::Current() == &executor);
@@ -72,6 +91,7 @@ Task<StatusOr<std::unique_ptr<Connection>>> PosixTransport::Connect(Executor& ex
   NameLookups::Addresses addresses = ParseNumeric(endpoint);
   if (addresses->empty()) addresses = co_await lookups_.Find(endpoint, timeout);
   if (!addresses.ok()) co_return addresses.status();
+  if (addresses->size() > 1) ChooseFirstAddress(endpoint, *addresses);
   Status last = UnavailableError("{} has no address", endpoint.host);
   for (size_t i = 0; i < addresses->size(); ++i) {
     // Split the remaining time, so that an unresponsive address leaves time for the addresses after it.

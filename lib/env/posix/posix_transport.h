@@ -1,7 +1,11 @@
 // PosixTransport implements env::Transport on TCP. All executors that are passed to it must be EventLoops.
 #pragma once
 
+#include <map>
+#include <mutex>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "lib/env/blocking_pool.h"
 #include "lib/env/posix/name_lookups.h"
@@ -23,6 +27,8 @@ class PosixTransport : public Transport {
   // Connect(), this method resolves a host name on the calling thread, so it may block.
   StatusOr<std::unique_ptr<Listener>> Listen(const Endpoint& endpoint, std::span<Executor* const> executors,
                                              AcceptHandler handler) override;
+  // If a name has several addresses, successive calls begin with each of them in turn. Addresses outside the family
+  // that the resolver prefers serve only as a fallback, because that family may be the only one with a route.
   Task<StatusOr<std::unique_ptr<Connection>>> Connect(Executor& executor, Endpoint endpoint,
                                                       absl::Duration timeout) override;
   // Prevents name lookups that are still in progress from accessing the executors. Call it after the
@@ -30,8 +36,14 @@ class PosixTransport : public Transport {
   void ForgetLookups() { lookups_.Forget(); }
 
  private:
+  // Moves the address whose turn it is to the front. `addresses` must not be empty. This method is thread-safe.
+  void ChooseFirstAddress(const Endpoint& endpoint, std::vector<SocketAddress>& addresses);
+
   const Resolver resolve_;
   NameLookups lookups_;
+  std::mutex mutex_;
+  // The address with which the last call began, for each endpoint that has several. `mutex_` guards the map.
+  std::map<std::string, std::string> last_choices_;
 };
 
 }  // namespace dohle::env

@@ -10,6 +10,7 @@
 #include <future>
 #include <map>
 #include <mutex>
+#include <set>
 
 #include "lib/env/one_shot.h"
 #include "lib/env/posix/posix_env.h"
@@ -309,6 +310,24 @@ TEST_F(PosixTransportTest, UnresponsiveAddressLeavesTimeForOtherAddresses) {
   listener.reset();
   EXPECT_EQ(connect().code(), StatusCode::kDeadlineExceeded)
       << "The address that does not respond may still have a server.";
+}
+
+// Returns the port that a connection to `endpoint` reaches, or 0 if the attempt fails.
+Task<int> ReachedPort(Transport* transport, Executor* executor, Endpoint endpoint) {
+  const ConnectResult connection = co_await transport->Connect(*executor, endpoint, absl::Seconds(30));
+  if (!connection.ok()) co_return 0;
+  co_return int{(*connection)->peer().port};
+}
+
+TEST_F(PosixTransportTest, EveryAddressOfANameGetsATurn) {
+  const auto a = MustListen("127.0.0.1", EchoHandler());
+  const auto b = MustListen("127.0.0.1", EchoHandler());
+  const auto c = MustListen("127.0.0.1", EchoHandler());
+  PosixTransport transport(posix_.env().blocking_pool, Knows({a->local(), b->local(), c->local()}));
+  std::set<int> ports;
+  for (int i = 0; i < 3; ++i)
+    ports.insert(Run(0, ReachedPort(&transport, posix_.env().executors[0], {"name", 1})));
+  EXPECT_EQ(ports, (std::set<int>{a->local().port, b->local().port, c->local().port}));
 }
 
 Task<bool> CloseWhileReading(Transport* transport, Executor* executor, Endpoint endpoint) {
