@@ -21,6 +21,9 @@ constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxFetchedSnapshotBytes = int64_t{1} << 30;
 constexpr int64_t kAbstentionLogIntervalMs = 10'000;
+// A bootstrap connection that yields no leader is kept for this long, so that an ordinary election does not make every
+// node repeat its TLS handshakes.
+constexpr int64_t kLeaderlessReconnectMs = 5'000;
 
 using kafka::ErrorCode;
 using kafka::client::AnyRequest;
@@ -140,6 +143,23 @@ std::optional<env::Endpoint> QuorumFollower::NextBootstrapServer(NodeId* id) {
     return endpoint;
   }
   return std::nullopt;
+}
+
+// A name with several addresses, such as a headless Service, can lead to a node that never learns of the leader, and
+// even to this node itself. Only a new connection can reach another address.
+bool QuorumFollower::ReviewBootstrapServer(const Plan& plan, const raft::FetchResponse& response) {
+  // Only the leader responds without an error.
+  if (response.error == raft::RaftError::kNone) leaderless_since_ms_.clear();
+  if (plan.from != kNoNode || response.leader.id != kNoNode) return false;
+  // The name of a voter would only lead to the same node again.
+  for (const raft::Voter& voter : member_.raft().voters().voters) {
+    if (member_.names().AddressOf(voter.endpoints) == plan.endpoint) return false;
+  }
+  const int64_t now_ms = member_.NowMs();
+  const auto since = leaderless_since_ms_.try_emplace(env::ToString(plan.endpoint), now_ms).first;
+  if (now_ms - since->second < kLeaderlessReconnectMs) return false;
+  leaderless_since_ms_.erase(since);
+  return true;
 }
 
 bool QuorumFollower::IsStillValid(const Plan& plan) {
@@ -293,9 +313,11 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
   env::LaneGuard in_lane = co_await member_.lane().Enter();
   if (!IsStillValid(plan)) co_return true;
   new_quorum_.RecordResponse(plan.from, *response);
+  const bool reconnect = ReviewBootstrapServer(plan, *response);
   if (!refused && !response->diverging && !response->snapshot) compared_epoch_ = plan.target.epoch;
   const Status performed = co_await member_.OnFetchResponse(plan.from, *std::move(response), &fetched);
   in_lane.Leave();
+  if (reconnect) member_.peers()->Disconnect(plan.endpoint, Traffic::kFetch);
   if (fetched.snapshot) co_return co_await FetchSnapshot(plan, *fetched.snapshot);
   co_return performed.ok() && !fetched.append_failed && !refused;
 }

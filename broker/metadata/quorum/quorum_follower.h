@@ -53,6 +53,9 @@ class QuorumFollower {
   bool MustSyncBeforeFetch() const;
   std::optional<Plan> MakePlan();
   std::optional<env::Endpoint> NextBootstrapServer(NodeId* id);
+  // Records the response to the fetch of `plan`. Returns true if a bootstrap server has named no leader for so long
+  // that its connection should be closed. The caller must hold the lane.
+  bool ReviewBootstrapServer(const Plan& plan, const raft::FetchResponse& response);
   // Returns whether `plan` is still valid: the member runs, and the fetch target and the log end are
   // unchanged.
   bool IsStillValid(const Plan& plan);
@@ -107,6 +110,8 @@ class QuorumFollower {
   // The last epoch whose leader has accepted this node's log after CompareHistory().
   LeaderEpoch compared_epoch_ = kNoLeaderEpoch;
   size_t next_bootstrap_ = 0;
+  // The time since which each bootstrap server has named no leader, by "host:port".
+  std::map<std::string, int64_t> leaderless_since_ms_;
   // The voters that were reported as silent, with the time until which they are not asked for the leader. The
   // member's lane guards the map.
   std::map<NodeId, int64_t> avoided_until_ms_;

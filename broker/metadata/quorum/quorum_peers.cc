@@ -53,6 +53,11 @@ env::Task<bool> QuorumPeers::RefusesConnections(env::Endpoint endpoint, Traffic 
   co_return !closed_ && absl::IsUnavailable(link.status());
 }
 
+void QuorumPeers::Disconnect(const env::Endpoint& endpoint, Traffic traffic) {
+  const auto found = links_.find(Key(env::ToString(endpoint), traffic));
+  if (found != links_.end()) found->second->Disconnect();
+}
+
 void QuorumPeers::Close() {
   closed_ = true;
   for (const auto& weak : all_links_) {

@@ -44,6 +44,8 @@ class QuorumPeers {
   env::Task<StatusOr<kafka::VersionRange>> SupportedFeature(env::Endpoint of, std::string feature);
   // Drops the existing connection and connects again. Returns true if nothing listens at `endpoint`.
   env::Task<bool> RefusesConnections(env::Endpoint endpoint, Traffic traffic);
+  // Closes the connection if there is one, so that its calls fail. The next call resolves the name again.
+  void Disconnect(const env::Endpoint& endpoint, Traffic traffic);
 
   // Closes all connections. The calls in progress and all later calls fail.
   void Close();
