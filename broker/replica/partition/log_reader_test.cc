@@ -23,6 +23,25 @@ TEST_F(LogReaderTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
   EXPECT_GT(Run(partition->Fetch(consumer, nullptr)).records.length, 0u);
 }
 
+TEST_F(LogReaderTest, AFetchLoadsUnflushedRecordsThatWereEvicted) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2});
+  ASSERT_TRUE(Run(AppendTo(partition, 1, false)).ok());
+  storage::testing::TestBatch batch;
+  batch.records.emplace_back().value = std::string(200'000, 'v');
+  std::string bytes = storage::testing::Encode(batch);
+  ASSERT_TRUE(Run(partition->Append({bytes.data(), bytes.size()}, {})).ok());
+  node_.disk().set_cold_read_chance(1);
+  // Only the first blocking read fails, which shows whether the fetch or the sender makes that read.
+  env::DiskFault fault;
+  fault.op = env::DiskOp::kRead;
+  fault.times = 1;
+  node_.disk().AddFault(fault);
+  const env::FileSlice records = Fetch(*partition, 2, 1).records;
+  ASSERT_EQ(records.length, bytes.size());
+  EXPECT_TRUE(records.file->ReadAt(records.position, bytes.data(), bytes.size()).ok());
+}
+
 TEST_F(LogReaderTest, RefusesFollowersAsKafkaDoes) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5);

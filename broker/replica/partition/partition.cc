@@ -12,6 +12,8 @@ namespace {
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
 // The time after which a leader without disk space checks again whether another replica has some.
 constexpr int64_t kHandOverAgainAfterMs = 5 * 60'000;
+// A fetch of fewer unflushed bytes at the end of the log assumes that they are in the page cache.
+constexpr uint64_t kMinProbedTailBytes = 128 << 10;
 
 const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
   static const auto* const kWithoutOtherBrokers = new ReplicationContext();
@@ -439,9 +441,11 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       listeners.Add(listener);
     }
   }
-  // Unflushed records at the end of the log were written recently, so they are in the page cache.
+  // The kernel can evict even unflushed records after their write-back. That is unlikely for a short range at the
+  // end of the log, and a probe would add system calls to the most frequent kind of fetch.
   const bool fresh =
-      fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
+      fetched.records.length == 0 || (fetched.records.length < kMinProbedTailBytes && !fetched.has_more &&
+                                      options.offset >= local_.log().recovery_point());
   LeaveAndNotify(in_lane, std::move(notifications));
   Send(std::move(proposal));
   if (!fresh && !fetched.records.file->SeemsCached(fetched.records.position, fetched.records.length))
