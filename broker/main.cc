@@ -93,6 +93,8 @@ env::Task<void> ReturnFreeMemoryPeriodically() {
 
 // `arguments` is the command line, with which the process restarts itself during a recovery of the quorum.
 int Serve(env::PosixEnv& posix, ProcessConfig config, const std::vector<std::string>& arguments) {
+  // Event loops write log lines, and a container runtime stops reading them while it waits for the node's disk.
+  env::EnlargePipe(fileno(stdout));
   posix.Start();
   env::Spawn(*posix.env().background_executor, ReturnFreeMemoryPeriodically());
   // The pings have a thread of their own, so that neither requests nor a slow disk can delay them.

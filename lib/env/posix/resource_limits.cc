@@ -1,5 +1,6 @@
 #include "lib/env/posix/resource_limits.h"
 
+#include <fcntl.h>
 #include <sched.h>
 
 #include <algorithm>
@@ -64,6 +65,12 @@ int UsableCores(const ResourceLimits& limits) {
                      : static_cast<int>(std::thread::hardware_concurrency());
   if (limits.cores) cores = std::min(cores, std::ceil(*limits.cores));
   return std::max(static_cast<int>(cores), 1);
+}
+
+void EnlargePipe(int fd) {
+  constexpr int kEnlargedPipeBytes = 1 << 20;
+  const int capacity = ::fcntl(fd, F_GETPIPE_SZ);
+  if (capacity > 0 && capacity < kEnlargedPipeBytes) ::fcntl(fd, F_SETPIPE_SZ, kEnlargedPipeBytes);
 }
 
 }  // namespace dohle::env

@@ -21,4 +21,8 @@ ResourceLimits ReadResourceLimits(const std::string& root = "");
 // number of cores in the process's affinity mask, or its CPU limit rounded up if that is lower.
 int UsableCores(const ResourceLimits& limits);
 
+// Raises the capacity of the pipe `fd` to 1 MiB, which is the default limit for an unprivileged process. Does nothing
+// if `fd` is not a pipe, if the pipe is already that large, or if the kernel refuses.
+void EnlargePipe(int fd);
+
 }  // namespace dohle::env

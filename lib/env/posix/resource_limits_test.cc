@@ -1,10 +1,14 @@
 #include "lib/env/posix/resource_limits.h"
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+
+#include "lib/env/posix/unique_fd.h"
 
 namespace dohle::env {
 namespace {
@@ -54,6 +58,16 @@ TEST(UsableCores, RoundsTheLimitUpAndNeverExceedsTheMachine) {
   EXPECT_EQ(UsableCores({.cores = 0.1}), 1);
   EXPECT_EQ(UsableCores({.cores = 1.1}), std::min(all, 2));
   EXPECT_EQ(UsableCores({.cores = 1e6}), all);
+}
+
+TEST_F(ResourceLimitsTest, AnEnlargedPipeAcceptsAMebibyteThatIsNotRead) {
+  int ends[2];
+  ASSERT_EQ(::pipe2(ends, O_NONBLOCK | O_CLOEXEC), 0);
+  const UniqueFd read_end(ends[0]);
+  const UniqueFd write_end(ends[1]);
+  EnlargePipe(write_end.get());
+  const std::string text(1 << 20, 'x');
+  EXPECT_EQ(::write(write_end.get(), text.data(), text.size()), static_cast<ssize_t>(text.size()));
 }
 
 }  // namespace
