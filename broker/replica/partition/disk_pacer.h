@@ -1,4 +1,4 @@
-// Paces the writes to one log directory, so that neither an event loop nor a small writer waits for its disk.
+// Paces the writes to one log directory, so that event loops and small writers rarely wait for its disk.
 //
 // The kernel would let gigabytes of dirty pages build up, and then block every thread that writes. The pacer instead
 // sends new records to the disk on a thread of its own. The writers take turns, and only a few megabytes are in

@@ -83,7 +83,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
 bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
                 const std::shared_ptr<env::OneShot<bool>>& ready, std::string_view client = {});
 
-// Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
+// Reads `slice` into the page cache, so that sendfile rarely blocks an event loop (architecture, decision
 // 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.
 void LoadIntoPageCache(const env::FileSlice& slice);
 
