@@ -38,6 +38,8 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
   DOHLE_CHECK(leadership.leader_epoch >= leader_epoch_);
   const bool began = leader_epoch_ == kNoLeaderEpoch;
   const bool new_epoch = leadership.leader_epoch != leader_epoch_;
+  // A response can outlive the leadership that sent its proposal, and must not match a proposal of a later one.
+  if (began) last_id_ = static_cast<uint64_t>(leadership.partition_epoch.value()) << 32;
   std::vector<Follower> followers;
   for (const NodeId id : leadership.replicas) {
     if (id == self_) continue;

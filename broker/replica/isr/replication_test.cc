@@ -377,14 +377,15 @@ TEST_F(ReplicationTest, HandlesEachAlterPartitionError) {
     Fetch(2, 10);
     ASSERT_TRUE(proposal_);
     EXPECT_EQ(Answer(refusal.error), refusal.outcome);
-    EXPECT_EQ(machine_->ProposalToRetry(proposal_->id).has_value(), refusal.outcome == Outcome::kRetry);
+    const uint64_t id = proposal_->id;
+    EXPECT_EQ(machine_->ProposalToRetry(id).has_value(), refusal.outcome == Outcome::kRetry);
     proposal_.reset();
     Fetch(2, 10);
     EXPECT_EQ(proposal_.has_value(), refusal.may_propose_again);
     // New metadata resolves the pending proposal.
     Lead({1}, 1, 2);
     if (refusal.outcome == Outcome::kRetry) {
-      EXPECT_FALSE(machine_->ProposalToRetry(1));
+      EXPECT_FALSE(machine_->ProposalToRetry(id));
     }
     Fetch(2, 10);
     EXPECT_TRUE(proposal_);
@@ -414,6 +415,25 @@ TEST_F(ReplicationTest, HandsOverOnlyWhenFollowersHaveAllRecords) {
   Lead({1}, 3, 3);
   view_.min_in_sync_replicas = 1;
   EXPECT_FALSE(machine_->ProposeHandover(view_));
+}
+
+TEST_F(ReplicationTest, IgnoresTheResponseToAProposalOfAnEarlierLeadership) {
+  Lead({1, 2});
+  Fetch(3, 10);
+  const auto earlier = std::exchange(proposal_, std::nullopt);
+  machine_.emplace(NodeId(1), kMaxLagMs);
+  Lead({1, 2}, 3, 3);
+  Fetch(3, 10);
+  const auto current = std::exchange(proposal_, earlier);
+  ASSERT_TRUE(earlier && current);
+  Answer(ErrorCode::kFencedLeaderEpoch);
+  EXPECT_FALSE(machine_->deposed());
+  Answer(ErrorCode::kIneligibleReplica);
+  Append(1);
+  Fetch(2, 11);
+  EXPECT_EQ(view_.high_watermark, Offset(10)) << "The controller may already have added broker 3 to the ISR.";
+  proposal_ = current;
+  EXPECT_EQ(Answer(ErrorCode::kNone, {1, 2, 3}, 4, 3), Outcome::kExpanded);
 }
 
 TEST_F(ReplicationTest, DoesNotRetryHandoverThatControllerRejected) {
