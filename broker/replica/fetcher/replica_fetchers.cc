@@ -80,11 +80,17 @@ env::Task<void> ReplicaFetchers::Resize(int per_leader) {
   }
   // The order of a hash map would make simulations irreproducible.
   std::ranges::sort(changes, {}, [](const Change& change) { return change.partition->name(); });
-  std::erase_if(changes, [&](const Change& change) {
-    const TopicIdPartition key = KeyOf(*change.partition);
-    return FetcherOf(change, key) == placement_.at(key).fetcher;
-  });
+  const env::RunningTasks::Hold hold = resizing_.Take();
+  const auto old_fetchers = std::exchange(fetchers_, {});
+  placement_.clear();  // Move() now refuses the requests of the old fetchers.
   in_lane.Leave();
+  // The leader epoch stays the same, so a log would accept a late truncation from its old fetcher, and lose records
+  // that the new one has confirmed. The copies stop first, so that in-sync replicas do not wait for their syncs.
+  for (const bool copies : {true, false}) {
+    for (const auto& [id, fetcher] : old_fetchers) {
+      if ((fetcher->kind() == FetcherKind::kCopy) == copies) co_await fetcher->Stop();
+    }
+  }
   co_await Follow(std::move(changes));
 }
 
@@ -125,6 +131,7 @@ env::Task<void> ReplicaFetchers::Stop() {
   env::LaneGuard in_lane = co_await lane_.Enter();
   stopped_ = true;
   in_lane.Leave();
+  co_await resizing_.WaitUntilIdle();
   const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
   for (const auto& fetcher : all) co_await fetcher->Stop();
 }

@@ -41,6 +41,7 @@ class ReplicaFetchers {
   // called Partition::SetLeadership() before. It does not wait for any fetch.
   env::Task<void> Follow(std::vector<Change> changes);
   // Spreads the partitions of each leader over `per_leader` fetchers, if that is not the current number.
+  // It replaces all fetchers, and waits until the old ones have ended before it starts the new ones.
   env::Task<void> Resize(int per_leader);
   // Wakes all fetchers, because the broker is now registered or the quota has changed.
   env::Task<void> WakeAll();
@@ -61,7 +62,8 @@ class ReplicaFetchers {
 
   FetcherContext context_;
   env::Env& env_;
-  env::Lane lane_;  // The lane guards all members below.
+  env::RunningTasks resizing_;  // Stop() uses it to wait for the fetchers that Resize() has removed.
+  env::Lane lane_;              // The lane guards all members below.
   std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;
   struct Placement {
     std::shared_ptr<ReplicaFetcher> fetcher;

@@ -445,5 +445,28 @@ TEST_F(ReplicaFetchersTest, SeveralFetchersShareALeadersPartitions) {
   EXPECT_EQ(leader_.broker.connections, 3);
 }
 
+TEST_F(ReplicaFetchersTest, OldFetcherDoesNotTruncateConfirmedRecordsAfterResize) {
+  leader_.has_sessions = false;
+  AppendTo(Lead(1, 1), LeaderEpoch(1), 10);
+  Follow({1}, 1);
+  ASSERT_TRUE(CatchesUp(1));
+  Follow({1}, 2, kSelf);
+  world_.RunFor(absl::Seconds(1));
+  AppendTo(*logs_[1], LeaderEpoch(2), 4, 'x');
+  AppendTo(Lead(1, 3), LeaderEpoch(3), 7);
+  // The response that tells the old fetcher to truncate to offset 10 is late.
+  leader_.broker.delay = absl::Seconds(3);
+  Follow({1}, 3);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(leader_.broker.under_way, 1);
+
+  leader_.broker.delay = absl::Milliseconds(5);
+  Run(Fetchers().Resize(2));  // Partition 1 now belongs to the second fetcher.
+  ASSERT_TRUE(
+      world_.RunUntil([&] { return leader_.led[Key(1)].fetched_to == Offset(17); }, absl::Seconds(1)));
+  EXPECT_FALSE(world_.RunUntil([&] { return End(1) < Offset(17); }, absl::Seconds(5)));
+  EXPECT_TRUE(Same(1));
+}
+
 }  // namespace
 }  // namespace dohle::replica
