@@ -26,4 +26,4 @@ dohle_test(sim_test SRCS sim_test.cc DEPS sim_allocator sim_backup sim_compactio
 dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_allocator sim_backup sim_compaction sim_groups sim_shares sim_tiering LABELS sim long TIMEOUT 3600)
 dohle_test(sim_checkers_test SRCS checkers_test.cc DEPS sim_workload)
 dohle_test(sim_replacement_test SRCS replacement_test.cc DEPS sim_workload LABELS sim TIMEOUT 3600)
-dohle_test(sim_cluster_test SRCS cluster_test.cc format_level_test.cc share_start_test.cc DEPS sim_workload)
+dohle_test(sim_cluster_test SRCS cluster_test.cc format_level_test.cc share_start_test.cc DEPS sim_damage sim_workload)

@@ -16,6 +16,8 @@
 #include "lib/kafka/private_request.h"
 #include "lib/kafka/record_batch.h"
 #include "tests/sim/admin.h"
+#include "tests/sim/damage/requests.h"
+#include "tests/sim/directed_run.h"
 #include "tests/sim/producer.h"
 #include "tests/support/test_scale.h"
 
@@ -333,6 +335,40 @@ TEST_F(ClusterTest, NodeWithFailedMetadataLogDoesNotBlockPartitions) {
   cluster.Crash((ActiveController() + 1) % 3, CrashKind::kProcess);
   WriteEverywhere();
   EXPECT_TRUE(RunUntil([&] { return written == kPartitions; })) << written << " partitions are served";
+}
+
+// Node 1 leads twice, and proposes both times to remove node 2 from the ISR. The first proposal reaches the controller
+// only during the second leadership, and is refused with FENCED_LEADER_EPOCH.
+TEST(StalledConnectionTest, LateRefusalDoesNotDeposeTheNextLeadership) {
+  ClusterOptions options{.nodes = 3, .controllers = 1};
+  options.properties["broker.session.timeout.ms"] =
+      "60000";  // The heartbeats use the stalled connection too.
+  bool stalled = false;
+  DirectedRun run(1, std::move(options));
+  env::SimNetwork& network = run.world.network();
+  network.set_partial_io(false);
+  ASSERT_EQ(run.Start(), OkStatus());
+  const auto write = [&] { return run.Retry([&] { return run.Write(); }); };
+  ASSERT_EQ(write(), OkStatus());
+
+  network.SetTap([&](uint64_t, const env::Endpoint& from, const env::Endpoint& to, std::string_view frame) {
+    // The API key follows the four bytes of the length.
+    if (frame.size() < 6 || frame[5] != static_cast<char>(kafka::ApiKey::kAlterPartition)) return;
+    network.Cut(env::ToString(from), to.host);
+    stalled = true;
+  });
+  network.CutBothWays(run.cluster.host(1), run.cluster.host(2));
+  for (const size_t leader : {0u, 1u, 0u, 1u}) {
+    ASSERT_EQ(run.Retry([&] { return MoveLeaders(&run.client, {run.partition}, leader); }), OkStatus());
+    run.world.RunFor(absl::Seconds(leader == 1 ? 9 : 1));  // A leader notices the lag within 7.5 s.
+  }
+  ASSERT_TRUE(stalled);
+  ASSERT_EQ(run.AwaitInSync(), OkStatus()) << "A proposal has reached the controller too early.";
+
+  network.SetTap(nullptr);
+  network.HealAll();
+  run.world.RunFor(absl::Seconds(1));
+  EXPECT_EQ(write(), OkStatus());
 }
 
 }  // namespace

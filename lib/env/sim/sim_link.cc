@@ -76,6 +76,8 @@ void SimLink::Send(int side, Segment segment) {
 void SimLink::Arrival::operator()() const {
   if (direction->route->cut) {
     direction->route->held.push_back(*this);
+  } else if (direction->own_route != nullptr && direction->own_route->cut) {
+    direction->own_route->held.push_back(*this);
   } else {
     direction->link->Arrive(direction->from);
   }

@@ -53,6 +53,9 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
   void Vanish(int side);
   // Makes both ends fail immediately.
   void Break();
+  // Also holds the data that side 0 sends while `route` is cut. SimNetwork::Cut() calls this if its argument `from` is
+  // the "host:port" of that side, which stalls one connection while the others between the same hosts work.
+  void SetOwnRoute(SimRoute& route) { outgoing(0).own_route = &route; }
   // Receives the time at which side 1 vanished, if side 0 later closes while it still awaits a response.
   std::function<void(absl::Duration since_origin)> on_timeout;
 
@@ -73,6 +76,7 @@ class SimLink : public std::enable_shared_from_this<SimLink> {
     SimLink* link;
     int from;
     SimRoute* route;
+    SimRoute* own_route = nullptr;
     std::deque<Segment> in_flight = {};
     std::string arrived = {};
     size_t unacknowledged = 0;         // The bytes that were written and are not yet acknowledged.

@@ -34,6 +34,13 @@ void SimNetwork::SetDelay(absl::Duration min_delay, absl::Duration max_delay) {
 
 void SimNetwork::Cut(const std::string& from, const std::string& to) {
   if (from != to) FindSimRoute(from, to).cut = true;
+  // With a port, `from` names the connecting side of a single connection.
+  if (from.find(':') == std::string::npos) return;
+  for (const auto& weak : links_) {
+    const std::shared_ptr<SimLink> link = weak.lock();
+    if (link != nullptr && ToString(link->endpoint(0)) == from && link->endpoint(1).host == to)
+      link->SetOwnRoute(FindSimRoute(from, to));
+  }
 }
 
 void SimNetwork::CutBothWays(const std::string& a, const std::string& b) {
