@@ -9,7 +9,7 @@ import os
 import threading
 import time
 
-from bench.engine import machine
+from bench.engine import clusters, machine
 from bench.engine.benchmark import Benchmark, Row
 from bench.engine.servers import background_load, load
 from bench.engine.sizes import GB, MIB
@@ -193,8 +193,20 @@ def _count_failovers(cluster, topics):
         result.update(elections=epochs() - first_epochs)
 
 
+def _warm_up_cluster(trial, cluster, ports):
+    """Runs all three clients at a rate that the disk can sustain."""
+    pids = clusters.pids_of(cluster)
+
+    def window():
+        before = machine.cpu_s(pids)
+        load("produce", port=ports, topic="heavy", partitions=4, seconds=5, rate=100, **HEAVY)
+        return machine.cpu_s(pids) - before
+
+    with _other_clients(trial, ports, topic="small", partitions=4, acks=-1):
+        return trial.warm_up(window, pids, trial.sizes.cluster_warmup_s)
+
+
 def _three_nodes(trial):
-    result = {}
     tiers = trial.kind != "apache"  # Apache Kafka has no plugin for this store.
     with (
         SlowStore(trial.directory, keep_chunks=True) as store,
@@ -205,6 +217,7 @@ def _three_nodes(trial):
         bounded = {"retention.bytes": 512 * MIB, "segment.bytes": 128 * MIB}
         for topic in ("heavy", "small"):
             cluster.create_topic(topic, 4, assignment=assignment, configs=bounded)
+        result = _warm_up_cluster(trial, cluster, ports)
         events = _Events(trial, cluster, store)
         with (
             machine.warm_free_memory(MAX_BYTES),
