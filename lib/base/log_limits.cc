@@ -22,6 +22,13 @@ bool RateLimit::Admit(absl::Duration now) {
 }
 
 std::optional<int64_t> RepeatedLines::Admit(size_t hash, int64_t now_seconds) {
+  // Most lines occur only once, and they would otherwise make the heap grow for hours.
+  constexpr size_t kSweepIntervalLines = 256;
+  if (lines_.size() % kSweepIntervalLines == 0 && !lines_.contains(hash)) {
+    std::erase_if(lines_, [&](const auto& entry) {
+      return entry.second.copies < kBurst && now_seconds - entry.second.seen_at >= kForgetSeconds;
+    });
+  }
   if (lines_.size() >= kMaxLines) {
     std::erase_if(lines_, [](const auto& entry) { return entry.second.copies < kBurst; });
     if (lines_.size() > kMaxLines / 2) lines_.clear();

@@ -32,5 +32,16 @@ TEST(RepeatedLinesTest, WritesFewCopiesInADayAndAccountsForTheOthers) {
   EXPECT_EQ(lines.Admit(0, kDay + RepeatedLines::kForgetSeconds), 0) << "the line is new after a pause";
 }
 
+TEST(RepeatedLinesTest, DropsOldLinesUnlessCopiesWereOmitted) {
+  RepeatedLines lines;
+  for (int64_t i = 0; i < RepeatedLines::kBurst - 1; ++i) lines.Admit(0, 1000);
+  for (int64_t i = 0; i < RepeatedLines::kBurst + 5; ++i) lines.Admit(1, 1000);
+  for (size_t hash = 2; hash < 300; ++hash) lines.Admit(hash, 2000);
+  EXPECT_EQ(lines.Admit(1, 2000), 5);
+  // Only a clock that is set back reveals whether the first line is still stored.
+  EXPECT_EQ(lines.Admit(0, 1000), 0);
+  EXPECT_EQ(lines.Admit(0, 1000), 0);
+}
+
 }  // namespace
 }  // namespace dohle::log
