@@ -454,7 +454,7 @@ TEST_F(ReplicaFetchersTest, OldFetcherDoesNotTruncateConfirmedRecordsAfterResize
   world_.RunFor(absl::Seconds(1));
   AppendTo(*logs_[1], LeaderEpoch(2), 4, 'x');
   AppendTo(Lead(1, 3), LeaderEpoch(3), 7);
-  // The response that tells the old fetcher to truncate to offset 10 is late.
+  // The leader delays the response that would make the old fetcher truncate to offset 10.
   leader_.broker.delay = absl::Seconds(3);
   Follow({1}, 3);
   world_.RunFor(absl::Seconds(1));
