@@ -45,6 +45,8 @@ Root RunToEnd(Task<void> task) { co_await std::move(task); }
 constexpr size_t kGranularity = 64;
 constexpr size_t kClasses = 64;       // Frames of up to about 4 KiB are cached.
 constexpr size_t kKeptPerClass = 64;  // This bounds the memory that an idle thread retains.
+// A thread empties its cache at this interval. Otherwise it would keep the frames of its largest burst forever.
+constexpr size_t kFreesPerClear = size_t{1} << 16;
 
 struct FreeFrames {
   struct Node {
@@ -55,10 +57,14 @@ struct FreeFrames {
     size_t count = 0;
   };
   std::array<List, kClasses> lists;
+  size_t frees = 0;
 
-  ~FreeFrames() {
+  ~FreeFrames() { Clear(); }
+
+  void Clear() {
     for (List& list : lists) {
       while (list.head != nullptr) std::free(std::exchange(list.head, list.head->next));
+      list.count = 0;
     }
   }
 };
@@ -96,7 +102,9 @@ void* AllocateFrame(size_t size) {
 void FreeFrame(void* frame, size_t size) {
   const size_t index = (size + kGranularity - 1) / kGranularity;
   if (kKeepFrames && index < kClasses) {
-    FreeFrames::List& list = t_free.lists[index];
+    FreeFrames& cache = t_free;
+    if (++cache.frees % kFreesPerClear == 0) cache.Clear();
+    FreeFrames::List& list = cache.lists[index];
     if (list.count < kKeptPerClass) {
       auto* node = static_cast<FreeFrames::Node*>(frame);
       node->next = list.head;

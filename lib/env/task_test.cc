@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/heap.h"
 #include "lib/env/executor.h"
 
 namespace dohle::env {
@@ -176,6 +177,15 @@ TEST(Task, AChainThatEndedIsNotDestroyedAgain) {
   executor.Resume(where);
   executor.RunAll();
   EXPECT_EQ(log.size(), 4u);
+}
+
+TEST(FrameCacheTest, ReleasesTheFramesOfABurst) {
+  const int64_t before = AllocatedHeapBytes();
+  std::vector<void*> burst(64);
+  for (void*& frame : burst) frame = AllocateFrame(4000);
+  for (void* frame : burst) FreeFrame(frame, 4000);
+  for (int i = 0; i < 100'000; ++i) FreeFrame(AllocateFrame(100), 100);
+  EXPECT_LT(AllocatedHeapBytes() - before, 100'000);
 }
 
 }  // namespace
