@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <latch>
 #include <memory>
 #include <set>
 #include <thread>
@@ -166,6 +167,24 @@ TEST(PosixEnv, PoolUsesSeveralThreads) {
   });
   posix.env().blocking_pool.Submit([&] { first.set_value(); });
   both.get_future().wait();
+}
+
+TEST(PosixEnv, LightWorkLeavesThreadsOfABurstIdle) {
+  constexpr int kThreads = 32;
+  std::latch burst(kThreads);
+  PosixEnv posix(Small(1));
+  BlockingPool& pool = posix.env().blocking_pool.Dedicated("burst", kThreads);
+  for (int i = 0; i < kThreads; ++i) pool.Submit([&] { burst.arrive_and_wait(); });
+  burst.wait();
+  std::set<std::thread::id> used;
+  for (int i = 0; i < 400; ++i) {
+    if (i == 200) used.clear();  // The threads of the burst were still returning at first.
+    std::packaged_task<void()> work([&] { used.insert(std::this_thread::get_id()); });
+    const std::future<void> done = work.get_future();
+    pool.Submit(std::move(work));
+    done.wait();
+  }
+  EXPECT_LT(std::ssize(used), kThreads);
 }
 
 TEST(PosixEnv, ADedicatedPoolRunsWhileAnotherIsBlocked) {

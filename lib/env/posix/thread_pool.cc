@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -21,14 +22,16 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
   std::unique_lock<std::mutex> lock(pool_state.mutex);
   if (pool_state.stopping) return;
   pool_state.queue.push_back(std::move(work));
-  if (static_cast<size_t>(pool_state.idle) >= pool_state.queue.size() || pool_state.threads >= max_threads_) {
+  if (!pool_state.idle.empty()) {
     // The woken thread often preempts this one, and other event loops would then wait for the mutex. After the unlock,
     // the work may finish and its owner may destroy the pool.
-    const std::shared_ptr<PoolState> alive = pool_state_;
+    const std::shared_ptr<std::condition_variable> wake = std::move(pool_state.idle.back());
+    pool_state.idle.pop_back();
     lock.unlock();
-    alive->work_or_stop.notify_one();
+    wake->notify_one();
     return;
   }
+  if (pool_state.threads >= max_threads_) return;
   JoinEnded();
   if (!StartThread()) {
     log::Warning(
@@ -74,15 +77,15 @@ void* ThreadPool::ThreadMain(void* pool_state) {
 }
 
 void ThreadPool::Work(PoolState& pool_state) {
+  const auto wake = std::make_shared<std::condition_variable>();
+  const auto is_wanted = [&] { return std::ranges::count(pool_state.idle, wake) == 0; };
   std::unique_lock<std::mutex> lock(pool_state.mutex);
   while (!pool_state.stopping) {
     if (pool_state.queue.empty()) {
-      ++pool_state.idle;
-      const bool wanted = pool_state.work_or_stop.wait_for(
-          lock, kIdleThreadTimeout, [&] { return pool_state.stopping || !pool_state.queue.empty(); });
-      --pool_state.idle;
-      if (!wanted) break;
-      continue;
+      pool_state.idle.push_back(wake);
+      if (wake->wait_for(lock, kIdleThreadTimeout, is_wanted)) continue;
+      std::erase(pool_state.idle, wake);
+      break;
     }
     absl::AnyInvocable<void()> work = std::move(pool_state.queue.front());
     pool_state.queue.pop_front();
@@ -105,7 +108,7 @@ void ThreadPool::Stop() {
   std::unique_lock<std::mutex> lock(pool_state_->mutex);
   pool_state_->stopping = true;
   dropped.swap(pool_state_->queue);
-  pool_state_->work_or_stop.notify_all();
+  for (const auto& wake : std::exchange(pool_state_->idle, {})) wake->notify_one();
   pool_state_->thread_ended.wait(lock, [&] { return pool_state_->threads == 0 || pool_state_->abandoned; });
   const std::vector<pthread_t> ended = std::exchange(pool_state_->ended, {});
   lock.unlock();

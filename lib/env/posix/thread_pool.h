@@ -1,5 +1,6 @@
 // ThreadPool implements env::BlockingPool. It starts threads on demand and ends them after 30 idle seconds,
-// so an idle broker has no I/O threads. The class is thread-safe.
+// so an idle broker has no I/O threads. Work goes to the thread that became idle last. If the threads took turns, a
+// trickle of work would keep all threads of an earlier burst alive. The class is thread-safe.
 #pragma once
 
 #include <pthread.h>
@@ -35,12 +36,12 @@ class ThreadPool : public BlockingPool {
   // The state that the pool shares with its threads, which may outlive it.
   struct PoolState {
     std::mutex mutex;
-    std::condition_variable work_or_stop;
     std::condition_variable thread_ended;
     std::deque<absl::AnyInvocable<void()>> queue;
     int threads = 0;
     std::vector<pthread_t> ended;  // The threads that have exited and must be joined.
-    int idle = 0;
+    // Each idle thread waits on its own entry, until the entry is removed. The newest entry is last.
+    std::vector<std::shared_ptr<std::condition_variable>> idle;
     bool stopping = false;
     bool abandoned = false;  // If true, exiting threads detach themselves.
   };
