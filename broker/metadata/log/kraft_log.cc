@@ -270,7 +270,8 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
     const EncodedRecords records = decide(context);
     if (!records.empty()) {
       raft::Effects effects;
-      const Status appended = AppendRecords(records, &effects);
+      const auto append = [&] { return AppendRecords(records, &effects); };
+      const Status appended = co_await log_.RunWrite(append);
       // The log is unchanged, and there may be space for the next write.
       if (IsTransientDiskError(appended)) {
         co_await StepDownIfOthersCanLead(appended);
@@ -337,7 +338,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
         NotifyIfDrained();
         co_return;
       }
-      plan = log_.PlanSync();
+      plan = co_await log_.PlanSync();
       disk_full = IsTransientDiskError(plan.status()) && !stopped_;
       if (disk_full) co_await StepDownIfOthersCanLead(plan.status());
       // The update ends here, because records that are appended during the sync belong to the next round.
@@ -517,7 +518,8 @@ env::Task<StatusOr<raft::OffsetAndEpoch>> KraftLog::TakeSnapshot() {
     snapshots_.End();
     NotifyIfDrained();
     if (!files.ok()) co_return files.status();
-    DOHLE_CO_RETURN_IF_ERROR(log_.AddOwnSnapshot(id, *files, member_.raft().high_watermark()));
+    const auto add = [&] { return log_.AddOwnSnapshot(id, *files, member_.raft().high_watermark()); };
+    DOHLE_CO_RETURN_IF_ERROR(co_await log_.RunWrite(add));
   }
   log::Info(kLogModule, "Wrote a metadata snapshot up to offset {}.", id.offset.value());
   co_return id;

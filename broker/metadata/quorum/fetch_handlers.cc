@@ -17,6 +17,8 @@ using raft::RaftError;
 constexpr int32_t kMaxFetchBytes = 8 << 20;
 // Members of the quorum ask for less than a second. A waiting request costs time whenever the log changes.
 constexpr int32_t kMaxFetchWaitMs = 10'000;
+// This many records at the end of the log are assumed to be in the page cache.
+constexpr int64_t kCachedTailRecords = 1000;
 
 struct FetchAttempt {
   raft::FetchResponse response;
@@ -56,7 +58,15 @@ env::Task<FetchAttempt> TryFetch(QuorumMember& member, const kafka::FetchRequest
   }
   const int32_t max_bytes =
       std::clamp(std::min(request.max_bytes, partition.partition_max_bytes), 1, kMaxFetchBytes);
-  StatusOr<std::string> records = store.ReadBytes(fetch.fetch_offset, end, static_cast<uint64_t>(max_bytes));
+  const auto read = [&] {
+    return store.ReadBytes(fetch.fetch_offset, end, static_cast<uint64_t>(max_bytes));
+  };
+  StatusOr<std::string> records;
+  if (store.end_offset() - fetch.fetch_offset <= kCachedTailRecords) {
+    records = read();
+  } else {
+    records = co_await env::RunBlocking<StatusOr<std::string>>(*member.options().blocking_pool, read);
+  }
   const Status intact = records.ok() ? CheckChecksums(*records) : records.status();
   if (intact.ok()) {
     attempt.records = *std::move(records);

@@ -197,7 +197,7 @@ env::Task<Status> QuorumFollower::Flush() {
   raft::OffsetAndEpoch end;
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
-    plan = member_.log().PlanSync();
+    plan = co_await member_.log().PlanSync();
     end = member_.log().store().End();
     if (absl::IsDataLoss(plan.status())) member_.Fail(plan.status());
     if (!plan.ok()) co_return plan.status();

@@ -12,6 +12,13 @@
 #include "lib/env/limited_log.h"
 
 namespace dohle::metadata {
+namespace {
+
+constexpr absl::Duration kSlowDiskAccess = absl::Milliseconds(20);
+// The period spans two of the syncs with which a broker stores its progress.
+constexpr absl::Duration kSlowMetadataDiskPeriod = absl::Seconds(5);
+
+}  // namespace
 
 QuorumLog::QuorumLog(const MetadataLogOptions& options)
     : options_(options),
@@ -73,6 +80,22 @@ recovery::Report QuorumLog::Report() {
   // The time stays unknown if the read fails.
   if (end.offset > store_.StartOffset()) (void)store_.Read(end.offset - 1, end.offset, 1, keep_time);
   return report;
+}
+
+void QuorumLog::ObserveLatency(env::MonotonicTime began) {
+  const env::MonotonicTime now = options_.clock->Now();
+  if (now - began >= kSlowDiskAccess) slow_until_ = now + kSlowMetadataDiskPeriod;
+}
+
+env::Task<Status> QuorumLog::RunWrite(absl::FunctionRef<Status()> work) {
+  const auto measured = [this, work] {
+    const env::MonotonicTime began = options_.clock->Now();
+    Status status = work();
+    ObserveLatency(began);
+    return status;
+  };
+  if (options_.clock->Now() >= slow_until_.load()) co_return measured();
+  co_return co_await env::RunBlocking<Status>(*options_.blocking_pool, measured);
 }
 
 kafka::RecordBatchBuilder QuorumLog::NewBatch(LeaderEpoch epoch, bool control) const {
@@ -229,11 +252,15 @@ QuorumLog::SyncPlan QuorumLog::PlanProgressAt(Offset end) {
   return plan;
 }
 
-StatusOr<QuorumLog::SyncPlan> QuorumLog::PlanSync() {
+env::Task<StatusOr<QuorumLog::SyncPlan>> QuorumLog::PlanSync() {
   SyncPlan plan = PlanProgress();
-  if (!store_.unflushed()) return plan;
-  DOHLE_ASSIGN_OR_RETURN(plan.flush, store_.log().PlanFlush());
-  return plan;
+  if (!store_.unflushed()) co_return plan;
+  const auto write_indexes = [&]() -> Status {
+    DOHLE_ASSIGN_OR_RETURN(plan.flush, store_.log().PlanFlush());
+    return OkStatus();
+  };
+  DOHLE_CO_RETURN_IF_ERROR(co_await RunWrite(write_indexes));
+  co_return plan;
 }
 
 Status QuorumLog::StoreProgress(const SyncPlan& plan) {
@@ -245,10 +272,12 @@ Status QuorumLog::StoreProgress(const SyncPlan& plan) {
 }
 
 env::Task<Status> QuorumLog::Sync(SyncPlan plan) {
-  return env::RunBlocking<Status>(*options_.blocking_pool, [this, plan = std::move(plan)]() -> Status {
+  const env::MonotonicTime began = options_.clock->Now();
+  return env::RunBlocking<Status>(*options_.blocking_pool, [this, began, plan = std::move(plan)]() -> Status {
     if (!plan.flush.files.empty() || !plan.flush.directories.empty())
       DOHLE_RETURN_IF_ERROR(options_.metrics.flush_times.Measure([&plan] { return plan.flush.Execute(); }));
     Status stored = StoreProgress(plan);
+    ObserveLatency(began);
     if (!IsTransientDiskError(stored)) return stored;
     // The previous state remains true, and the change that frees disk space may depend on this sync.
     log::LimitedWarning(kLogModule, "Cannot record the progress of the metadata log: {}", Message(stored));

@@ -7,10 +7,12 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/quorum/control_history.h"
 #include "broker/metadata/quorum/log_repair.h"
@@ -39,6 +41,11 @@ class QuorumLog {
   // Records that `state` is in effect after the stored control batch at `offset`.
   void RestoreControl(Offset offset, ControlState state);
 
+  // Calls `work`, which appends to the log or changes its files, and returns its result. If a sync or such work was
+  // recently slow, `work` runs on an I/O thread while the caller keeps the lane. Otherwise it runs at once, because
+  // every request of the quorum would wait for the two changes of thread. `work` must outlive the task.
+  env::Task<Status> RunWrite(absl::FunctionRef<Status()> work);
+
   // These methods append one batch as the leader. AppendRecords() returns the size of the batch in bytes.
   StatusOr<uint64_t> AppendRecords(const EncodedRecords& records, LeaderEpoch epoch, int64_t now_ms);
   Status AppendLeaderChange(const raft::AppendLeaderChange& change, const raft::VoterSet& voters);
@@ -63,7 +70,7 @@ class QuorumLog {
   Status OtherHistoryError(std::string_view evidence) const;
 
   // Plans to sync all records. They may be acknowledged only after Sync() has executed the plan.
-  StatusOr<SyncPlan> PlanSync();
+  env::Task<StatusOr<SyncPlan>> PlanSync();
   // Plans to store only the committed offset, on a node that is only a broker or after the log has been closed.
   SyncPlan PlanProgress() { return PlanProgressAt(store_.end_offset()); }
   // Executes `plan` on an I/O thread. The caller need not hold the lane.
@@ -94,6 +101,8 @@ class QuorumLog {
  private:
   SyncPlan PlanProgressAt(Offset end);
   Status StoreProgress(const SyncPlan& plan);
+  // Records that an access to the disk, which began at `began`, has ended. This method is thread-safe.
+  void ObserveLatency(env::MonotonicTime began);
   raft::ReplicaKey local() const { return {options_.node_id, options_.directory_id}; }
 
   // Returns `state`, with the configured static voters filled in if its kraft.version is 0.
@@ -108,6 +117,7 @@ class QuorumLog {
   LogRepair repair_;
   ControlHistory control_;
   Offset committed_{0};
+  std::atomic<env::MonotonicTime> slow_until_{env::MonotonicTime()};
   uint64_t last_planned_ = 0;
   uint64_t last_stored_ = 0;  // It is accessed only inside ProgressFile::Update().
 };

@@ -31,6 +31,26 @@ TEST_F(QuorumLogTest, VotersFollowAppendsAndTruncations) {
       << "the batch no longer continues the log";
 }
 
+TEST_F(QuorumLogTest, WritesLeaveTheEventLoopWhileTheDiskIsSlow) {
+  env::Executor& loop = *node.executors[0];
+  const auto writes_on_loop_after_sync = [&](absl::Duration sync_time) {
+    sim_node.SetBlockingDelay(sync_time, sync_time);
+    EXPECT_TRUE(env::RunInWorld(world, loop, quorum_log.Sync(quorum_log.PlanProgress()))->ok());
+    bool on_loop = false;
+    const auto write = [&] {
+      on_loop = env::Executor::Current() == &loop;
+      return DataLossError("failed");
+    };
+    EXPECT_TRUE(absl::IsDataLoss(*env::RunInWorld(world, loop, quorum_log.RunWrite(write))));
+    return on_loop;
+  };
+  EXPECT_TRUE(writes_on_loop_after_sync(absl::Milliseconds(1)));
+  EXPECT_FALSE(writes_on_loop_after_sync(absl::Milliseconds(50)));
+  EXPECT_FALSE(writes_on_loop_after_sync(absl::Milliseconds(1)));
+  world.RunFor(absl::Seconds(10));
+  EXPECT_TRUE(writes_on_loop_after_sync(absl::Milliseconds(1)));
+}
+
 class QuorumLogTruncationTest : public QuorumLogFixture {
  protected:
   // Appends a LeaderChange record, and a batch that sets the voters at the offsets 1 and 2.

@@ -21,6 +21,13 @@ env::Task<void> CloseConnections(QuorumPeers* peers, env::RunningTasks::Hold) {
   co_return;
 }
 
+bool WritesToLog(const raft::Effect& effect, const FetchedRecords* fetched) {
+  if (std::holds_alternative<raft::AcceptRecords>(effect)) return !fetched->records.empty();
+  return std::holds_alternative<raft::BecomeLeader>(effect) ||
+         std::holds_alternative<raft::AppendLeaderChange>(effect) ||
+         std::holds_alternative<raft::AppendVoters>(effect);
+}
+
 }  // namespace
 
 QuorumMember::QuorumMember(const MetadataLogOptions& options, QuorumLog& log, QuorumHandler& handler)
@@ -113,6 +120,9 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, FetchedRecords* f
       } else {
         Enqueue(raft::RequestFailed{vote->to.id}, &effects);
       }
+    } else if (WritesToLog(effect, fetched)) {
+      const auto write = [&] { return PerformWithoutWaiting(effect, fetched, &effects); };
+      status = co_await log_.RunWrite(write);
     } else {
       status = PerformWithoutWaiting(effect, fetched, &effects);
     }
