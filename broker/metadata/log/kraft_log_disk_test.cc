@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "broker/metadata/testing/test_quorum.h"
+#include "lib/env/sim/run_in_world.h"
+#include "lib/kafka/messages/metadata_record.h"
 
 namespace dohle::metadata {
 namespace {
@@ -136,6 +138,25 @@ TEST(KraftLogDisk, BrokerOnlyNodeDoesNotSyncLog) {
   quorum.Crash(3, CrashKind::kPower);
   quorum.Start(3);
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
+}
+
+TEST(KraftLogDisk, LargeNewBatchIsFetchedWithoutAnIoThread) {
+  constexpr int kRecords = 2000;
+  env::SimWorld world(22);
+  TestQuorum quorum(world, {.voters = 1, .observers = 1});
+  quorum.StartAll();
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
+  quorum.set_writing(false);
+  world.RunFor(absl::Seconds(10));
+  const Offset before = quorum.log(1).Describe().log_end_offset;
+  quorum.node(0).SetBlockingDelay(absl::Seconds(1), absl::Seconds(1));
+  Decide large = [](const WriteContext&) {
+    return EncodedRecords(kRecords, kafka::EncodeMetadataRecord(kafka::NoOpRecord(), 0));
+  };
+  const auto written = env::Begin(*quorum.node(0).env().executors[0], quorum.log(0).Write(std::move(large)));
+  world.RunFor(absl::Milliseconds(500));
+  EXPECT_GE(quorum.log(1).Describe().log_end_offset - before, kRecords);
+  EXPECT_TRUE(world.RunUntil([&] { return written->has_value(); }, absl::Seconds(30)));
 }
 
 // Sets up three voters whose logs start after a snapshot, and an observer that has not started yet.

@@ -17,7 +17,8 @@ using raft::RaftError;
 constexpr int32_t kMaxFetchBytes = 8 << 20;
 // Members of the quorum ask for less than a second. A waiting request costs time whenever the log changes.
 constexpr int32_t kMaxFetchWaitMs = 10'000;
-// This many records at the end of the log are assumed to be in the page cache.
+// The uncommitted records, and this many before them, are assumed to be in the page cache. A single new batch can
+// have more records, and its commit must not wait for an I/O thread once for every node that fetches it.
 constexpr int64_t kCachedTailRecords = 1000;
 
 struct FetchAttempt {
@@ -62,7 +63,7 @@ env::Task<FetchAttempt> TryFetch(QuorumMember& member, const kafka::FetchRequest
     return store.ReadBytes(fetch.fetch_offset, end, static_cast<uint64_t>(max_bytes));
   };
   StatusOr<std::string> records;
-  if (store.end_offset() - fetch.fetch_offset <= kCachedTailRecords) {
+  if (member.raft().high_watermark() - fetch.fetch_offset <= kCachedTailRecords) {
     records = read();
   } else {
     records = co_await env::RunBlocking<StatusOr<std::string>>(*member.options().blocking_pool, read);
