@@ -87,6 +87,8 @@ void QuorumLog::ObserveLatency(env::MonotonicTime began) {
   if (now - began >= kSlowDiskAccess) slow_until_ = now + kSlowMetadataDiskPeriod;
 }
 
+bool QuorumLog::IsDiskSlow() const { return slow_syncs_ > 0 || options_.clock->Now() < slow_until_.load(); }
+
 env::Task<Status> QuorumLog::RunWrite(absl::FunctionRef<Status()> work) {
   const auto measured = [this, work] {
     const env::MonotonicTime began = options_.clock->Now();
@@ -94,7 +96,7 @@ env::Task<Status> QuorumLog::RunWrite(absl::FunctionRef<Status()> work) {
     ObserveLatency(began);
     return status;
   };
-  if (options_.clock->Now() >= slow_until_.load()) co_return measured();
+  if (!IsDiskSlow()) co_return measured();
   co_return co_await env::RunBlocking<Status>(*options_.blocking_pool, measured);
 }
 
@@ -273,7 +275,7 @@ Status QuorumLog::StoreProgress(const SyncPlan& plan) {
 
 env::Task<Status> QuorumLog::Sync(SyncPlan plan) {
   const env::MonotonicTime began = options_.clock->Now();
-  return env::RunBlocking<Status>(*options_.blocking_pool, [this, began, plan = std::move(plan)]() -> Status {
+  absl::AnyInvocable<Status()> execute = [this, began, plan = std::move(plan)]() -> Status {
     if (!plan.flush.files.empty() || !plan.flush.directories.empty())
       DOHLE_RETURN_IF_ERROR(options_.metrics.flush_times.Measure([&plan] { return plan.flush.Execute(); }));
     Status stored = StoreProgress(plan);
@@ -282,7 +284,13 @@ env::Task<Status> QuorumLog::Sync(SyncPlan plan) {
     // The previous state remains true, and the change that frees disk space may depend on this sync.
     log::LimitedWarning(kLogModule, "Cannot record the progress of the metadata log: {}", Message(stored));
     return OkStatus();
-  });
+  };
+  // The slow period must not expire merely because this sync takes longer than the period.
+  const bool slow = IsDiskSlow();
+  if (slow) ++slow_syncs_;
+  Status synced = co_await env::RunBlocking<Status>(*options_.blocking_pool, std::move(execute));
+  if (slow) --slow_syncs_;
+  co_return synced;
 }
 
 StatusOr<raft::ElectionState> QuorumLog::ReadElection() {

@@ -103,6 +103,7 @@ class QuorumLog {
   Status StoreProgress(const SyncPlan& plan);
   // Records that an access to the disk, which began at `began`, has ended. This method is thread-safe.
   void ObserveLatency(env::MonotonicTime began);
+  bool IsDiskSlow() const;
   raft::ReplicaKey local() const { return {options_.node_id, options_.directory_id}; }
 
   // Returns `state`, with the configured static voters filled in if its kraft.version is 0.
@@ -118,6 +119,7 @@ class QuorumLog {
   ControlHistory control_;
   Offset committed_{0};
   std::atomic<env::MonotonicTime> slow_until_{env::MonotonicTime()};
+  std::atomic<int> slow_syncs_{0};  // Counts the syncs in progress that began while the disk was slow.
   uint64_t last_planned_ = 0;
   uint64_t last_stored_ = 0;  // It is accessed only inside ProgressFile::Update().
 };

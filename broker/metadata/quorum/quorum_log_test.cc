@@ -51,6 +51,20 @@ TEST_F(QuorumLogTest, WritesLeaveTheEventLoopWhileTheDiskIsSlow) {
   EXPECT_TRUE(writes_on_loop_after_sync(absl::Milliseconds(1)));
 }
 
+TEST_F(QuorumLogTest, DiskRemainsSlowDuringALongSync) {
+  env::Executor& loop = *node.executors[0];
+  sim_node.SetBlockingDelay(absl::Seconds(20), absl::Seconds(20));
+  EXPECT_TRUE(env::RunInWorld(world, loop, quorum_log.Sync(quorum_log.PlanProgress()))->ok());
+  const auto synced = env::Begin(loop, quorum_log.Sync(quorum_log.PlanProgress()));
+  world.RunFor(absl::Seconds(10));
+  const auto write = [&] {
+    EXPECT_NE(env::Executor::Current(), &loop);
+    return OkStatus();
+  };
+  EXPECT_TRUE(env::RunInWorld(world, loop, quorum_log.RunWrite(write))->ok());
+  EXPECT_TRUE(world.RunUntil([&] { return synced->has_value(); }, absl::Seconds(30)));
+}
+
 class QuorumLogTruncationTest : public QuorumLogFixture {
  protected:
   // Appends a LeaderChange record, and a batch that sets the voters at the offsets 1 and 2.
