@@ -50,12 +50,14 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
     if (plan_.Follow(key, position)) HoldIfUnsynced(key, position);
     delayed_moves_.erase(key);
     partitions_[key] = change.partition;
+    owners_[key] = change.owner;
   } else if (const auto found = partitions_.find(key);
              found != partitions_.end() && found->second == change.partition) {
     plan_.Forget(key);
     unsynced_.erase(key);
     large_response_ms_.erase(key);
     delayed_moves_.erase(key);
+    owners_.erase(key);
     partitions_.erase(found);
   }
   DOHLE_CHECK(partitions_.size() == plan_.size());
@@ -80,9 +82,9 @@ env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& r
         co_await Append(key, action.leader_epoch, data);
       } else if (action.kind == FetchAction::Kind::kTruncate ||
                  action.kind == FetchAction::Kind::kFindOffsets) {
-        truncations.push_back({partitions_.at(key), *plan_.Position(key), action});
+        truncations.push_back({partitions_.at(key), *plan_.Position(key), action, owners_.at(key)});
       } else if (action.kind == FetchAction::Kind::kFindStart) {
-        pending_starts_.push_back({partitions_.at(key), *plan_.Position(key), action});
+        pending_starts_.push_back({partitions_.at(key), *plan_.Position(key), action, owners_.at(key)});
       } else if (action.error != kafka::ErrorCode::kNone) {
         LogLeaderError(key, action);
       }
@@ -96,6 +98,7 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
                                            const kafka::FetchResponse::PartitionData& data) {
   const std::shared_ptr<Partition> partition = partitions_.at(key);
   ReplicaFollower& follower = partition->follower();
+  const FetchOwner owner = owners_.at(key);
   const std::string_view records = data.records ? data.records->contiguous() : std::string_view();
   const Offset leader_log_start(data.log_start_offset);
   std::optional<storage::CompactionState> compaction;
@@ -106,14 +109,14 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   }
   const auto append = [&] {
     return follower.Append(leader_epoch, records, Offset(data.high_watermark), leader_log_start,
-                           clock_.WallTimeMs(), compaction);
+                           clock_.WallTimeMs(), compaction, owner);
   };
   Status appended;
   if (follower.pending_checkpoint_token() != 0)
     appended = co_await WritePendingCheckpoints(partition->directory_id());
   if (appended.ok()) appended = co_await append();
   if (absl::IsInvalidArgument(appended)) {
-    appended = co_await RestartAtFirstBatch(follower, leader_epoch, records, leader_log_start);
+    appended = co_await RestartAtFirstBatch(follower, leader_epoch, records, leader_log_start, owner);
     if (appended.ok()) appended = co_await WritePendingCheckpoints(partition->directory_id());
     if (appended.ok()) appended = co_await append();
   }
@@ -173,7 +176,7 @@ env::Task<void> FollowedPartitions::ReturnAll() {
   // The order of a hash map would make simulations irreproducible.
   const std::map<TopicIdPartition, std::shared_ptr<Partition>> all(partitions_.begin(), partitions_.end());
   for (const auto& [key, partition] : all) {
-    // A pending truncation could otherwise remove records that the next fetcher has confirmed to the leader.
+    // The next fetcher would not know a delay, and would have to request a pending truncation again.
     if (plan_.IsReady(key, NowMs())) co_await TryMove(partition, FetcherKind::kRegular);
   }
 }
@@ -266,6 +269,11 @@ int64_t FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) 
   return free_at_ms <= now_ms || caught_up ? 0 : free_at_ms;
 }
 
+bool FollowedPartitions::StillOwns(const PendingTruncation& pending) const {
+  const auto found = owners_.find(KeyOf(*pending.partition));
+  return found != owners_.end() && found->second == pending.owner;
+}
+
 env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> truncations,
                                              Status list_offsets) {
   std::vector<const PendingTruncation*> finished;
@@ -281,7 +289,7 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
                             ToString(pending.partition->name()), leader_.value(),
                             cause.ok() ? "the response has no offset for the partition" : Message(cause));
       }
-      plan_.Delay(KeyOf(*pending.partition), pending.action.leader_epoch, NowMs());
+      if (StillOwns(pending)) plan_.Delay(KeyOf(*pending.partition), pending.action.leader_epoch, NowMs());
       continue;
     }
     const Status truncated = co_await TruncateLog(pending);
@@ -292,7 +300,7 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
       PendingTruncation& start = pending_starts_.emplace_back(pending);
       start.action.kind = FetchAction::Kind::kFindStart;
       start.diverged = true;
-    } else {
+    } else if (StillOwns(pending)) {
       ReportFailure(*pending.partition, pending.action.leader_epoch, "truncation", truncated);
     }
   }
@@ -303,10 +311,12 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
     const auto [written, is_first] = checkpoint_results.try_emplace(directory);
     if (is_first) written->second = co_await WritePendingCheckpoints(directory);
     if (!written->second.ok() && partition.follower().pending_checkpoint_token() != 0) {
-      ReportFailure(partition, pending->action.leader_epoch, "checkpoint", written->second);
+      if (StillOwns(*pending))
+        ReportFailure(partition, pending->action.leader_epoch, "checkpoint", written->second);
       continue;
     }
     const FetchPosition position = co_await partition.follower().Position();
+    if (!StillOwns(*pending)) continue;
     // If the log has not changed, the same fetch would fail again, so it is retried with backoff.
     if (position.leader == leader_ && !SameTail(position, pending->before)) {
       plan_.MoveTo(KeyOf(partition), position, kNoOffset);
@@ -335,8 +345,8 @@ env::Task<Status> FollowedPartitions::WritePendingCheckpoints(DirectoryId direct
 
 void FollowedPartitions::ReportFailure(const Partition& partition, LeaderEpoch leader_epoch,
                                        std::string_view what, const Status& cause) {
-  // After kFailedPrecondition, the replica is no longer a follower in this epoch. That is not an error, and
-  // the fetcher will receive the corresponding change soon.
+  // After kFailedPrecondition, the replica is no longer a follower in this epoch, or has another fetcher.
+  // That is not an error, and the fetcher will receive the corresponding change soon.
   if (absl::IsFailedPrecondition(cause)) return plan_.Fail(KeyOf(partition), leader_epoch);
   if (env::IsDeviceFailure(cause)) {
     plan_.Fail(KeyOf(partition), leader_epoch);

@@ -108,6 +108,7 @@ class FollowedPartitions {
     std::shared_ptr<Partition> partition;
     bool follow = false;  // False if this fetcher should stop fetching the partition.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    FetchOwner owner = FetchOwner::kUnchecked;  // It must be set if `follow` is true.
   };
   // Starts or stops fetching a partition.
   env::Task<void> Apply(const Change& change);
@@ -146,6 +147,9 @@ class FollowedPartitions {
   // Records that the partition has received `bytes`, and returns the kind of fetcher that should serve it next.
   FetcherKind ChooseFetcher(const TopicIdPartition& key, size_t bytes);
   env::Task<void> TryMove(std::shared_ptr<Partition> partition, FetcherKind to);
+  // Returns false if the partition has left this fetcher since `pending` was created. The outcome must then not
+  // reach the plan, because the partition may have returned within the same leader epoch.
+  bool StillOwns(const PendingTruncation& pending) const;
   // Holds the partition if it must not be fetched at `position` yet. It must follow every change of a
   // position.
   void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);
@@ -169,6 +173,7 @@ class FollowedPartitions {
   FetchPlan plan_;
   // It has the keys of `plan_`.
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>> partitions_;
+  absl::flat_hash_map<TopicIdPartition, FetchOwner> owners_;  // It has the same keys.
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   std::vector<PendingTruncation> pending_starts_;
   std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.

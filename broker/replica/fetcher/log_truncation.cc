@@ -91,10 +91,10 @@ env::Task<Status> TruncateLog(const PendingTruncation& pending) {
     const StatusOr<storage::RemotePrefix> prefix =
         storage::ParseRemotePrefix(pending.starting_state.value_or(""));
     if (!prefix.ok()) co_return prefix.status();
-    co_return co_await follower.StartAfter(epoch, *prefix, pending.diverged);
+    co_return co_await follower.StartAfter(epoch, *prefix, pending.diverged, pending.owner);
   }
   if (!pending.needs_offsets())
-    co_return co_await follower.TruncateToDiverging(epoch, pending.action.diverging_epoch);
+    co_return co_await follower.TruncateToDiverging(epoch, pending.action.diverging_epoch, pending.owner);
   DOHLE_CHECK(pending.log_start_offset != kNoOffset && pending.log_end_offset != kNoOffset);
   const Offset end = pending.before.fetch_offset;
   log::Info("replica", "The fetch offset {1} of {0} is out of range. Leader {2} has the offsets {3} to {4}.",
@@ -102,15 +102,15 @@ env::Task<Status> TruncateLog(const PendingTruncation& pending) {
             pending.log_start_offset.value(), pending.log_end_offset.value());
   if (pending.log_end_offset < end) {
     const storage::EpochEnd leader_end{kNoLeaderEpoch, pending.log_end_offset};
-    co_return co_await follower.TruncateToDiverging(epoch, leader_end);
+    co_return co_await follower.TruncateToDiverging(epoch, leader_end, pending.owner);
   }
   if (pending.log_start_offset <= end && pending.action.out_of_range <= kMaxOutOfRangeAttempts)
     co_return OkStatus();
-  co_return co_await follower.RestartAt(epoch, pending.log_start_offset);
+  co_return co_await follower.RestartAt(epoch, pending.log_start_offset, pending.owner);
 }
 
 env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
-                                      std::string_view records, Offset leader_log_start) {
+                                      std::string_view records, Offset leader_log_start, FetchOwner owner) {
   const FetchPosition position = co_await follower.Position();
   Status refused = InvalidArgumentError("the fetched records do not continue at the log end offset {}",
                                         position.fetch_offset.value());
@@ -125,10 +125,10 @@ env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch lea
   // A leader that was refilled from the bucket has one empty batch in the place of several removed ones.
   if (within && !nothing_in_common && first.record_count == 0) {
     const storage::EpochEnd before_batch{kNoLeaderEpoch, first.base_offset};
-    co_return co_await follower.TruncateToDiverging(leader_epoch, before_batch);
+    co_return co_await follower.TruncateToDiverging(leader_epoch, before_batch, owner);
   }
   if (!within || !nothing_in_common) co_return refused;
-  co_return co_await follower.RestartAt(leader_epoch, first.base_offset);
+  co_return co_await follower.RestartAt(leader_epoch, first.base_offset, owner);
 }
 
 }  // namespace dohle::replica

@@ -14,6 +14,7 @@ struct PendingTruncation {
   std::shared_ptr<Partition> partition;
   FetchPosition before;  // The position of the fetch that received the response.
   FetchAction action;
+  FetchOwner owner = FetchOwner::kUnchecked;  // The fetcher's token at the time of that fetch.
   // The leader's offsets, or -1 while they are unknown. They are needed only if needs_offsets() is true.
   Offset log_start_offset{-1};
   Offset log_end_offset{-1};
@@ -58,6 +59,7 @@ env::Task<Status> TruncateLog(const PendingTruncation& pending);
 // If the log ends within a first batch without records, it is only truncated to that batch.
 // Returns kInvalidArgument in any other situation.
 env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
-                                      std::string_view records, Offset leader_log_start);
+                                      std::string_view records, Offset leader_log_start,
+                                      FetchOwner owner = FetchOwner::kUnchecked);
 
 }  // namespace dohle::replica

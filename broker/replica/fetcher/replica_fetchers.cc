@@ -63,8 +63,12 @@ env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
       placement_.erase(found);
     }
     if (to == nullptr) continue;
-    placement_[key] = {to, change.partition, change.leader_epoch};
-    by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch});
+    Placement& place = placement_[key];
+    // A fetcher that keeps the partition also keeps its token, so that its request in flight stays valid.
+    const bool stays = place.fetcher == to && place.partition.lock() == change.partition;
+    const FetchOwner owner = stays ? place.owner : change.partition->follower().ChangeOwner();
+    place = {to, change.partition, change.leader_epoch, owner};
+    by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch, owner});
   }
   for (auto& [id, fetcher_changes] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(fetcher_changes));
 }
@@ -80,17 +84,11 @@ env::Task<void> ReplicaFetchers::Resize(int per_leader) {
   }
   // The order of a hash map would make simulations irreproducible.
   std::ranges::sort(changes, {}, [](const Change& change) { return change.partition->name(); });
-  const env::RunningTasks::Hold hold = resizing_.Take();
-  const auto old_fetchers = std::exchange(fetchers_, {});
-  placement_.clear();  // Move() now refuses the requests of the old fetchers.
+  std::erase_if(changes, [&](const Change& change) {
+    const TopicIdPartition key = KeyOf(*change.partition);
+    return FetcherOf(change, key) == placement_.at(key).fetcher;
+  });
   in_lane.Leave();
-  // The leader epoch stays the same, so a log would accept a late truncation from its old fetcher, and lose records
-  // that the new one has confirmed. The copies stop first, so that in-sync replicas do not wait for their syncs.
-  for (const bool copies : {true, false}) {
-    for (const auto& [id, fetcher] : old_fetchers) {
-      if ((fetcher->kind() == FetcherKind::kCopy) == copies) co_await fetcher->Stop();
-    }
-  }
   co_await Follow(std::move(changes));
 }
 
@@ -111,7 +109,8 @@ env::Task<bool> ReplicaFetchers::Move(FetcherId from, std::shared_ptr<Partition>
   }
   place.fetcher->PostChanges({{partition, false}});
   place.fetcher = next;
-  place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
+  place.owner = partition->follower().ChangeOwner();
+  place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch, place.owner}});
   co_return true;
 }
 
@@ -131,7 +130,6 @@ env::Task<void> ReplicaFetchers::Stop() {
   env::LaneGuard in_lane = co_await lane_.Enter();
   stopped_ = true;
   in_lane.Leave();
-  co_await resizing_.WaitUntilIdle();
   const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
   for (const auto& fetcher : all) co_await fetcher->Stop();
 }

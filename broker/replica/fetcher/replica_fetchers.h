@@ -41,7 +41,7 @@ class ReplicaFetchers {
   // called Partition::SetLeadership() before. It does not wait for any fetch.
   env::Task<void> Follow(std::vector<Change> changes);
   // Spreads the partitions of each leader over `per_leader` fetchers, if that is not the current number.
-  // It replaces all fetchers, and waits until the old ones have ended before it starts the new ones.
+  // It does not wait for the old fetchers, because ReplicaFollower refuses their late responses.
   env::Task<void> Resize(int per_leader);
   // Wakes all fetchers, because the broker is now registered or the quota has changed.
   env::Task<void> WakeAll();
@@ -62,13 +62,13 @@ class ReplicaFetchers {
 
   FetcherContext context_;
   env::Env& env_;
-  env::RunningTasks resizing_;  // Stop() uses it to wait for the fetchers that Resize() has removed.
-  env::Lane lane_;              // The lane guards all members below.
+  env::Lane lane_;  // The lane guards all members below.
   std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;
   struct Placement {
     std::shared_ptr<ReplicaFetcher> fetcher;
     std::weak_ptr<Partition> partition;  // It identifies the replica among others with the same name.
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    FetchOwner owner = FetchOwner::kUnchecked;
   };
   absl::flat_hash_map<TopicIdPartition, Placement> placement_;
   int per_leader_ = context_.options.num_replica_fetchers;

@@ -468,5 +468,43 @@ TEST_F(ReplicaFetchersTest, OldFetcherDoesNotTruncateConfirmedRecordsAfterResize
   EXPECT_TRUE(Same(1));
 }
 
+TEST_F(ReplicaFetchersTest, ResizeDoesNotWaitForAHungDisk) {
+  leader_.has_sessions = false;
+  Lead(1);
+  storage::LogConfig synced;
+  synced.flush_messages = 1;
+  Run(Replica(1)->SetConfig(std::make_shared<const storage::LogConfig>(synced)));
+  Follow({1});
+  world_.RunFor(absl::Seconds(1));
+  follower_node_.SetBlockingDelay(absl::Seconds(20), absl::Seconds(20));
+  AppendTo(*leader_logs_[1], LeaderEpoch(0), 3);
+  world_.RunFor(absl::Seconds(1));
+  follower_node_.SetBlockingDelay(absl::Milliseconds(1), absl::Milliseconds(1));
+  ASSERT_EQ(leader_.led[Key(1)].fetched_to, Offset(0));
+  const int64_t began_ms = follower_node_.env().clock.WallTimeMs();
+  Run(Fetchers().Resize(2));
+  EXPECT_LT(follower_node_.env().clock.WallTimeMs() - began_ms, 1000);
+  EXPECT_TRUE(world_.RunUntil([&] { return leader_.led[Key(1)].fetched_to == Offset(3); }, absl::Minutes(1)));
+}
+
+TEST_F(ReplicaFetchersTest, RefusedResetDoesNotStopAPartitionThatHasReturnedToItsFetcher) {
+  leader_.has_sessions = false;
+  AppendTo(Lead(1), LeaderEpoch(0), 10);
+  LedPartition& led = leader_.led[Key(1)];
+  led.error = kafka::ErrorCode::kOffsetMovedToTieredStorage;
+  led.uploading = true;
+  Follow({1});
+  world_.RunFor(absl::Seconds(1));
+  led.error = kafka::ErrorCode::kNone;
+  Run(Fetchers().Resize(2));
+  ASSERT_TRUE(CatchesUp(1));
+  Run(Fetchers().Resize(1));
+  world_.RunFor(absl::Seconds(1));
+  led.uploading = false;  // The first fetcher now receives the starting state for its earlier assignment.
+  world_.RunFor(absl::Seconds(1));
+  AppendTo(*leader_logs_[1], LeaderEpoch(0), 5);
+  EXPECT_TRUE(CatchesUp(1));
+}
+
 }  // namespace
 }  // namespace dohle::replica

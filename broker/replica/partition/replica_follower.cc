@@ -75,6 +75,13 @@ Status ReplicaFollower::NotFollowerError(LeaderEpoch leader_epoch) const {
                                  ToString(local_.name()), leader_epoch.value());
 }
 
+Status ReplicaFollower::CheckResponse(LeaderEpoch leader_epoch, FetchOwner owner) const {
+  if (!role_.follows(leader_epoch)) return NotFollowerError(leader_epoch);
+  if (owner == FetchOwner::kUnchecked || static_cast<uint64_t>(owner) == owner_.load()) return OkStatus();
+  return FailedPreconditionError("{} has moved to another fetcher since the request",
+                                 ToString(local_.name()));
+}
+
 env::Task<FetchPosition> ReplicaFollower::Position() {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!local_.usable()) co_return FetchPosition();
@@ -152,9 +159,10 @@ env::Task<Status> ReplicaFollower::PrepareCopy(CopySource::Decision decision, in
 env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<const char> batches,
                                           Offset leader_high_watermark, Offset leader_log_start_offset,
                                           int64_t now_ms,
-                                          std::optional<storage::CompactionState> leader_compaction) {
+                                          std::optional<storage::CompactionState> leader_compaction,
+                                          FetchOwner owner) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
+  DOHLE_CO_RETURN_IF_ERROR(CheckResponse(leader_epoch, owner));
   DOHLE_CHECK(role_.leader_state() == nullptr);
   storage::Log& log = local_.log();
   const Offset old_end = log.log_end_offset();
@@ -210,10 +218,10 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   co_return appended.status();
 }
 
-env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
+env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch, FetchOwner owner,
                                             absl::FunctionRef<Status(storage::Log&)> truncate) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
+  DOHLE_CO_RETURN_IF_ERROR(CheckResponse(leader_epoch, owner));
   // No request can be waiting for the records that are about to disappear.
   DOHLE_CHECK(role_.leader_state() == nullptr);
   storage::Log& log = local_.log();
@@ -248,7 +256,7 @@ Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> r
 }
 
 env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
-                                                       storage::EpochEnd leader_epoch_end) {
+                                                       storage::EpochEnd leader_epoch_end, FetchOwner owner) {
   auto truncate = [&](storage::Log& log) -> Status {
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
@@ -260,20 +268,20 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
       return target < log.local_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
     });
   };
-  co_return co_await Truncate(leader_epoch, truncate);
+  co_return co_await Truncate(leader_epoch, owner, truncate);
 }
 
-env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset) {
+env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset, FetchOwner owner) {
   auto truncate = [&](storage::Log& log) -> Status {
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(offset));
     // Retention or DeleteRecords has removed the records below the leader's log start offset.
     return RemoveRecords(offset, [&] { return log.TruncateFullyAndStartAt(offset); });
   };
-  co_return co_await Truncate(leader_epoch, truncate);
+  co_return co_await Truncate(leader_epoch, owner, truncate);
 }
 
 env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix,
-                                              bool diverged) {
+                                              bool diverged, FetchOwner owner) {
   auto restart = [&](storage::Log& log) -> Status {
     // Partition::SetConfig() would give up the remote records again, and so raise the log start offset.
     if (!prefix.empty() && !log.config().remote_storage_enable)
@@ -293,7 +301,7 @@ env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const st
     started_in_ = leader_epoch;
     return OkStatus();
   };
-  co_return co_await Truncate(leader_epoch, restart);
+  co_return co_await Truncate(leader_epoch, owner, restart);
 }
 
 }  // namespace dohle::replica

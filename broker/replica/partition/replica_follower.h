@@ -31,6 +31,10 @@ struct FetchPosition {
   absl::Duration pause;
 };
 
+// Identifies one assignment of a partition to a fetcher (see ReplicaFollower::ChangeOwner()). kUnchecked is for
+// callers that do not compete with a fetcher, such as a refill from the archive.
+enum class FetchOwner : uint64_t { kUnchecked = 0 };
+
 class ReplicaFollower {
  public:
   // The arguments must outlive the object.
@@ -42,16 +46,25 @@ class ReplicaFollower {
         future_replica_(future_replica),
         unconfirmed_end_(local.log().log_end_offset()) {}
 
+  // Returns the token for the partition's next fetcher, and invalidates all earlier tokens. It does not wait. A change
+  // of the log that has already begun holds the lane, so it ends before the next fetcher can read its Position().
+  //
+  // Comparing positions would not be enough. The next fetcher confirms records to the leader merely by fetching, so a
+  // late reset could find the position unchanged and still remove confirmed records.
+  FetchOwner ChangeOwner() { return static_cast<FetchOwner>(++owner_); }
   // Returns the position from which this replica should fetch next.
   env::Task<FetchPosition> Position();
   // Makes the log durable, so that this replica may join the ISR (see CatchUpSync). It may also set
   // pending_checkpoint_token(). Returns kFailedPrecondition unless the replica follows in `leader_epoch`.
   env::Task<Status> SyncCopiedRecords(LeaderEpoch leader_epoch, int64_t now_ms);
 
-  // The next three methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
+  // The next four methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
   // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing. A
   // truncation to a negative offset fails with kInvalidArgument and keeps the log. The exception is the end
   // offset -1 in TruncateToDiverging(), which truncates the log to its high watermark.
+  //
+  // `owner` is the token that the fetcher had when it sent the request. If that token is no longer valid, the
+  // methods also return kFailedPrecondition and do nothing.
 
   // Appends `batches` exactly as the leader stored them, and adopts the leader's high watermark as far as the
   // log reaches. It adopts the leader's log start offset only if that offset is not beyond the log end.
@@ -65,21 +78,25 @@ class ReplicaFollower {
   // log must be rebuilt first.
   env::Task<Status> Append(LeaderEpoch leader_epoch, std::span<const char> batches,
                            Offset leader_high_watermark, Offset leader_log_start_offset, int64_t now_ms,
-                           std::optional<storage::CompactionState> leader_compaction = std::nullopt);
+                           std::optional<storage::CompactionState> leader_compaction = std::nullopt,
+                           FetchOwner owner = FetchOwner::kUnchecked);
   // Truncates the records that the leader does not have. `leader_epoch_end` is the diverging epoch of a Fetch
   // response (KIP-595) or the result of OffsetForLeaderEpoch. If this log does not contain that epoch, the
   // truncation may be incomplete. The caller then fetches again, and the leader returns the next older epoch.
   // Returns kOutOfRange and keeps the log if it diverges within its remote records, which requires
   // StartAfter().
-  env::Task<Status> TruncateToDiverging(LeaderEpoch leader_epoch, storage::EpochEnd leader_epoch_end);
+  env::Task<Status> TruncateToDiverging(LeaderEpoch leader_epoch, storage::EpochEnd leader_epoch_end,
+                                        FetchOwner owner = FetchOwner::kUnchecked);
   // Discards the whole log and restarts it at `offset`. A follower calls this with the leader's log start
   // offset after OFFSET_OUT_OF_RANGE. If the follower is beyond the leader's log end, it uses
   // TruncateToDiverging() instead.
-  env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset);
+  env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset,
+                              FetchOwner owner = FetchOwner::kUnchecked);
   // Replaces the log with the leader's starting state (see tiered/starting_state.h). Unless the log has
   // `diverged`, nothing changes if it already reaches the end of `prefix`. Returns kUnavailable if this
   // broker does not know yet that the topic is tiered. `prefix` must outlive the task.
-  env::Task<Status> StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix, bool diverged);
+  env::Task<Status> StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix, bool diverged,
+                               FetchOwner owner = FetchOwner::kUnchecked);
   // Returns a nonzero token if a truncation has lowered the recovery point or the log start offset, and the
   // checkpoints do not reflect that yet. The fetcher must then call LogDirectories::WriteCheckpoints() before
   // it appends again. Otherwise, a recovery would treat the new records as flushed or as deleted.
@@ -92,12 +109,15 @@ class ReplicaFollower {
 
  private:
   Status NotFollowerError(LeaderEpoch leader_epoch) const;
+  // Returns OK if a response that `owner` has requested in `leader_epoch` may change the log. It runs in the lane.
+  Status CheckResponse(LeaderEpoch leader_epoch, FetchOwner owner) const;
   // Tells `catch_up_` about `batches`, which were appended at `old_end`, unless this replica is in sync.
   void RecordCopy(std::span<const char> batches, Offset old_end, Offset leader_high_watermark);
   // Carries out a decision of `copy_source_`, and returns OK if the batches may be appended. It runs in the lane.
   env::Task<Status> PrepareCopy(CopySource::Decision decision, int64_t now_ms);
   // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
-  env::Task<Status> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status(storage::Log&)> truncate);
+  env::Task<Status> Truncate(LeaderEpoch leader_epoch, FetchOwner owner,
+                             absl::FunctionRef<Status(storage::Log&)> truncate);
   // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
   // committed. It runs within Truncate().
   Status RemoveRecords(Offset from, absl::FunctionRef<Status()> remove);
@@ -113,6 +133,7 @@ class ReplicaFollower {
   Offset unconfirmed_end_;
   CatchUpSync catch_up_{unconfirmed_end_};
   LeaderEpoch started_in_ = kNoLeaderEpoch;  // The epoch in which StartAfter() has last succeeded.
+  std::atomic<uint64_t> owner_{0};           // The latest result of ChangeOwner().
   std::atomic<uint64_t> pending_checkpoint_token_{0};
   uint64_t sync_token_ = UINT64_MAX;  // The last token that SyncCopiedRecords() has set.
 };

@@ -4,6 +4,7 @@
 
 #include "broker/replica/testing/test_lead.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/tiered/remote_prefix.h"
 
 namespace dohle::replica {
 namespace {
@@ -134,6 +135,24 @@ TEST_F(ReplicaFollowerTest, KeepsTheLogIfTheLeaderSendsANegativeOffset) {
   EXPECT_TRUE(absl::IsInvalidArgument(Run(follower.TruncateToDiverging(LeaderEpoch(3), negative))));
   EXPECT_TRUE(absl::IsInvalidArgument(Run(follower.RestartAt(LeaderEpoch(3), Offset(-5)))));
   EXPECT_EQ(Run(follower.Position()).fetch_offset, Offset(7));
+}
+
+TEST_F(ReplicaFollowerTest, RefusesAnEarlierFetcherEvenAtTheSamePosition) {
+  auto partition = FollowerWithRecords(/*committed=*/false);
+  ReplicaFollower& follower = partition->follower();
+  const FetchOwner earlier = follower.ChangeOwner();
+  const FetchOwner current = follower.ChangeOwner();
+  const LeaderEpoch epoch(1);
+  const storage::EpochEnd end{LeaderEpoch(0), Offset(2)};
+  storage::RemotePrefix prefix;
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run(follower.TruncateToDiverging(epoch, end, earlier))));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run(follower.RestartAt(epoch, Offset(0), earlier))));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run(follower.StartAfter(epoch, prefix, true, earlier))));
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      Run(follower.Append(epoch, {}, Offset(6), Offset(0), 1000, std::nullopt, earlier))));
+  EXPECT_EQ(Run(follower.Position()).fetch_offset, Offset(6));
+  EXPECT_TRUE(Run(follower.TruncateToDiverging(epoch, end, current)).ok());
+  EXPECT_EQ(Run(follower.Position()).fetch_offset, Offset(2));
 }
 
 }  // namespace
