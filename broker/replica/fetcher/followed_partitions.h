@@ -128,7 +128,8 @@ class FollowedPartitions {
   // Returns the logs that HandleResponse() and Truncate() have found to need a starting state. They are not
   // fetched until the caller has removed them from this list and passed them to Truncate().
   std::vector<PendingTruncation>& pending_starts() { return pending_starts_; }
-  // Returns true if a partition is not fetched until SyncHeld() has made its log durable (see CatchUpSync).
+  // Returns true if a partition is not fetched until SyncHeld() has made its log durable
+  // (see FetchPosition::must_sync).
   bool has_unsynced() const { return !unsynced_.empty(); }
   // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
   // calls again, because a sync has failed.

@@ -506,5 +506,30 @@ TEST_F(ReplicaFetchersTest, RefusedResetDoesNotStopAPartitionThatHasReturnedToIt
   EXPECT_TRUE(CatchesUp(1));
 }
 
+TEST_F(ReplicaFetchersTest, NewFetcherConfirmsOnlyFlushedRecords) {
+  leader_.has_sessions = false;
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  storage::LogConfig synced;
+  synced.flush_messages = 1;
+  Run(Replica(1)->SetConfig(std::make_shared<const storage::LogConfig>(synced)));
+  // The flush writes this file.
+  const int fault = follower_node_.disk().AddFault({.pattern = "/data/t-1/leader-epoch-checkpoint*",
+                                                    .op = env::DiskOp::kOpen,
+                                                    .kind = env::DiskFaultKind::kTooManyFiles});
+  Follow({1});
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(End(1), Offset(3));
+  const auto confirmed = [&] { return leader_.led[Key(1)].fetched_to == Offset(3); };
+  Run(Fetchers().Resize(2));
+  EXPECT_FALSE(world_.RunUntil(confirmed, absl::Seconds(2)));
+  // A new leader epoch also makes the fetcher read the position again.
+  Lead(1, 1);
+  Follow({1}, 1);
+  EXPECT_FALSE(world_.RunUntil(confirmed, absl::Seconds(2)));
+  follower_node_.disk().RemoveFault(fault);
+  EXPECT_TRUE(world_.RunUntil(confirmed, absl::Seconds(2)));
+  EXPECT_EQ(logs_[1]->recovery_point(), Offset(3));
+}
+
 }  // namespace
 }  // namespace dohle::replica

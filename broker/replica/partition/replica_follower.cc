@@ -94,7 +94,11 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const Offset start = log.log_start_offset();
   const bool delays_removal =
       replaces_others && start < log.log_end_offset() && log.compaction().Withholds(start);
+  // The fetch offset confirms the records to the leader, but their flush may have failed or still be in progress.
+  const bool flush_due =
+      storage::SafeEndOffset(log) < log.log_end_offset() && role_.context().rules.flush_before_response;
   const bool must_sync =
+      flush_due ||
       (replaces_others && leadership.awaits_sync && !catch_up_.HasSyncedIn(leadership.leader_epoch)) ||
       (catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) &&
        role_.context().rules.sync_before_joining) ||

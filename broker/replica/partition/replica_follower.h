@@ -26,6 +26,7 @@ struct FetchPosition {
   // (KIP-1023).
   bool may_skip = false;
   // True if the fetcher must call ReplicaFollower::SyncCopiedRecords() before it fetches from this position.
+  // That includes a position that would confirm records before the flush that flush.messages requires.
   bool must_sync = false;
   // The time for which the caller of the last Append() must not append again, because the disk is behind.
   absl::Duration pause;
