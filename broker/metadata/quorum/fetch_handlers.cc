@@ -152,8 +152,9 @@ env::Task<kafka::FetchSnapshotResponse> HandleFetchSnapshot(QuorumMember& member
   absl::AnyInvocable<StatusOr<std::string>()> read = [&] {
     return ReadChunk(*member.options().file_system, path, wanted.position, request.max_bytes, &size);
   };
-  StatusOr<std::string> chunk =
-      co_await env::RunBlocking<StatusOr<std::string>>(*member.options().blocking_pool, std::move(read));
+  // Many nodes can download at once, and the log's writes and syncs must not queue behind them.
+  env::BlockingPool& pool = member.options().blocking_pool->Dedicated("snapshot reads", 2);
+  StatusOr<std::string> chunk = co_await env::RunBlocking<StatusOr<std::string>>(pool, std::move(read));
   if (!chunk.ok()) {
     result.error =
         absl::IsOutOfRange(chunk.status()) ? RaftError::kPositionOutOfRange : RaftError::kSnapshotNotFound;

@@ -261,7 +261,11 @@ env::Task<StatusOr<QuorumLog::SyncPlan>> QuorumLog::PlanSync() {
     DOHLE_ASSIGN_OR_RETURN(plan.flush, store_.log().PlanFlush());
     return OkStatus();
   };
-  DOHLE_CO_RETURN_IF_ERROR(co_await RunWrite(write_indexes));
+  if (store_.log().PlanFlushMayBlock()) {
+    DOHLE_CO_RETURN_IF_ERROR(co_await RunWrite(write_indexes));
+  } else {
+    DOHLE_CO_RETURN_IF_ERROR(write_indexes());
+  }
   co_return plan;
 }
 
