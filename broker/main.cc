@@ -18,6 +18,7 @@
 #include "broker/server/config/environment.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
+#include "lib/base/heap.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
@@ -82,9 +83,8 @@ int RunAwaitFile(const std::string& file) {
 // in between. A few large requests would therefore raise the resident memory permanently.
 env::Task<void> ReturnFreeMemoryPeriodically() {
   // The fetch responses that a follower receives have up to 10 MiB by default. Their memory must be reused.
-  constexpr int kMaxReusedBytes = 12 << 20;
-  mallopt(M_MMAP_THRESHOLD, kMaxReusedBytes);
-  mallopt(M_TRIM_THRESHOLD, kMaxReusedBytes);
+  mallopt(M_MMAP_THRESHOLD, kMaxReusedHeapBytes);
+  mallopt(M_TRIM_THRESHOLD, kMaxReusedHeapBytes);
   for (;;) {
     co_await env::Sleep(absl::Seconds(10));
     malloc_trim(0);

@@ -1,6 +1,7 @@
 #include "lib/env/posix/posix_env.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <signal.h>
 
 #include <atomic>
@@ -13,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/heap.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/sleep.h"
 
@@ -185,6 +187,23 @@ TEST(PosixEnv, LightWorkLeavesThreadsOfABurstIdle) {
     done.wait();
   }
   EXPECT_LT(std::ssize(used), kThreads);
+}
+
+TEST(PosixEnv, EndedThreadsKeepNoFreeMemory) {
+  constexpr size_t kBufferBytes = 8 << 20;
+  mallopt(M_MMAP_THRESHOLD, kMaxReusedHeapBytes);
+  mallopt(M_TRIM_THRESHOLD, kMaxReusedHeapBytes);
+  const size_t before = mallinfo2().arena;
+  std::latch freed(1);
+  PosixEnv posix(Small(1));
+  posix.env().blocking_pool.Submit([&] {
+    void* volatile buffer = malloc(kBufferBytes);
+    free(buffer);
+    freed.count_down();
+  });
+  freed.wait();
+  posix.Stop();
+  EXPECT_LT(mallinfo2().arena, before + kBufferBytes / 2);
 }
 
 TEST(PosixEnv, ADedicatedPoolRunsWhileAnotherIsBlocked) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/heap.h"
 #include "lib/base/log.h"
 
 namespace dohle::env {
@@ -73,6 +74,7 @@ void* ThreadPool::ThreadMain(void* pool_state) {
   ::pthread_setname_np(::pthread_self(), "io");
   const std::unique_ptr<std::shared_ptr<PoolState>> own(static_cast<std::shared_ptr<PoolState>*>(pool_state));
   Work(**own);
+  TrimThreadHeap();
   return nullptr;
 }
 
