@@ -109,6 +109,8 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
         summary.total_bytes = static_cast<int64_t>(space->total_bytes);
         summary.usable_bytes = static_cast<int64_t>(space->free_bytes);
       }
+      // The operator concludes from these sizes whether records are refused, so the estimate must not be older.
+      reserves_.at(directory->id()).Measure();
       summaries.push_back(std::move(summary));
     }
     for (const std::string& path : logs_.offline_paths()) {
