@@ -48,7 +48,7 @@ class ReplicaFollower {
         unconfirmed_end_(local.log().log_end_offset()) {}
 
   // Returns the token for the partition's next fetcher, and invalidates all earlier tokens. It does not wait. A change
-  // of the log that has already begun holds the lane, so it ends before the next fetcher can read its Position().
+  // of the log that is in progress holds the lane, so it finishes before the next fetcher can read its Position().
   //
   // Comparing positions would not be enough. The next fetcher confirms records to the leader merely by fetching, so a
   // late reset could find the position unchanged and still remove confirmed records.
