@@ -105,12 +105,11 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
       if (directory->offline()) continue;  // The next loop lists it.
       DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
       summary.path = directory->path();
-      if (auto space = directory->Space(); space.ok()) {
+      // The operator concludes from these sizes whether records are refused, so the estimate must not be older.
+      if (const auto space = reserves_.at(directory->id()).Measure()) {
         summary.total_bytes = static_cast<int64_t>(space->total_bytes);
         summary.usable_bytes = static_cast<int64_t>(space->free_bytes);
       }
-      // The operator concludes from these sizes whether records are refused, so the estimate must not be older.
-      reserves_.at(directory->id()).Measure();
       summaries.push_back(std::move(summary));
     }
     for (const std::string& path : logs_.offline_paths()) {

@@ -1,5 +1,5 @@
 // Tests that a log's checkpoint entries are removed with the log, because the next log with the same name may
-// belong to another topic.
+// belong to another topic. Also tests the reported space.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -8,6 +8,7 @@
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/files/checkpoint_file.h"
 #include "broker/storage/registry/log_directory.h"
+#include "lib/env/sim/run_in_world.h"
 
 namespace dohle::replica {
 namespace {
@@ -86,6 +87,23 @@ TEST_F(ReplicaCheckpointsTest, DeletedLogWithoutFilesLeavesNoCheckpoints) {
   Delete(kTopic, "t");
   Publish();
   EXPECT_EQ(EntriesOf(storage::kRecoveryPointCheckpoint), 0U);
+}
+
+TEST(ReportedSpaceTest, TheReserveKnowsEveryFullVolumeThatIsReported) {
+  env::SimWorld world(1);
+  env::SimNode& node = world.AddNode("node");
+  env::Env& env = node.env();
+  const DirectoryId id(1000, 0);
+  node.disk().set_capacity(64'000);
+  ASSERT_TRUE(storage::FormatLogDirectory(env.file_system, "/d", {"cluster", NodeId(1), id}, 0).ok());
+  const auto logs = storage::LogRegistry::Open(env.file_system, env.random, {"/d"}).value();
+  PartitionRegistry partitions;
+  LogDirectories directories(env, *logs, partitions, 1);
+  ASSERT_TRUE(env.file_system.WriteFileAtomically("/d/foreign", std::string(60'000, 'x')).ok());
+  EXPECT_FALSE(directories.reserve(id).low());
+  EXPECT_LT(env::RunInWorld(world, *env.executors.front(), directories.Describe()).value().at(0).usable_bytes,
+            4000);
+  EXPECT_TRUE(directories.reserve(id).low());
 }
 
 }  // namespace

@@ -25,10 +25,11 @@ int64_t DiskReserve::BytesToDrop(int64_t uploaded_bytes) const {
   return std::clamp<int64_t>(wanted_free_bytes_ - free_bytes_, 0, uploaded_bytes);
 }
 
-void DiskReserve::Measure() {
+std::optional<env::SpaceInfo> DiskReserve::Measure() {
   constexpr uint64_t kUnlimited = uint64_t{1} << 62;
+  const StatusOr<env::SpaceInfo> measured = file_system_.Space(path_);
+  const env::SpaceInfo space = measured.value_or(env::SpaceInfo());
   // Some file systems report a size of zero if they have no fixed size.
-  const env::SpaceInfo space = file_system_.Space(path_).value_or(env::SpaceInfo());
   const auto free =
       static_cast<int64_t>(space.total_bytes == 0 ? kUnlimited : std::min(space.free_bytes, kUnlimited));
   const int64_t reserve = kafka::VolumeReserveBytes(space.total_bytes);
@@ -38,6 +39,7 @@ void DiskReserve::Measure() {
   wanted_free_bytes_ = reserve + usable / 100 * (100 - kTieredFillPercent);
   // Other log directories and other brokers may be filling the same volume.
   measure_at_bytes_ = free - std::max((free - reserve) / 8, reserve / 64);
+  return measured.ok() ? std::optional(space) : std::nullopt;
 }
 
 }  // namespace dohle::storage

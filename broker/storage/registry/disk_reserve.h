@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -41,9 +42,9 @@ class DiskReserve {
   // `use` allows. It calls Measure() only when the claims since the last measurement have taken an eighth of
   // the space outside the reserve, and at least 1/64 of the reserve.
   Status Claim(SpaceUse use, uint64_t bytes);
-  // Reads the free space from the file system. The owner must call it regularly, because the estimate does not
-  // include deletions and other writers. While the space is unknown, all claims succeed.
-  void Measure();
+  // Reads the space from the file system, and returns it if that succeeds. The owner must call it regularly, because
+  // the estimate does not include deletions and other writers. While the space is unknown, all claims succeed.
+  std::optional<env::SpaceInfo> Measure();
   // Returns true if new records are refused or will be soon.
   bool low() const { return reserve_bytes_ > 0 && free_bytes_ < reserve_bytes_ * 3 / 2; }
   // Returns true if the volume is fuller than kTieredFillPercent allows.

@@ -102,7 +102,6 @@ class LogDirectory {
   void MarkOffline() { offline_ = true; }
   // Returns a handle for syncing the directory's whole file system, or null if that is not supported.
   const std::shared_ptr<env::FileSystemSyncer>& whole_file_system() const { return whole_file_system_; }
-  StatusOr<env::SpaceInfo> Space() const { return file_system_.Space(path_); }
 
  private:
   LogDirectory(env::FileSystem& file_system, std::string path)
