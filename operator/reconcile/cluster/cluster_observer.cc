@@ -172,11 +172,9 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   }
   // An expired sample counts too, because its age does not show that a repair has finished.
   if (const SampleRef latest = dependencies_.samples ? dependencies_.samples(ToString(name)) : nullptr) {
-    for (const PodState& sampled : pods) {
-      const auto entry = latest->brokers.find(sampled.pod_ip);
-      if (sampled.ready && entry != latest->brokers.end() && entry->second.page->has_damaged_replicas)
-        observation.awaiting_repair.push_back(sampled.id);
-    }
+    RepairTracker::Findings repairs = histories_[name].repairs.Update(*latest, pods);
+    observation.awaiting_repair = std::move(repairs.damaged);
+    observation.without_metrics = std::move(repairs.unknown);
   }
   co_await ObserveObjectStorage(pods, &observation);
   if (dependencies_.options.addressing == resources::Addressing::kDns) {

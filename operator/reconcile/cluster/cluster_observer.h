@@ -15,6 +15,7 @@
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/load_monitor.h"
 #include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/cluster/repair_tracker.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/kafka/kafka_control.h"
@@ -86,6 +87,7 @@ class ClusterObserver {
  private:
   struct History {
     BrokerTraffic traffic;
+    RepairTracker repairs;
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
     UnreportedCopies unreported_copies;

@@ -87,6 +87,11 @@ ConditionValue WithLosses(const ClusterObservation& s, ConditionValue degraded, 
     return {
         std::nullopt, kReasonNotObserved,
         "The operator cannot search for hanging transactions. Run `kubectl dohle transaction find-hanging`."};
+  if (!s.without_metrics.empty())
+    return {std::nullopt, kReasonNotObserved,
+            fmt::format("The operator cannot read the metrics of broker {}, so it would not notice damaged "
+                        "replicas. Check that the operator can reach port {}.",
+                        s.without_metrics.front().value(), api::kMetricsPort)};
   return degraded;
 }
 

@@ -146,6 +146,13 @@ TEST_F(ClusterStatusTest, ReportsARepairThatDoesNotFinish) {
   EXPECT_EQ(DegradedReason(StatusOf(observation_, 60'000)), "");
 }
 
+TEST_F(ClusterStatusTest, ClaimsNoHealthWithoutTheMetricsOfABroker) {
+  observation_.without_metrics = {NodeId(0)};
+  EXPECT_NE(Conditions(observation_).find("Degraded=Unknown NotObserved"), std::string::npos);
+  observation_.awaiting_repair = {NodeId(0)};
+  EXPECT_EQ(DegradedReason(StatusOf(observation_, 60'000)), "ReplicasDamaged");
+}
+
 TEST_F(ClusterStatusTest, NamesTheMemoryLimitWhileAKilledContainerRunsAgain) {
   cluster_ = TestCluster(R"({"resources":{"limits":{"memory":"256Mi"}}})");
   LiveObjects live = ConvergedObjects(cluster_);
