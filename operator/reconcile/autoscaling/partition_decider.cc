@@ -243,8 +243,8 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
   decision.wanted = std::min(decision.wanted, max_partitions);
   if (observed.broker_recently_lost) {
     return blocked(partition_reason::kBrokerRecentlyLost,
-                   "a broker has disappeared without an orderly stop, so a growth could fail sends that wait "
-                   "on a dead connection. Autoscaling resumes ten minutes after that outage.");
+                   "a broker may have disappeared without an orderly stop, so a growth could fail sends that "
+                   "wait on a dead connection. Autoscaling resumes ten minutes after that outage.");
   }
   if (RisksSends(limits, observed)) {
     return blocked(

@@ -398,6 +398,18 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
   const Topology* topology = observation->observed_topology();
   History& history = histories_[observation->cluster->meta.name];
   std::map<NodeId, std::string>& served = history.served;
+  // A Pod that has replaced one on a lost Node looks like the result of an orderly restart. If the Cluster has run
+  // before this operator started, the last outage of each broker therefore counts as a loss.
+  if (!std::exchange(history.pods_observed, true) &&
+      !observation->cluster->status.last_known_voters.empty()) {
+    const int64_t now_ms = context_.env.clock.WallTimeMs();
+    int64_t ended_ms = 0;
+    for (const PodState& pod : observation->brokers())
+      ended_ms = std::max(ended_ms, pod.ready ? std::max(pod.ready_since_ms, pod.started_ms) : now_ms);
+    if (ended_ms > 0)
+      history.broker_lost_at =
+          context_.env.clock.Now() + absl::Milliseconds(std::min(ended_ms, now_ms) - now_ms);
+  }
   // Only the Pod reveals a loss that has taken the quorum down, or that has ended before this observation.
   for (const PodState& pod : observation->brokers()) {
     if (pod.deleting) continue;

@@ -77,7 +77,8 @@ class ClusterObserver {
   env::Task<bool> HaveBrokersChanged(k8s::ObjectName cluster);
 
   // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
-  // orderly stop. It is infinite if this operator process has seen no such broker, and no Pod records a crash.
+  // orderly stop. Any outage that began before this operator's first observation counts too, because its cause
+  // is unknown. The time is infinite if there was neither.
   absl::Duration TimeSinceBrokerLoss(const std::string& key) const;
 
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
@@ -103,6 +104,7 @@ class ClusterObserver {
     bool quorum_was_lost = false;  // True from a loss of the quorum until the next fast observation.
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
+    bool pods_observed = false;  // True after the first observation by this operator process.
     std::optional<env::MonotonicTime> broker_lost_at;  // See TimeSinceBrokerLoss().
     std::vector<kafka::health::HangingTransaction> hanging_transactions;
     env::MonotonicTime next_transaction_search;
