@@ -41,10 +41,6 @@ bool HasOtherDestination(const Topology& topology, const PartitionInfo& partitio
 // Returns a temporary reason not to start replacing a broker's volumes.
 std::optional<std::string> BrokerStartBlocker(const Topology& topology, const VolumeReplacement& replacement,
                                               const std::vector<int32_t>& members) {
-  // The drain could never end, because the broker stops only after that report.
-  if (replacement.replaces_failed_volume && MayExist(replacement.copies))
-    return "a broker with a failed volume cannot report whether it holds unverified records; repair the disk "
-           "and restart the broker, or let spec.healing.mode Auto replace the failed volume first";
   for (const int32_t id : members) {
     const BrokerInfo* broker = FindBroker(topology, NodeId(id));
     if (broker == nullptr || broker->fenced) return fmt::format("broker {} is not serving", id);
@@ -123,6 +119,10 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
         "broker",
         BytesText(static_cast<double>(moving)), BytesText(room));
   }
+  // The drain could never end, because the broker stops only after that report.
+  if (replacement.replaces_failed_volume && MayExist(replacement.copies))
+    return "a broker with a failed volume cannot report whether it holds unverified records; repair the disk "
+           "and restart the broker, or let spec.healing.mode Auto replace the failed volume first";
   return std::nullopt;
 }
 

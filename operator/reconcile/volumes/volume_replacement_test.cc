@@ -175,5 +175,17 @@ TEST(VolumeReplacementTest, DeletesVolumesOnlyWhenNoPartitionNeedsThem) {
             "partition three-0 still depends on the broker's replica");
 }
 
+TEST(FailedVolumeReplacementTest, NeedsTheUserIfTheBrokerCannotReportItsCopies) {
+  const Topology observed{};
+  VolumeReplacement request;
+  request.reason = "the user requests new volumes";
+  request.copies = resources::UnverifiedCopies::kUnknown;
+  request.replaces_failed_volume = true;
+  const VolumeReplacementPlan plan = PlanVolumeReplacements({request}, {0, 1, 2}, &observed, std::nullopt);
+  ASSERT_EQ(plan.waiting.size(), 1u);
+  EXPECT_EQ(plan.waiting[0].obstacle.kind, Obstacle::Kind::kNeedsUser);
+  EXPECT_NE(plan.waiting[0].obstacle.text.find("spec.healing.mode"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
