@@ -233,9 +233,9 @@ class Assessor {
         "Check the leader's log. It may be loading the partition, or copying records from the bucket.");
     add(ProblemKind::kBelowMinInSync, below_min,
         "fewer in-sync replicas than min.insync.replicas, so writes with acks=all fail",
-        "Bring back the brokers that are down or behind.");
+        "Bring back the brokers that are down or behind. If they are running, check their logs.");
     add(ProblemKind::kUnderReplicated, lagging, "a replica that is not in sync",
-        fmt::format("If they do not catch up, find them with {}.",
+        fmt::format("If they do not catch up, find them with {}, and check the logs of their brokers.",
                     Command("topic describe --under-replicated")));
     result_.offline_partitions = offline.count;
     result_.below_min_in_sync_partitions = below_min.count;

@@ -219,6 +219,18 @@ Status FlipBits(World& world, const Step& step) {
   return status;
 }
 
+Status FailOpens(World& world, const Step& step) {
+  const std::vector<std::shared_ptr<Volume>> volumes = world.VolumesOf(step.words[0]);
+  if (volumes.empty()) return FailedPreconditionError("no volume matches");
+  for (const std::shared_ptr<Volume>& volume : volumes) {
+    volume->disk->ClearFaults();
+    if (step.words[1] == "none") continue;
+    volume->disk->AddFault(
+        {.pattern = step.words[1], .op = env::DiskOp::kOpen, .kind = env::DiskFaultKind::kNoSpace});
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 void AddKubernetesCommands(Script& script) {
@@ -232,6 +244,7 @@ void AddKubernetesCommands(Script& script) {
   script.AddCommand("delete-with-volumes", 1,
                     [&world](const Step& step) { return DeleteWithClaims(world, step, true); });
   script.AddCommand("flip-bits", 2, [&world](const Step& step) { return FlipBits(world, step); });
+  script.AddCommand("fail-opens", 2, [&world](const Step& step) { return FailOpens(world, step); });
   script.AddCommand("patch-nodes", 0, [&world](const Step& step) -> Status {
     for (const Object& node : world.List("Node"))
       DOHLE_RETURN_IF_ERROR(world.Patch("Node", k8s::NameOf(*node).name, step.block));
