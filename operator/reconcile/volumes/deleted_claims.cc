@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/plan/safety.h"
 #include "operator/resources/node_text.h"
@@ -65,6 +66,15 @@ bool HasBrokenVolume(const StorageInput& input, int32_t id) {
          std::ranges::any_of(input.nodes[id].claims, &Claim::failed);
 }
 
+// Returns true if the node is known to run on all of its volumes. A broker can be ready with a failed volume, so it
+// must also have described its log directories.
+bool RunsOnAllVolumes(const StorageInput& input, int32_t id) {
+  if (!input.nodes[id].pod.ready || HasBrokenVolume(input, id)) return false;
+  if (resources::IsDedicated(id)) return true;
+  const BrokerInfo* broker = input.topology == nullptr ? nullptr : FindBroker(*input.topology, NodeId(id));
+  return broker != nullptr && !broker->log_dirs.empty() && broker->failed_directories.empty();
+}
+
 // The kubelet mounts no claim that is being deleted, so such a Pod never starts again after its Node has rebooted.
 // The replacement of its volumes can wait forever too, because the partitions may be waiting for this very node.
 bool NeedsReattachment(const StorageInput& input, const Node& node) {
@@ -82,13 +92,16 @@ PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const Claim& 
                 cluster, id)
           : "Do not delete the Pod, because that can erase the volume. If the node is down, retain and "
             "reattach the volume by hand, as docs/how-to/recover.md describes";
+  const bool alone = WithRole(input.members, resources::RoleOf(id)).size() == 1;
+  const char* replacement =
+      alone ? "The replacement of the volume is blocked until you add nodes that can take the data"
+            : "The operator moves the data to other nodes and then replaces the volume";
   return BlockedStep(
       {"KeepPod", resources::NodeObjectText(id), "the Pod keeps a deleted claim alive"},
       Obstacle::NeedsUser(
-          fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
-                      "other nodes and then replaces the volume; see `kubectl dohle plan {}`. "
+          fmt::format("claim {} was deleted while Pod {} uses it. {}; see `kubectl dohle plan {}`. "
                       "Restarts, evictions and hibernation wait until then. {}",
-                      claim.name, resources::PodName(cluster, id), cluster, advice),
+                      claim.name, resources::PodName(cluster, id), replacement, cluster, advice),
           kReasonClaimDeleted));
 }
 
@@ -107,16 +120,18 @@ void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredO
 std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& claim) {
   const auto volume = input.storage.endangered.find(claim.uid);
   if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
-  // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
+  // A broken volume gets no label, so it is not reattached. It is still kept if it may hold a last copy.
   // The annotation without the label records that decision, because the evidence disappears with the Pod.
-  if (PolicyOf(volume->second) == "Retain" &&
-      !volume->second.meta.Annotation(kPreviousPolicyAnnotation).empty())
-    return std::nullopt;
+  // The decision holds until the node runs on the volume again.
   const int32_t id = claim.node;
+  const std::string policy = PolicyOf(volume->second);
+  const std::string previous_policy(volume->second.meta.Annotation(kPreviousPolicyAnnotation));
+  const bool was_broken = policy == "Retain" && !previous_policy.empty();
+  if (was_broken && !RunsOnAllVolumes(input, id)) return std::nullopt;
   const bool broken = HasBrokenVolume(input, id);
   if (broken && IsDispensable(input, id)) return std::nullopt;
   const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
-  Json patch = PolicyPatch("Retain", owner, PolicyOf(volume->second));
+  Json patch = PolicyPatch("Retain", owner, was_broken ? previous_policy : policy);
   if (!claim.host.empty()) patch["metadata"]["annotations"][std::string(kHostAnnotation)] = claim.host;
   return PatchVolume(volume->second, std::move(patch), "RetainVolume",
                      fmt::format("claim {} was deleted while it is in use", claim.name));
