@@ -384,14 +384,12 @@ env::Task<void> KraftLog::NoOpLoop(Hold) {
   }
 }
 
-// A controller stores the committed offset with every sync. A node that is only a broker does not sync its log.
+// Syncs the log and the committed offset of a node that is only a broker. A lost quorum may be recovered from this
+// log, so a power cut must not take it back to replicas that have long been moved and deleted.
 env::Task<void> KraftLog::ProgressLoop(Hold) {
   while (!co_await stop_.SleepFor(kBrokerProgressInterval)) {
-    env::LaneGuard in_lane = co_await lane_.Enter();
-    QuorumLog::SyncPlan plan = log_.PlanProgress();
-    in_lane.Leave();
-    // The previous offset remains true after a failure, and the next append reports a broken disk.
-    (void)co_await log_.Sync(std::move(plan));
+    // An error has either failed the member, or the next round retries.
+    (void)co_await follower_.Flush();
   }
 }
 

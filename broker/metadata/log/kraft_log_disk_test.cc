@@ -122,16 +122,19 @@ TEST(KraftLogDisk, OnlyVoterLeadsWhenSpaceIsFreed) {
   EXPECT_TRUE(quorum.Stop(0)->ok());
 }
 
-TEST(KraftLogDisk, BrokerOnlyNodeDoesNotSyncLog) {
+TEST(KraftLogDisk, BrokerOnlyNodeSyncsLogPeriodically) {
   env::SimWorld world(20);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});
   quorum.StartAll();
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
-  const int fault = quorum.node(3).disk().AddFault({.pattern = "*.log", .op = env::DiskOp::kSync});
+  // The fault reveals the number of syncs, because only the eleventh one fails.
+  const int fault =
+      quorum.node(3).disk().AddFault({.pattern = "*.log", .op = env::DiskOp::kSync, .skip = 10});
   ASSERT_TRUE(quorum.RunUntilAcknowledged(50));
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
   EXPECT_FALSE(quorum.log(3).Describe().failed);
+  EXPECT_TRUE(world.RunUntil([&] { return quorum.log(3).Describe().failed; }, absl::Seconds(30)));
   quorum.node(3).disk().RemoveFault(fault);
   // The broker fetches the records that it loses in a power failure again.
   quorum.set_writing(false);

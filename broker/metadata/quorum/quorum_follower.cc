@@ -87,8 +87,8 @@ env::Task<void> QuorumFollower::Run(env::RunningTasks::Hold) {
 }
 
 // A controller that is an observer may become a voter, and its earlier fetch offsets then count towards
-// commits. A node that is only a broker can fetch lost records again, so it leaves the writeback to the
-// operating system, as Apache Kafka does.
+// commits. A node that is only a broker acknowledges nothing, so KraftLog::ProgressLoop() syncs its log in the
+// background.
 bool QuorumFollower::MustSyncBeforeFetch() const {
   const bool may_vote = member_.options().is_controller || member_.raft().is_voter();
   return may_vote && !member_.raft().is_leader();

@@ -28,6 +28,8 @@ class QuorumFollower {
   env::Task<void> Run(env::RunningTasks::Hold);
   // Implements MetadataLog::ReportSilence().
   env::Task<void> OnSilence(NodeId node, bool silent);
+  // Syncs the log and stores its progress. A failed sync fails the member. The caller must not hold the lane.
+  env::Task<Status> Flush();
 
  private:
   // Describes the next fetch: its destination, and the local state on which it is based.
@@ -63,7 +65,6 @@ class QuorumFollower {
   // Ends the abstention if this node has caught up or its quorum is new. Otherwise, it periodically logs what the
   // node waits for. The caller must hold the lane, and a controller must have synced its log.
   env::Task<void> ReviewAbstention();
-  env::Task<Status> Flush();
   // Fetches the last local batch again, and fails the member if the leader has other records there. Raft compares
   // only offsets and epochs, but voters that were restored from older copies use the same epochs a second time.
   // Returns true if the fetch of `plan` may follow.

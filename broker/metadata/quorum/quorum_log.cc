@@ -29,7 +29,7 @@ QuorumLog::QuorumLog(const MetadataLogOptions& options)
 Status QuorumLog::Open() {
   DOHLE_RETURN_IF_ERROR(repair_.CheckAndPrepare());
   DOHLE_RETURN_IF_ERROR(store_.Open(options_.config, WallTimeMs()));
-  // A node that is only a broker does not sync its log, so a power cut can take committed records from it.
+  // A node that is only a broker does not record how far it has synced, so its log may lack committed records.
   if (repair_.recorded()) MarkCommitted(std::min(repair_.recorded()->log.committed, store_.end_offset()));
   MarkCommitted(store_.LatestSnapshot().value_or(raft::OffsetAndEpoch()).offset);
   return OkStatus();

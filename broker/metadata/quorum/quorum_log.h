@@ -71,7 +71,7 @@ class QuorumLog {
 
   // Plans to sync all records. They may be acknowledged only after Sync() has executed the plan.
   env::Task<StatusOr<SyncPlan>> PlanSync();
-  // Plans to store only the committed offset, on a node that is only a broker or after the log has been closed.
+  // Plans to store only the progress, for a log that is already on disk.
   SyncPlan PlanProgress() { return PlanProgressAt(store_.end_offset()); }
   // Executes `plan` on an I/O thread. The caller need not hold the lane.
   env::Task<Status> Sync(SyncPlan plan);
