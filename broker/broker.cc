@@ -388,7 +388,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddParticipantApis(table, group_plane->marker_writer, participant->verifier, group_plane->groups,
                              partitions);
   server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
-                              server_metrics, topic_metrics, waiting, env.clock, live_config});
+                              server_metrics, topic_metrics, waiting, env.clock, live_config, &progress});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock, live_config);
   server::AddLogDirApis(table, data->replicas(), live_config, cache, data->losses());
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);

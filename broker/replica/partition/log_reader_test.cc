@@ -42,6 +42,21 @@ TEST_F(LogReaderTest, AFetchLoadsUnflushedRecordsThatWereEvicted) {
   EXPECT_TRUE(records.file->ReadAt(records.position, bytes.data(), bytes.size()).ok());
 }
 
+TEST_F(LogReaderTest, ALeaderThatMayBeDeposedServesOnlyOtherBrokers) {
+  auto partition = Open(1);
+  Lead(*partition, {1, 2});
+  context_.may_be_deposed = [](bool) { return true; };
+  FetchOptions options;
+  options.only_from_leader = false;
+  const FetchedPartition refused = Run(partition->Fetch(options, nullptr));
+  EXPECT_EQ(ErrorCodeOf(refused.status), kafka::ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(refused.leader, kNoNode);
+  EXPECT_FALSE(Run(partition->CheckEpochAndBounds(kNoLeaderEpoch)).ok());
+  options.from_debugging_replica = true;
+  EXPECT_TRUE(Run(partition->Fetch(options, nullptr)).status.ok());
+  EXPECT_TRUE(Fetch(*partition, 2, 0).status.ok());
+}
+
 TEST_F(LogReaderTest, RefusesFollowersAsKafkaDoes) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5);

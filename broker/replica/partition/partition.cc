@@ -387,6 +387,16 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
 
 // ---- Reading
 
+namespace {
+
+// Returns true if a successor may have committed records that this leader lacks. Its clients would take the old end
+// of the log for the current one, and only an error makes them look for the new leader.
+bool MayHaveSuccessor(const ReplicaRole& role) {
+  return role.leader_state() != nullptr && role.context().may_be_deposed(/*acks_all=*/true);
+}
+
+}  // namespace
+
 env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
   FetchedPartition fetched;
   env::LaneGuard in_lane = co_await local_.EnterLane();
@@ -395,8 +405,13 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
   fetched.reassigning = role_.leadership().reassigning();
   fetched.status = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
   const auto ok = [&fetched] { return fetched.status.ok(); };
-  if (ok() && !options.follower && !options.from_debugging_replica)
+  if (ok() && !options.follower && !options.from_debugging_replica) {
     fetched.status = local_.CheckNotRestoring();
+    if (!options.for_rebuild && MayHaveSuccessor(role_)) {
+      fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
+      fetched.leader = kNoNode;  // The hint would lead the client back to this broker (KIP-951).
+    }
+  }
   LeaderState* leader = role_.leader_state();
   if (options.follower && ok() &&
       (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {
@@ -485,6 +500,7 @@ env::Task<StatusOr<PartitionBounds>> Partition::CheckEpochAndBounds(LeaderEpoch 
                                                                     bool only_from_leader, bool for_broker) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader));
+  if (only_from_leader && MayHaveSuccessor(role_)) co_return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
   if (!for_broker) DOHLE_CO_RETURN_IF_ERROR(local_.CheckNotRestoring());
   co_return PartitionBounds{.high_watermark = local_.high_watermark(),
                             .last_stable_offset = local_.LastStableOffset(),

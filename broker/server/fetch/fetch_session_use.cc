@@ -50,7 +50,7 @@ void ConnectPollToSession(const FetchReader& reader, const FetchRequest& request
   // The isolation level, the ACLs and the choice of a read replica can change the response for an idle partition.
   session->SetIsolationLevel(request.isolation_level);
   session->SetAclGeneration(reader.acl_generation);
-  if (!reader.rack.empty()) session->WakeAll();
+  if (!reader.rack.empty() || reader.metadata_stale) session->WakeAll();
   const auto& before = session->listener();
   // If the follower has a new broker epoch, every partition must record that epoch (KIP-903). A new listener
   // causes all of them to be read.

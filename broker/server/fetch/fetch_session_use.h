@@ -35,6 +35,9 @@ struct FetchReader {
   // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.
   std::string_view rack;
   uint64_t acl_generation = 0;  // The result of AclGeneration() when the handler started.
+  // True if the sender is a consumer, and this broker's metadata is stale. Leaders then refuse the fetch, although
+  // their change counters have not advanced.
+  bool metadata_stale = false;
 
   // Returns whether the sender is a follower.
   bool follows() const { return follower != kNoNode; }

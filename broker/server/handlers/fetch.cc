@@ -55,6 +55,7 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
     return reader;
   }
   reader.only_from_leader = context.api_version < kFirstVersionWithReadReplicas;
+  reader.metadata_stale = components.progress != nullptr && components.progress->metadata_stale();
   const bool chooses = components.config.rack_aware_replica_selector;
   if (chooses && !reader.only_from_leader) reader.rack = request.rack_id.view();
   return reader;
