@@ -20,7 +20,7 @@ struct ReplicationContext {
   // Returns the current state of a broker. It is called from any thread and within lanes.
   std::function<BrokerState(NodeId)> broker_state = [](NodeId) { return BrokerState(); };
   // Returns true if this broker may have lost its leaderships without learning of it, and must therefore refuse
-  // an append to a replicated partition. It is called from any thread and within lanes.
+  // an append to a replicated partition. Reads pass `acks_all` as true. It is called from any thread and within lanes.
   std::function<bool(bool acks_all)> may_be_deposed = [](bool) { return false; };
   // Returns true if this broker may have left an ISR without learning of it. It is called like `may_be_deposed`.
   std::function<bool()> may_be_outdated = [] { return false; };

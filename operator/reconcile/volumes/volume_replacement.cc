@@ -119,7 +119,7 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
         "broker",
         BytesText(static_cast<double>(moving)), BytesText(room));
   }
-  // The drain could never end, because the broker stops only after that report.
+  // The drain could never end, because the broker may stop only after it has ruled out unverified records.
   if (replacement.replaces_failed_volume && MayExist(replacement.copies))
     return "a broker with a failed volume cannot report whether it holds unverified records; repair the disk "
            "and restart the broker, or let spec.healing.mode Auto replace the failed volume first";
