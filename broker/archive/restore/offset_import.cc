@@ -9,6 +9,7 @@
 #include "lib/env/for_each_bounded.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/record_batch.h"
 
 namespace dohle::archive {
 namespace {
