@@ -111,7 +111,7 @@ def complete(tree, shell, line):
 def test_completion_depends_on_the_command(tree, shell):
     for line, expected in {
         "dohle-broker st": {"storage"},
-        "dohle-broker storage ": {"format", "info", "random-uuid"},
+        "dohle-broker storage ": {"forget-directory", "format", "info", "random-uuid"},
         "dohle-broker storage format --ig": {"--ignore-formatted"},
         "dohle-broker storage info --ig": set(),
         "dohle-operator --local directory ch": {"check"},
