@@ -68,6 +68,7 @@
 #include "broker/storage/registry/meta_properties.h"
 #include "broker/version.h"
 #include "lib/base/log.h"
+#include "lib/env/file_system.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/env/run_on.h"
@@ -116,8 +117,12 @@ struct Broker::Parts {
   env::Task<server::GroupLagMonitor::Snapshot> MeasureLag();
   env::Task<std::string> Scrape(server::MetricsView view);
 
-  void Fail(const Status& status) {
-    if (!stopping && !reported_failure.exchange(true)) on_failure(status);
+  void Fail(std::string_view part, const Status& cause) {
+    if (stopping || reported_failure.exchange(true)) return;
+    if (cause == metadata::RestartForRecovery()) return on_failure(cause);
+    const Status failure =
+        MakeStatus(cause.code(), "This node must stop, because its {} has failed: {}", part, Message(cause));
+    on_failure(env::IsDeviceFailure(cause) ? env::MarkDeviceFailure(failure) : failure);
   }
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
@@ -152,7 +157,7 @@ struct Broker::Parts {
   server::RecordWorkers record_workers{env.blocking_pool, config().dohle_io_threads};
   server::ReplicaListing replica_listing{env.clock};
   FormatLevelRecorder format_level{env, StorageDirectories(config()), config().max_format_level,
-                                   std::bind_front(&Parts::Fail, this)};
+                                   std::bind_front(&Parts::Fail, this, "metadata log")};
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners controller_listeners;
   Listeners broker_listeners;
@@ -272,7 +277,7 @@ Status Broker::Parts::OpenStorage() {
   options.metrics = {{&env.clock, server_metrics.log_flush_time_us},
                      server_metrics.controller_queue_time_us,
                      server_metrics.controller_processing_time_us};
-  options.on_fatal = [this](const Status& status) { Fail(status); };
+  options.on_fatal = [this](const Status& status) { Fail("metadata log", status); };
   options.on_loaded = [this](const metadata::MetadataImage& image) {
     security.authentication().RememberUsersOnDisk(image);
     replica_listing.Load(image);
@@ -298,6 +303,9 @@ void Broker::Parts::MakeComponents() {
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
                             control->broker_epoch, suspected_brokers, server_metrics, progress},
       incarnation_id, rules.replication);
+  // A registration cannot express that no directory is left, so the controller would keep electing this broker.
+  data->replicas().directories().set_on_all_failed(
+      [this](const Status& status) { Fail("last log directory", status); });
   if (store != nullptr) {
     archive_plane = std::make_unique<ArchivePlane>(
         security.controller_env(),
@@ -462,7 +470,7 @@ void Broker::Parts::OfferQuorumRecovery() {
   admin->ServeReplicas(&replica_listing);
   admin->ServeQuorum(metadata_log->quorum_api());
   if (!config().controller_role) return;
-  const auto restart = [this] { Fail(metadata::RestartForRecovery()); };
+  const auto restart = [this] { Fail("quorum", metadata::RestartForRecovery()); };
   env::Spawn(*env.executors.front(), recovery_file.Watch(metadata_log->quorum_api(), restart));
 }
 

@@ -67,9 +67,7 @@ BrokerProcess::BrokerProcess(env::Env& env, ProcessConfig config, std::string ho
 
 void BrokerProcess::OnFailure(const Status& status) {
   restarts_ = status == metadata::RestartForRecovery();
-  failure_ = MakeStatus(status.code(), "This node must stop, because its metadata log has failed: {}",
-                        Message(status));
-  if (env::IsDeviceFailure(status)) failure_ = env::MarkDeviceFailure(std::move(failure_));
+  failure_ = status;
   terminate_();
 }
 

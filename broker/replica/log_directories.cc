@@ -1,5 +1,7 @@
 #include "broker/replica/log_directories.h"
 
+#include <fmt/format.h>
+
 #include "absl/container/flat_hash_set.h"
 #include "broker/replica/closing_logs.h"
 #include "broker/storage/files/partition_directory.h"
@@ -268,6 +270,15 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
     const std::unique_ptr<storage::FutureLog> future = co_await partition->future_replica().Cancel(to);
   }
   co_await OnIoThread(env_.blocking_pool, [&logs] { logs.clear(); });
+  ReportIfAllFailed();
+}
+
+void LogDirectories::ReportIfAllFailed() const {
+  const std::shared_ptr<const OfflineDirectories> failed = offline();
+  DOHLE_CHECK(failed->ids.size() <= reserves_.size());
+  if (!on_all_failed_ || failed->ids.empty() || failed->ids.size() < reserves_.size()) return;
+  on_all_failed_(env::MarkDeviceFailure(
+      DataLossError("repair or replace the disk of {}", fmt::join(failed->paths, " and "))));
 }
 
 void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_view what,

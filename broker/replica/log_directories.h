@@ -5,6 +5,7 @@
 // Unless documented otherwise, the methods may be called from any executor, but not from inside a lane.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -37,6 +38,13 @@ class LogDirectories : public StorageListener {
   LogDirectories(env::Env& env, storage::LogRegistry& logs, const PartitionRegistry& partitions, int threads,
                  uint64_t max_dirty_bytes = PacingLimits::kDefaultDirtyBytes);
   ~LogDirectories() override;
+
+  // Sets the function that ReportIfAllFailed() calls. Call it before any log is loaded.
+  void set_on_all_failed(std::function<void(const Status&)> callback) {
+    on_all_failed_ = std::move(callback);
+  }
+  // Passes a device failure to that function if offline() has all directories. It is thread-safe.
+  void ReportIfAllFailed() const;
 
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }
@@ -110,6 +118,7 @@ class LogDirectories : public StorageListener {
   storage::LogRegistry& logs_;
   const PartitionRegistry& partitions_;
   const int threads_;
+  std::function<void(const Status&)> on_all_failed_;
   std::map<DirectoryId, storage::DiskReserve> reserves_;      // Only the constructor adds entries.
   std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;  // It has the keys of `reserves_`.
   env::Lane lane_;                                            // The lane guards `logs_` and `removals_`.

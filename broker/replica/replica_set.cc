@@ -202,6 +202,7 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
                                                   std::move(belongs), now_ms, options_.recovery_threads());
   directories_.PublishOffline();
+  directories_.ReportIfAllFailed();
   for (std::string& path : report.to_be_removed) {
     if (!FollowsCrash(logs) || !storage::KeepIfMarked(env_.file_system, path))
       directories_.RemoveLater(std::move(path), now_ms);

@@ -196,7 +196,24 @@ def _created(broker, topic):
     return True
 
 
-# ---- The directory of the metadata log
+# ---- The last log directory, and the directory of the metadata log
+
+
+def test_last_log_directory_fails_and_the_broker_exits(testbed):
+    """The error spares the metadata log, which would also stop the broker."""
+    broker = new_broker(testbed, "last-directory")
+    broker.overrides["metadata.log.dir"] = str(broker.directory / "metadata")
+    disk = Disk(broker)
+    broker.start()
+    create(broker, "t", 1)
+    produce(broker, "t", 0, values(0, 10))
+    disk.fails("EIO", broker.data / "t-0")
+    produce(broker, "t", 0, values(900, 901), must=False)
+    eventually(lambda: not broker.alive(), "the broker exits", 60)
+    equal(4 if testbed.kind == "dohle" else 1, broker.process.returncode, "the exit code")
+    disk.is_well()
+    broker.start()
+    equal(values(0, 10), consume(broker, "t", 0), "the records after the repair")
 
 
 def test_metadata_log_fails_and_the_broker_exits(testbed):

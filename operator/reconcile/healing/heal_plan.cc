@@ -152,7 +152,9 @@ class HealPlanner {
         return refusal;
       }
       // A running broker does not use a failed directory again, whereas the kubelet restarts one that has exited.
-      const std::string restart = intent == Intent::kWipeDirectory
+      const bool needs_restart =
+          intent == Intent::kWipeDirectory || std::ranges::any_of(broker.claims, &Claim::failed);
+      const std::string restart = needs_restart
                                       ? fmt::format(" and then run `kubectl dohle restart {} {}`",
                                                     input_.cluster.meta.name.name, broker.id.value())
                                       : "";
