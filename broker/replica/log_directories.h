@@ -10,6 +10,7 @@
 #include <string>
 
 #include "broker/replica/partition/partition_registry.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/env/env.h"
 
 namespace dohle::replica {
@@ -126,8 +127,7 @@ class LogDirectories : public StorageListener {
   std::atomic<uint64_t> checkpoint_turns_{0};
   std::atomic<bool> has_first_records_{false};
   std::atomic<uint64_t> storage_errors_{0};
-  std::atomic<std::shared_ptr<const OfflineDirectories>> offline_{
-      std::make_shared<const OfflineDirectories>()};
+  AtomicSharedPtr<const OfflineDirectories> offline_{std::make_shared<const OfflineDirectories>()};
 };
 
 }  // namespace dohle::replica

@@ -11,6 +11,7 @@
 #include "broker/replica/fetcher/fetch_plan.h"
 #include "broker/replica/fetcher/replication_quota.h"
 #include "broker/replica/log_directories.h"
+#include "lib/base/atomic_shared_ptr.h"
 
 namespace dohle::replica {
 
@@ -37,7 +38,7 @@ class MoveScheduler {
   // Returns the quota that limits all moves together.
   ReplicationQuota& quota() { return quota_; }
   // Sets the metadata that shows which directories the controller has recorded.
-  void set_image(metadata::ImagePtr image) { image_ = std::move(image); }
+  void set_image(metadata::ImagePtr image) { image_.store(std::move(image)); }
   // Restarts the moves that the previous process did not complete, from the beginning.
   env::Task<void> Resume(std::vector<storage::InterruptedMove> moves);
   // Cancels the move of `partition`, if there is one, and removes its copy.
@@ -67,7 +68,7 @@ class MoveScheduler {
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;
   ReplicationQuota quota_{ReplicationQuota::Side::kDirectories, node_id_};
-  std::atomic<metadata::ImagePtr> image_;
+  AtomicSharedPtr<const metadata::MetadataImage> image_;
   std::atomic<bool> stopped_{false};
   std::map<TopicIdPartition, DirectoryId> preferred_directories_;
 };

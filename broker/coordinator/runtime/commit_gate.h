@@ -7,6 +7,7 @@
 #include <atomic>
 #include <memory>
 
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/env/clock.h"
 #include "lib/env/stop_signal.h"
 
@@ -44,7 +45,7 @@ class CommitGate {
 
   const env::Clock& clock_;
   std::atomic<env::MonotonicTime> expiry_{kOpen};
-  std::atomic<std::shared_ptr<env::StopSignal>> opened_{std::make_shared<env::StopSignal>()};
+  AtomicSharedPtr<env::StopSignal> opened_{std::make_shared<env::StopSignal>()};
 };
 
 }  // namespace dohle::coordinator

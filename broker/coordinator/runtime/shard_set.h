@@ -3,11 +3,11 @@
 // other methods are thread-safe, and the drivers that they return stay valid for the lifetime of the set.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <vector>
 
 #include "broker/coordinator/runtime/shard_driver.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/kafka/group_partition.h"
 
 namespace dohle::coordinator {
@@ -39,10 +39,10 @@ class ShardSet {
       }
       drivers->push_back(created_[i].get());
     }
-    current_.store(std::move(drivers), std::memory_order_release);
+    current_.store(std::move(drivers));
   }
 
-  std::shared_ptr<const Drivers> All() const { return current_.load(std::memory_order_acquire); }
+  std::shared_ptr<const Drivers> All() const { return current_.load(); }
 
   // Returns null if there is no such partition.
   Driver* Find(PartitionIndex partition) const {
@@ -64,7 +64,7 @@ class ShardSet {
   // All drivers that were ever created. A driver that is no longer in `current_` may still have requests in
   // progress.
   std::vector<std::shared_ptr<Driver>> created_;
-  std::atomic<std::shared_ptr<const Drivers>> current_;
+  AtomicSharedPtr<const Drivers> current_;
 };
 
 }  // namespace dohle::coordinator

@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "broker/metadata/delta.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/base/ids.h"
 #include "lib/base/string_map.h"
 
@@ -69,7 +70,7 @@ class ReplicationQuota {
   std::atomic<int64_t> bytes_per_second_{INT64_MAX};
   std::atomic<int64_t> free_at_us_{0};
   std::atomic<uint64_t> version_{0};
-  std::atomic<std::shared_ptr<const Throttled>> throttled_{std::make_shared<const Throttled>()};
+  AtomicSharedPtr<const Throttled> throttled_{std::make_shared<const Throttled>()};
 };
 
 }  // namespace dohle::replica

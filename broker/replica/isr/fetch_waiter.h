@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/base/ids.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/task.h"
@@ -102,7 +103,7 @@ class SessionListener : public FetchListener {
   // The number of notifications since the last fetch that found no waiter. It is never reset once it has
   // reached kMaxUnconsumedNotifications.
   std::atomic<int> unconsumed_notifications_{0};
-  std::atomic<std::shared_ptr<FetchWaiter>> waiter_;
+  AtomicSharedPtr<FetchWaiter> waiter_;
 };
 
 // The listeners of one partition. This class is not thread-safe. It belongs to the partition's lane.

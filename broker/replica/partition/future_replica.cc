@@ -106,7 +106,7 @@ env::Task<MoveStep> FutureReplica::CopyChunk(int64_t now_ms) {
 
 env::Task<void> FutureReplica::Announce(DirectoryId to) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (local_.usable() && MovesTo(to)) announced_ = std::make_shared<const DirectoryId>(to);
+  if (local_.usable() && MovesTo(to)) announced_.store(std::make_shared<const DirectoryId>(to));
 }
 
 env::Task<std::unique_ptr<storage::Log>> FutureReplica::ReplaceLog(DirectoryId to, Uuid unique,

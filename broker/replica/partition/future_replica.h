@@ -5,6 +5,7 @@
 #pragma once
 
 #include "broker/replica/partition/log_flusher.h"
+#include "lib/base/atomic_shared_ptr.h"
 
 namespace dohle::replica {
 
@@ -74,8 +75,8 @@ class FutureReplica {
   ReplicaRole& role_;
   LogFlusher& flusher_;
   StorageListener* const listener_;
-  std::atomic<bool> active_{false};                            // True if `future_` is set.
-  std::atomic<std::shared_ptr<const DirectoryId>> announced_;  // It is null until Announce().
+  std::atomic<bool> active_{false};               // True if `future_` is set.
+  AtomicSharedPtr<const DirectoryId> announced_;  // It is null until Announce().
   std::unique_ptr<storage::FutureLog> future_;
   bool copying_ = false;         // True while an I/O thread writes to `future_` outside the lane.
   PacedWriter writer_{nullptr};  // It paces those writes.

@@ -180,7 +180,7 @@ env::Task<storage::FutureLog::Outcome> LocalLog::ReplaceWith(storage::FutureLog&
   if (!replaced.ok()) co_return replaced;
   // `future` now holds the old log. A shorter new log would assign its last offsets a second time.
   DOHLE_CHECK(log_->log_end_offset() == future.log().log_end_offset());
-  directory_id_ = std::make_shared<const DirectoryId>(future.directory_id());
+  directory_id_.store(std::make_shared<const DirectoryId>(future.directory_id()));
   writer_.MoveTo(pacer());
   MarkChanged();
   OnTruncation();

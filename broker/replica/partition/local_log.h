@@ -24,6 +24,7 @@
 #include "broker/storage/registry/disk_reserve.h"
 #include "broker/storage/registry/future_log.h"
 #include "broker/storage/registry/log_registry.h"
+#include "lib/base/atomic_shared_ptr.h"
 
 namespace dohle::replica {
 
@@ -200,7 +201,7 @@ class LocalLog {
   env::BlockingPool& pool_;
   StorageListener* const listener_;
   const std::shared_ptr<std::atomic<uint64_t>> changes_ = std::make_shared<std::atomic<uint64_t>>(0);
-  std::atomic<std::shared_ptr<const DirectoryId>> directory_id_;
+  AtomicSharedPtr<const DirectoryId> directory_id_;
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<int64_t> unflushed_since_ms_{0};
   std::atomic<bool> compacting_{false};

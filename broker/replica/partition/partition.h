@@ -29,6 +29,7 @@
 #include "broker/replica/partition/replica_follower.h"
 #include "broker/replica/partition/verification_guards.h"
 #include "broker/storage/retention.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/base/on_demand.h"
 
 namespace dohle::replica {
@@ -308,7 +309,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<LeaderState::Proposal> HandleIsrUpdateResult(uint64_t id, const IsrUpdateResult& result);
 
   const TopicId topic_id_;
-  std::atomic<std::shared_ptr<const storage::LogConfig>> config_;
+  AtomicSharedPtr<const storage::LogConfig> config_;
   std::atomic<const Attachment*> attachment_{nullptr};  // The partition owns it.
   LocalLog local_;
   ReplicaRole role_;

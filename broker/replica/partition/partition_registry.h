@@ -5,6 +5,7 @@
 #pragma once
 
 #include "broker/replica/partition/partition.h"
+#include "lib/base/atomic_shared_ptr.h"
 
 namespace dohle::replica {
 
@@ -31,7 +32,7 @@ class PartitionRegistry {
   struct Topic;
   struct Table;
 
-  std::atomic<std::shared_ptr<const Table>> table_;
+  AtomicSharedPtr<const Table> table_;
   std::atomic<size_t> size_{0};
 };
 

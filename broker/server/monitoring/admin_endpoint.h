@@ -15,6 +15,7 @@
 #include "broker/metadata/quorum_api.h"
 #include "broker/server/monitoring/metrics_view.h"
 #include "broker/server/monitoring/replica_listing.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
@@ -82,7 +83,7 @@ class AdminEndpoint {
   std::function<Status()> check_;
   std::atomic<bool> ready_{false};
   // The latest scrape sets this signal when it ends. It is null before the first scrape.
-  std::atomic<std::shared_ptr<env::OneShot<bool>>> last_scrape_ended_;
+  AtomicSharedPtr<env::OneShot<bool>> last_scrape_ended_;
   std::unique_ptr<http::HttpServer> http_;
 };
 

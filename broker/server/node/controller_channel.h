@@ -20,6 +20,7 @@
 
 #include "absl/time/time.h"
 #include "broker/metadata/metadata_log.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/base/client_budget.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
@@ -130,7 +131,7 @@ class ControllerChannel : public metadata::QuorumListener {
   std::atomic<bool> stopped_{false};
   std::atomic<env::MonotonicTime> last_response_{env_.clock.Now()};
   // The signal on which WaitForChange() sleeps. Wake() fires it and installs a new one.
-  std::atomic<std::shared_ptr<env::StopSignal>> change_{std::make_shared<env::StopSignal>()};
+  AtomicSharedPtr<env::StopSignal> change_{std::make_shared<env::StopSignal>()};
 };
 
 }  // namespace dohle::server
