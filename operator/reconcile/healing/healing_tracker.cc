@@ -31,9 +31,14 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
     }
     std::string unusable;
     for (const Claim* claim : FindDiskFailure(observed).claims) unusable += claim->uid + " ";
-    if (unusable != broker.unusable) broker.unusable_since_ms = now_ms;
-    broker.unusable = std::move(unusable);
-    observed.unusable_ms = broker.unusable.empty() ? 0 : now_ms - broker.unusable_since_ms;
+    const bool may_relapse = unusable.empty() && observed.pod.exit_code == kDiskFailureExitCode &&
+                             now_ms - broker.unusable_seen_ms < kRelapseMs;
+    if (!may_relapse) {
+      if (unusable != broker.unusable) broker.unusable_since_ms = now_ms;
+      broker.unusable = unusable;
+      broker.unusable_seen_ms = now_ms;
+    }
+    observed.unusable_ms = unusable.empty() ? 0 : now_ms - broker.unusable_since_ms;
     if (now_ms - broker.last_hang_restart_ms >= kBackOffResetMs) broker.hang_restarts = 0;
     observed.fenced_ms = broker.fenced_since_ms < 0 ? 0 : now_ms - broker.fenced_since_ms;
     observed.hang_restarts = broker.hang_restarts;

@@ -22,6 +22,9 @@ class HealingTracker {
   static constexpr int64_t kMaxBackOffMs = 30 * 60'000;
   // The back-off is reset when a broker has needed no restart for this long.
   static constexpr int64_t kBackOffResetMs = 60 * 60'000;
+  // A bad sector lets a broker start, and stops it again later. If the same claims fail again within this time
+  // after such an exit, their timer therefore continues.
+  static constexpr int64_t kRelapseMs = 24 * 60 * 60'000;
 
   // Records an observation and sets unusable_ms, fenced_ms, hang_restarts and back_off_ms for all brokers in
   // `input`. `now_ms` may come from any monotonic clock.
@@ -35,8 +38,8 @@ class HealingTracker {
     std::string pod_uid;
     int64_t restarts = 0;  // The restart count of the container.
     int64_t fenced_since_ms = -1, fenced_seen_ms = -1;
-    std::string unusable;  // The UIDs of the unusable claims.
-    int64_t unusable_since_ms = -1;
+    std::string unusable;  // The UIDs of the claims that are unusable, or that may fail again.
+    int64_t unusable_since_ms = -1, unusable_seen_ms = -1;
     bool restarting = false;  // True if the operator is about to restart this Pod.
     int32_t hang_restarts = 0;
     int64_t last_hang_restart_ms = 0;
