@@ -143,6 +143,21 @@ TEST(KraftLogDisk, BrokerOnlyNodeSyncsLogPeriodically) {
   ASSERT_TRUE(quorum.RunUntilCaughtUp());
 }
 
+TEST(KraftLogDisk, FollowerSurvivesASyncWithoutFileDescriptors) {
+  env::SimWorld world(21);
+  TestQuorum quorum(world, {.voters = 1, .observers = 1});
+  quorum.StartAll();
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(1));
+  ASSERT_TRUE(quorum.RunUntilCaughtUp());
+  // The first sync must open the directory, because the segment is new.
+  const int fault = quorum.node(1).disk().AddFault(
+      {.pattern = "*metadata-0", .op = env::DiskOp::kSync, .kind = env::DiskFaultKind::kTooManyFiles});
+  EXPECT_FALSE(world.RunUntil([&] { return quorum.log(1).Describe().failed; }, absl::Seconds(5)));
+  quorum.node(1).disk().RemoveFault(fault);
+  ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
+  ASSERT_TRUE(quorum.RunUntilCaughtUp());
+}
+
 TEST(KraftLogDisk, LargeNewBatchIsFetchedWithoutAnIoThread) {
   constexpr int kRecords = 2000;
   env::SimWorld world(22);

@@ -205,7 +205,8 @@ env::Task<Status> QuorumFollower::Flush() {
   Status synced = co_await member_.log().Sync(*plan);
   const env::LaneGuard in_lane = co_await member_.lane().Enter();
   if (!synced.ok()) {
-    member_.Fail(synced);
+    // Only the sync of a directory fails temporarily, as for lack of file descriptors. It drops no records.
+    if (!IsTransientDiskError(synced)) member_.Fail(synced);
     co_return synced;
   }
   storage::Log& log = member_.log().store().log();

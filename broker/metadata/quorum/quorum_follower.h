@@ -28,7 +28,7 @@ class QuorumFollower {
   env::Task<void> Run(env::RunningTasks::Hold);
   // Implements MetadataLog::ReportSilence().
   env::Task<void> OnSilence(NodeId node, bool silent);
-  // Syncs the log and stores its progress. A failed sync fails the member. The caller must not hold the lane.
+  // Syncs the log and stores its progress. A lasting error fails the member. The caller must not hold the lane.
   env::Task<Status> Flush();
 
  private:
