@@ -294,14 +294,15 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   const auto sequence = SequenceOf(batches);
   if (!sequence) return OkStatus();
   const auto& producers = local_.log().producers().producers();
-  if (const auto known = producers.find(sequence->producer); known != producers.end()) {
+  const auto known = producers.find(sequence->producer);
+  if (known == producers.end() || known->second.batch_count == 0)
+    DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
+  if (known != producers.end()) {
     // The previous leader may have lost the batches in a gap. OUT_OF_ORDER_SEQUENCE_NUMBER would make
     // librdkafka start a new epoch, and write its unacknowledged records of other partitions twice.
     const bool gap = sequence->epoch == known->second.epoch && sequence->base_sequence > 0 &&
                      storage::SequencePrecedes(known->second.last_sequence(), sequence->base_sequence - 1);
     if (!gap || known->second.leader_epoch == role_.leadership().leader_epoch) return OkStatus();
-  } else {
-    DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
   }
   if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
   if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();

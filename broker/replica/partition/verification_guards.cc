@@ -48,11 +48,12 @@ std::optional<storage::AppendResult> VerificationGuards::Check(const storage::Ba
         .rejection_reason = fmt::format("The transaction of producer {} ended before its batch arrived",
                                         batch.producer_id.value())};
   }
+  const storage::ProducerEntry* known = producers.FindTransactional(batch.producer_id);
   if (origin == storage::AppendOrigin::kCoordinator ||
-      producers.FindTransactional(batch.producer_id) != nullptr)
+      (known != nullptr && (by_log || known->batch_count > 0)))
     return std::nullopt;
-  // The log accepts any sequence number from an unknown producer. If it accepted this batch while the producer
-  // retries an earlier one whose verification has failed, that retry would be out of order permanently.
+  // The log accepts any sequence number if it knows no batch of the producer. If it accepted this one while the
+  // producer retries an earlier one whose verification has failed, that retry would be out of order permanently.
   const int32_t expected = verification.bumps_epoch ? 0 : guarded ? entry->second.lowest_sequence : INT32_MAX;
   if (batch.base_sequence <= expected) return std::nullopt;
   return storage::AppendResult{

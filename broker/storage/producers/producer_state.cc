@@ -122,7 +122,9 @@ std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const Batc
         batch.producer_id.value(), batch.producer_epoch.value(), batch.base_sequence, entry.epoch.value());
   }
   if (InSequence(entry.last_sequence(), batch.base_sequence)) return std::nullopt;
-  if (MayHaveEndedTransaction(entry, origin) && entry.batch_count > 0 &&
+  // If the log starts between a batch and its marker, a replay learns the epoch but no sequence number.
+  if (MayHaveEndedTransaction(entry, origin) && entry.batch_count == 0) return std::nullopt;
+  if (MayHaveEndedTransaction(entry, origin) &&
       !SequencePrecedes(entry.last_sequence(), batch.base_sequence)) {
     // After this error, librdkafka aborts and continues with a new epoch. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal.
     return Rejection(

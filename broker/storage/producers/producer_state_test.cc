@@ -58,6 +58,17 @@ TEST_P(ProducerRulesTest, EveryBatchOfATransactionWithItsOwnEpochCanBeRetried) {
   EXPECT_TRUE(Send(1, 0, kOrigin).duplicate);
 }
 
+// DeleteRecords leaves such a log if it removes a transaction up to its marker.
+TEST_P(ProducerRulesTest, AMarkerAloneDoesNotDetermineTheNextSequence) {
+  Abort(4);
+  Interrupt();
+  EXPECT_EQ(Send(4, 5, AppendOrigin::kClientWithEpochPerTransaction).rejection,
+            ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_EQ(Send(5, 5).rejection, ErrorCode::kOutOfOrderSequenceNumber);
+  EXPECT_GT(Send(4, 5).bytes, 0u);
+  EXPECT_EQ(Send(4, 7).rejection, ErrorCode::kOutOfOrderSequenceNumber);
+}
+
 TEST_P(ProducerRulesTest, IdempotentBatchDoesNotFenceAMarker) {
   EXPECT_EQ(Forge(30'000), ErrorCode::kNone);
   Interrupt();
