@@ -1,6 +1,6 @@
 // A shared pointer that several threads may read and replace at once.
 //
-// It stands in for std::atomic<std::shared_ptr<T>>, whose load() in libstdc++ 12 releases its spin lock with relaxed
+// It replaces std::atomic<std::shared_ptr<T>>, whose load() in libstdc++ 12 releases its spin lock with relaxed
 // ordering. That is a data race, which allows a weakly ordered processor to return a pointer without its ownership.
 #pragma once
 
