@@ -67,6 +67,7 @@
 #include "broker/storage/registry/log_registry.h"
 #include "broker/storage/registry/meta_properties.h"
 #include "broker/version.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/file_system.h"
 #include "lib/env/one_shot.h"
@@ -119,7 +120,7 @@ struct Broker::Parts {
 
   void Fail(std::string_view part, const Status& cause) {
     if (stopping || reported_failure.exchange(true)) return;
-    if (cause == metadata::RestartForRecovery()) return on_failure(cause);
+    if (CauseOf(cause) == ErrorCause::kRestartForRecovery) return on_failure(cause);
     const Status failure =
         MakeStatus(cause.code(), "This node must stop, because its {} has failed: {}", part, Message(cause));
     on_failure(env::IsDeviceFailure(cause) ? env::MarkDeviceFailure(failure) : failure);

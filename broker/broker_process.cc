@@ -8,6 +8,7 @@
 #include "broker/server/network/limits.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/version.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 
@@ -66,7 +67,7 @@ BrokerProcess::BrokerProcess(env::Env& env, ProcessConfig config, std::string ho
 }
 
 void BrokerProcess::OnFailure(const Status& status) {
-  restarts_ = status == metadata::RestartForRecovery();
+  restarts_ = CauseOf(status) == ErrorCause::kRestartForRecovery;
   failure_ = status;
   terminate_();
 }

@@ -31,6 +31,12 @@ enum class ErrorCause : int16_t {
   kNamesAction,           // The message of the tool already names the action that has failed.
   kOversizedResponse,     // The API server has served a request, but its object is too large to be parsed.
   kSlowHandshake,  // The peer has accepted a connection, but the TLS handshake or the login has timed out.
+  kRestartForRecovery,  // A node stops in order to start again with a recovered quorum.
+  kQuotaExceeded,       // A ResourceQuota has refused an object.
+  kDryRunUnsupported,   // An admission webhook does not support dry runs.
+  kInvalidName,         // The API server has refused the name of an object.
+  kParentTerminating,   // The namespace or the CRD of a new object is being deleted.
+  kRequestBlocked,      // A webhook or the object itself causes a server error, so a retry will fail too.
 };
 
 // Returns `status` with `cause` instead of any earlier cause. An OK status stays unchanged.

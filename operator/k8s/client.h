@@ -143,7 +143,8 @@ bool IsPageTooLarge(const Status& status);
 Status PageTooLargeError();
 
 // Converts a response to a Status with one of the codes above. If `body` is a metav1.Status, it provides the
-// reason and the message. Pass an `http_code` of 0 for the error event of a watch, whose code is in `body`.
+// reason, the message and the ErrorCause. Pass an `http_code` of 0 for the error event of a watch, whose code is in
+// `body`.
 Status StatusFromResponse(int http_code, const Json& body);
 
 }  // namespace dohle::k8s

@@ -5,6 +5,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/numbers.h"
+#include "lib/base/error_cause.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/object.h"
 
@@ -46,6 +47,20 @@ bool RefusedByDisruptionBudget(const Json& body) {
                      [](const Json& cause) { return FindString(cause, "reason") == "DisruptionBudget"; });
 }
 
+// Kubernetes distinguishes these refusals only by their wording, so no other code has to read its messages.
+ErrorCause CauseOfRefusal(int http_code, std::string_view message) {
+  const auto mentions = [&](std::string_view text) { return message.find(text) != std::string_view::npos; };
+  if (http_code >= 500) {
+    // The API server also uses the code 500 for mistakes in an applied object, such as a misspelled field.
+    const bool is_mistake = http_code == 500 && !mentions("etcdserver") && !mentions("deadline exceeded");
+    return is_mistake || mentions("webhook") ? ErrorCause::kRequestBlocked : ErrorCause::kOther;
+  }
+  if (mentions("metadata.name: Invalid value")) return ErrorCause::kInvalidName;
+  if (mentions("is terminating") || mentions("is being terminated")) return ErrorCause::kParentTerminating;
+  if (mentions("exceeded quota")) return ErrorCause::kQuotaExceeded;
+  return mentions("does not support dry run") ? ErrorCause::kDryRunUnsupported : ErrorCause::kOther;
+}
+
 }  // namespace
 
 std::optional<absl::Duration> RetryAfter(const Status& status) {
@@ -76,14 +91,15 @@ Status StatusFromResponse(int http_code, const Json& body) {
     http_code = static_cast<int>(std::clamp<int64_t>(FindInt(body, "code", 0), 0, 999));
   if (http_code >= 200 && http_code < 300) return OkStatus();
   if (!is_status) {
-    return MakeStatus(CodeOf(http_code, ""), "the API server responded with HTTP code {}", http_code);
+    return MakeStatus(CodeOf(http_code, ""), CauseOfRefusal(http_code, ""),
+                      "the API server responded with HTTP code {}", http_code);
   }
   const std::string reason = FindString(body, "reason");
   StatusCode code = CodeOf(http_code, reason);
   if (http_code == 429 && RefusedByDisruptionBudget(body)) code = StatusCode::kFailedPrecondition;
   const std::string message = FindString(body, "message", reason).substr(0, kMaxStatusMessageBytes);
-  Status status =
-      MakeStatus(code, "{} (HTTP code {}{}{})", message, http_code, reason.empty() ? "" : ", ", reason);
+  Status status = MakeStatus(code, CauseOfRefusal(http_code, message), "{} (HTTP code {}{}{})", message,
+                             http_code, reason.empty() ? "" : ", ", reason);
   const int64_t retry_after_s = FindInt(body, "details.retryAfterSeconds", 0);
   if (retry_after_s <= 0) return status;
   return WithRetryAfter(std::move(status), absl::Seconds(std::min(retry_after_s, kMaxRetryAfterS)));

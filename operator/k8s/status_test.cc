@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/error_cause.h"
 #include "operator/k8s/client.h"
 
 namespace dohle::k8s {
@@ -67,6 +68,32 @@ TEST(StatusTest, DistinguishesDisruptionBudgetFromOverload) {
   const Json details = {{"causes", {{{"reason", "DisruptionBudget"}, {"message", "needs 2 healthy pods"}}}}};
   EXPECT_EQ(StatusFromResponse(429, StatusObject(429, "TooManyRequests", details)).code(),
             StatusCode::kFailedPrecondition);
+}
+
+TEST(StatusTest, DerivesTheCauseFromTheWordingOfKubernetes) {
+  const struct {
+    int http_code;
+    const char* message;
+    ErrorCause wanted;
+  } cases[] = {
+      {422, R"(Topic "a_b" is invalid: metadata.name: Invalid value: "a_b")", ErrorCause::kInvalidName},
+      {405, "create not allowed while custom resource definition is terminating",
+       ErrorCause::kParentTerminating},
+      {403, "unable to create new content in namespace a because it is being terminated",
+       ErrorCause::kParentTerminating},
+      {403, R"(pods "a" is forbidden: exceeded quota: one)", ErrorCause::kQuotaExceeded},
+      {400, R"(admission webhook "a" does not support dry run)", ErrorCause::kDryRunUnsupported},
+      {400, R"(admission webhook "a" denied the request)", ErrorCause::kOther},
+      {500, R"(failed calling webhook "a": context deadline exceeded)", ErrorCause::kRequestBlocked},
+      {500, "failed to create typed patch object: field not declared in schema", ErrorCause::kRequestBlocked},
+      {500, "etcdserver: request timed out", ErrorCause::kOther},
+      {503, "the server is currently unable to handle the request", ErrorCause::kOther},
+  };
+  for (const auto& c : cases) {
+    Json body = StatusObject(c.http_code, "");
+    body["message"] = c.message;
+    EXPECT_EQ(CauseOf(StatusFromResponse(c.http_code, body)), c.wanted) << c.message;
+  }
 }
 
 TEST(StatusTest, BoundsTheMessage) {

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "lib/base/error_cause.h"
 #include "operator/api/kinds.h"
 #include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
@@ -130,11 +131,12 @@ Status CheckMetadata(const Kind& kind, const Json& object) {
   if (name.empty()) return FieldError("metadata.name", "Required value");
   const bool label = kind.resource == k8s::kServices || kind.resource == k8s::kNamespaces;
   if (label ? !IsLabel(name) : !IsSubdomain(name)) {
-    return FieldError(
+    const Status invalid = FieldError(
         "metadata.name",
         fmt::format("Invalid value: \"{}\": a name must consist of lower case letters, digits{} and '-', "
                     "begin and end with a letter or digit, and have at most {} characters",
                     name, label ? "" : ", '.'", label ? kMaxLabel : kMaxSubdomain));
+    return WithCause(invalid, ErrorCause::kInvalidName);
   }
   if (kind.resource.namespaced ? !IsLabel(ns) : !ns.empty()) {
     return FieldError(

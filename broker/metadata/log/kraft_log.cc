@@ -5,6 +5,7 @@
 
 #include "broker/metadata/quorum_recovery.h"
 #include "lib/base/check.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/kafka/messages/metadata_record.h"
@@ -198,7 +199,7 @@ void KraftLog::OnControlAppended() {
 }
 
 void KraftLog::OnFailure(const Status& status) {
-  if (status != RestartForRecovery())
+  if (CauseOf(status) != ErrorCause::kRestartForRecovery)
     log::Error(kLogModule, "The metadata log has failed and no longer accepts writes: {}", Message(status));
   OnStepped();
   waiters_.FailWrites(CheckWritable());

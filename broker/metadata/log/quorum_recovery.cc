@@ -5,6 +5,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/log/image_builder.h"
 #include "broker/metadata/recovered_image.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 
 namespace dohle::metadata {
@@ -93,7 +94,8 @@ Status KeepLogBeforeRecovery(env::FileSystem& file_system, const std::string& di
 }
 
 Status RestartForRecovery() {
-  return MakeStatus(StatusCode::kAborted, "This node restarts for the recovery of the metadata quorum.");
+  return MakeStatus(StatusCode::kAborted, ErrorCause::kRestartForRecovery,
+                    "This node restarts for the recovery of the metadata quorum.");
 }
 
 }  // namespace dohle::metadata

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "lib/base/error_cause.h"
 #include "operator/k8s/object.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
@@ -65,8 +66,8 @@ env::Task<StatusOr<bool>> ClusterSecrets::Read(std::string ns, std::set<std::str
     StatusOr<k8s::Json> object = co_await client_.Get(k8s::kSecrets, key);
     if (absl::IsNotFound(object.status())) continue;
     if (!object.ok())
-      co_return MakeStatus(object.status().code(), "cannot read the Secret {}: {}", name,
-                           Message(object.status()));
+      co_return MakeStatus(object.status().code(), CauseOf(object.status()), "cannot read the Secret {}: {}",
+                           name, Message(object.status()));
     DOHLE_CO_ASSIGN_OR_RETURN(now[name], ToStoredSecret(*std::move(object)));
     const auto before = stored_.find(name);
     changed = changed || before == stored_.end() ||
@@ -91,8 +92,8 @@ env::Task<Status> ClusterSecrets::Write(std::shared_ptr<const ClusterResource> c
                         : client_.Replace(k8s::kSecrets, std::move(secret), k8s::Subresource::kNone);
   StatusOr<k8s::Json> written = co_await std::move(request);
   if (!written.ok())
-    co_return MakeStatus(written.status().code(), "cannot write the Secret {}: {}", name,
-                         Message(written.status()));
+    co_return MakeStatus(written.status().code(), CauseOf(written.status()), "cannot write the Secret {}: {}",
+                         name, Message(written.status()));
   DOHLE_CO_ASSIGN_OR_RETURN(StoredSecret after, ToStoredSecret(*std::move(written)));
   stored_[name] = std::move(after);
   co_return OkStatus();

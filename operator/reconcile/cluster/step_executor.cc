@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "lib/base/check.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
 #include "lib/kafka/client/kafka_status.h"
@@ -50,9 +51,8 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s
 constexpr const char* kSuffix = "-next";
 
 bool IsInconclusive(const Status& refusal) {
-  const std::string_view message = Message(refusal);
-  return message.find("exceeded quota") != std::string_view::npos ||
-         message.find("does not support dry run") != std::string_view::npos;
+  const ErrorCause cause = CauseOf(refusal);
+  return cause == ErrorCause::kQuotaExceeded || cause == ErrorCause::kDryRunUnsupported;
 }
 
 // Returns true if the API server has rejected a request, so that retrying it would not help.
@@ -121,8 +121,8 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
       log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
                 ToString(cluster->meta.name), next->description.action, next->description.object,
                 Message(result));
-      Status failure = MakeStatus(result.code(), "The step {} on {} failed: {}", next->description.action,
-                                  next->description.object, Message(result));
+      Status failure = MakeStatus(result.code(), CauseOf(result), "The step {} on {} failed: {}",
+                                  next->description.action, next->description.object, Message(result));
       if (!CanContinueAfter(*next, result)) co_return failure;
       if (refused.ok()) refused = std::move(failure);
     }

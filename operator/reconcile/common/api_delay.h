@@ -2,8 +2,7 @@
 // reconciles.
 #pragma once
 
-#include <string_view>
-
+#include "lib/base/error_cause.h"
 #include "lib/base/status.h"
 
 namespace dohle::reconcile {
@@ -13,15 +12,9 @@ namespace dohle::reconcile {
 // Cluster. A failed admission webhook does not count, because it blocks a change until a person repairs the
 // webhook. Pure.
 inline bool IsApiDelay(const Status& failure) {
-  if (!absl::IsUnavailable(failure))
-    return absl::IsCancelled(failure) || absl::IsDeadlineExceeded(failure) ||
-           absl::IsResourceExhausted(failure);
-  const auto mentions = [&](std::string_view text) {
-    return Message(failure).find(text) != std::string_view::npos;
-  };
-  if (mentions("webhook")) return false;
-  // The API server also uses this code for mistakes in an applied object, such as a misspelled field.
-  return !mentions("HTTP code 500") || mentions("etcdserver") || mentions("deadline exceeded");
+  if (absl::IsUnavailable(failure)) return CauseOf(failure) != ErrorCause::kRequestBlocked;
+  return absl::IsCancelled(failure) || absl::IsDeadlineExceeded(failure) ||
+         absl::IsResourceExhausted(failure);
 }
 
 }  // namespace dohle::reconcile

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/error_cause.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -31,14 +32,13 @@ env::Task<StatusOr<bool>> IsTornDown(k8s::Client* client, k8s::Resource kind, st
   // therefore works like a dry run, except that a full quota or a validating policy cannot hide the result.
   const k8s::Json probe = k8s::NewObject(kind, {ns, "dohle_deletion_probe"});
   const StatusOr<k8s::Json> created = co_await client->Create(kind, probe);
-  const std::string_view message = Message(created.status());
-  const auto mentions = [&](std::string_view text) { return message.find(text) != std::string_view::npos; };
-  if (absl::IsInvalidArgument(created.status()) && mentions("metadata.name: Invalid value")) co_return false;
-  if (absl::IsNotFound(created.status()) || mentions("is terminating") || mentions("is being terminated"))
-    co_return true;
+  const ErrorCause cause = CauseOf(created.status());
+  if (cause == ErrorCause::kInvalidName) co_return false;
+  if (absl::IsNotFound(created.status()) || cause == ErrorCause::kParentTerminating) co_return true;
   co_return MakeStatus(
-      absl::IsCancelled(created.status()) ? StatusCode::kCancelled : StatusCode::kUnavailable,
-      "cannot find out whether the namespace or the CRD of {}s is being deleted: {}", kind.kind, message);
+      absl::IsCancelled(created.status()) ? StatusCode::kCancelled : StatusCode::kUnavailable, cause,
+      "cannot find out whether the namespace or the CRD of {}s is being deleted: {}", kind.kind,
+      Message(created.status()));
 }
 
 }  // namespace dohle::reconcile

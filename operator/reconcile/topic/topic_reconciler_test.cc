@@ -1,6 +1,7 @@
 // Tests the order of the stages. tests/topics runs the reconciler against a real broker.
 #include "operator/reconcile/topic/topic_reconciler.h"
 
+#include "lib/base/error_cause.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 #include "operator/api/kinds.h"
@@ -79,8 +80,9 @@ TEST_F(TopicReconcilerTest, KeepsTheFinalizerIfItMayNotDeleteTheTopic) {
 TEST_F(TopicReconcilerTest, OnlyTheRejectionOfTheNameProvesThatTheNamespaceAndTheCrdStay) {
   EXPECT_FALSE(Do(IsTornDown(&api_, k8s::kTopics, "ns"))->value());
   for (const Status& error :
-       {absl::InvalidArgumentError("create not allowed while custom resource definition is terminating"),
-        absl::PermissionDeniedError("because it is being terminated"), absl::NotFoundError("")}) {
+       {WithCause(absl::InvalidArgumentError("the CRD"), ErrorCause::kParentTerminating),
+        WithCause(absl::PermissionDeniedError("the namespace"), ErrorCause::kParentTerminating),
+        absl::NotFoundError("")}) {
     api_.create_error = error;
     EXPECT_TRUE(Do(IsTornDown(&api_, k8s::kTopics, "ns"))->value()) << error;
   }

@@ -173,9 +173,8 @@ void AddRequestFaults(Script& script) {
     const std::vector<std::string> words = step.words;
     world.store().AddRule(k8s::kPods, [words](k8s::Json& pod, const k8s::Json*) {
       if (!Compare(ValueAt(pod, words[0]), words[1], words[2]).ok()) return OkStatus();
-      return Status(
-          words.back() == "forbidden" ? StatusCode::kPermissionDenied : StatusCode::kInvalidArgument,
-          words[3]);
+      return k8s::StatusFromResponse(words.back() == "forbidden" ? 403 : 422,
+                                     {{"kind", "Status"}, {"message", words[3]}});
     });
     return OkStatus();
   });

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/error_cause.h"
 #include "operator/k8s/client.h"
 
 namespace dohle::reconcile {
@@ -31,7 +32,7 @@ class WriteLog : public k8s::Client {
 
   std::vector<std::string> writes;
   Status error;
-  Status create_error = absl::InvalidArgumentError("metadata.name: Invalid value");
+  Status create_error = WithCause(absl::InvalidArgumentError("invalid name"), ErrorCause::kInvalidName);
 
  private:
   Result Write(std::string what) {
