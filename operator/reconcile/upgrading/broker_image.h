@@ -5,18 +5,12 @@
 // with which all brokers were ready. A user can therefore roll back a broken image by removing spec.image.
 #pragma once
 
-#include <cstdint>
+#include <span>
 #include <string>
-#include <vector>
+
+#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
-
-struct RunningBroker {
-  int32_t id = 0;
-  std::string image;    // The image of the broker's Pod, or "" if there is no Pod.
-  std::string version;  // The version that the broker reports, or "" if unknown.
-  bool ready = false;
-};
 
 // The possible sources of the image.
 struct ImageSources {
@@ -29,6 +23,6 @@ struct ImageSources {
 // Returns the image for new Pods. Brokers that run a different image are restarted. The order of precedence
 // is spec.image, the operator's default if the Cluster follows it, the proven image, the image of any ready
 // broker, and finally the operator's default.
-std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBroker>& brokers);
+std::string ImageToRun(const ImageSources& sources, std::span<const PodState> pods);
 
 }  // namespace dohle::reconcile

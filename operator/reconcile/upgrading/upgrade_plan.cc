@@ -39,14 +39,18 @@ int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   return level;
 }
 
-// Returns one of the brokers if all are ready and run the same image and version. Otherwise returns null.
-const RunningBroker* CommonBroker(const std::vector<RunningBroker>& brokers) {
-  if (brokers.empty()) return nullptr;
-  const RunningBroker& first = brokers.front();
-  const bool same = std::all_of(brokers.begin(), brokers.end(), [&](const RunningBroker& broker) {
-    return broker.ready && broker.image == first.image && broker.version == first.version;
+std::string ReportedVersion(const UpgradeInput& input, const PodState& pod) {
+  const auto reported = input.versions.find(pod.id);
+  return reported == input.versions.end() ? "" : reported->second;
+}
+
+// Returns true if there are nodes, and all are ready and run the same image and version.
+bool RunsOneVersion(const UpgradeInput& input) {
+  return !input.pods.empty() && std::ranges::all_of(input.pods, [&](const PodState& pod) {
+    const PodState& first = input.pods.front();
+    return pod.ready && pod.image == first.image &&
+           ReportedVersion(input, pod) == ReportedVersion(input, first);
   });
-  return same ? &first : nullptr;
 }
 
 // The image identifies brokers that do not report their version.
@@ -82,7 +86,7 @@ std::string Reason(const UpgradeInput& input, const UpgradePlan& plan) {
   return fmt::format(
       "the operator raises {}, because {} has been running on {} since {}; this rules out a downgrade to "
       "versions without these levels",
-      levels, VersionName(plan.status), CountText(input.brokers.size(), "broker"),
+      levels, VersionName(plan.status), CountText(input.pods.size(), "broker"),
       k8s::FormatTime(plan.status.since_ms));
 }
 
@@ -135,12 +139,13 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
       if (info.level > 0) status.levels.emplace_back(name, fmt::format("{}", info.level));
     }
   }
-  const RunningBroker* common = CommonBroker(input.brokers);
-  if (common == nullptr) return plan;
-  if (status.since_ms == 0 || common->image != status.image || common->version != status.version)
+  if (!RunsOneVersion(input)) return plan;
+  const std::string& image = input.pods.front().image;
+  const std::string version = ReportedVersion(input, input.pods.front());
+  if (status.since_ms == 0 || image != status.image || version != status.version)
     status.since_ms = input.now_ms;
-  status.image = common->image;
-  status.version = common->version;
+  status.image = image;
+  status.version = version;
   Record(input.features, &status);
   if (input.features.empty() || status.finalized_version == VersionName(status)) return plan;
   for (const auto& [name, level] : LevelsOfNewClusters(input.features)) {
@@ -162,7 +167,7 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
   DOHLE_CHECK(!plan.blocked_by.empty() || (allowed && !input.restarting && input.healthy_since_ms >= 0));
   const bool soaked = input.now_ms >= status.since_ms + input.spec.soak_seconds * int64_t{1000};
   DOHLE_CHECK(!plan.blocked_by.empty() || soaked || input.approved == status.plan);
-  DOHLE_CHECK(std::ranges::all_of(input.brokers, &RunningBroker::ready));
+  DOHLE_CHECK(std::ranges::all_of(input.pods, &PodState::ready));
   return plan;
 }
 

@@ -14,20 +14,22 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/kafka/features.h"
-#include "operator/reconcile/upgrading/broker_image.h"
+#include "operator/reconcile/state/pod_state.h"
 
 namespace dohle::reconcile {
 
 // The observed state that PlanUpgrade() works on.
 struct UpgradeInput {
-  int64_t now_ms = 0;                  // The wall-clock time.
-  std::vector<RunningBroker> brokers;  // All nodes, including the dedicated controllers.
-  bool restarting = false;             // True if some brokers still need a restart.
+  int64_t now_ms = 0;              // The wall-clock time.
+  std::span<const PodState> pods;  // The Pods of all nodes, including the dedicated controllers.
+  std::map<NodeId, std::string>
+      versions;             // The versions that the nodes report. An unknown one is missing or empty.
+  bool restarting = false;  // True if some brokers still need a restart.
   // The wall-clock time since which the Cluster has been healthy, or -1 if it is not.
   int64_t healthy_since_ms = -1;
   Features features;  // Empty if unknown.

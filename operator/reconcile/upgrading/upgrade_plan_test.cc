@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <array>
+
 namespace dohle::reconcile {
 namespace {
 
@@ -20,8 +22,12 @@ class UpgradePlanTest : public testing::Test {
     Finalize(29, 1);
   }
   void Run(const std::string& image, const std::string& version) {
-    input_.brokers.clear();
-    for (int32_t id = 0; id < 3; ++id) input_.brokers.push_back({id, image, version, true});
+    for (size_t id = 0; id < pods_.size(); ++id) SetBroker(id, image, version, true);
+    input_.pods = pods_;
+  }
+  void SetBroker(size_t id, const std::string& image, const std::string& version, bool ready) {
+    pods_[id] = {.id = NodeId(static_cast<int32_t>(id)), .image = image, .ready = ready};
+    input_.versions[pods_[id].id] = version;
   }
   void SetFeatureLevels(int16_t metadata, int16_t eligible) {
     input_.features["metadata.version"].max = metadata;
@@ -48,6 +54,7 @@ class UpgradePlanTest : public testing::Test {
     Run("image-2", "0.2.0");
     SetFeatureLevels(30, 1);
   }
+  std::array<PodState, 3> pods_;
   UpgradeInput input_;
   api::UpgradeStatus status_;
 };
@@ -81,9 +88,9 @@ TEST_F(UpgradePlanTest, LevelsAreRaisedAfterTheSoak) {
 
 TEST_F(UpgradePlanTest, KeepsStatusDuringRollingRestart) {
   Upgrade();
-  input_.brokers[2] = {2, "image-1", "0.1.0", true};
+  SetBroker(2, "image-1", "0.1.0", true);
   EXPECT_EQ(RunPlanner(), "image-1 0.1.0 since 0h, levels of 0.1.0");
-  input_.brokers[2] = {2, "image-2", "0.2.0", false};
+  SetBroker(2, "image-2", "0.2.0", false);
   EXPECT_EQ(RunPlanner(), "image-1 0.1.0 since 0h, levels of 0.1.0");
 }
 
@@ -178,7 +185,7 @@ TEST_F(UpgradePlanTest, RaisesOlderClusterToDefaultLevels) {
 TEST_F(UpgradePlanTest, PlansNothingWhenFeaturesAreUnknown) {
   input_.features.clear();
   EXPECT_EQ(RunPlanner(), "image-1 0.1.0 since 0h, levels of ");
-  input_.brokers.clear();
+  input_.pods = {};
   EXPECT_EQ(RunPlanner(), "image-1 0.1.0 since 0h, levels of ");
 }
 

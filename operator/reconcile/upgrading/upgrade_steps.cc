@@ -13,28 +13,17 @@
 namespace dohle::reconcile {
 namespace {
 
-std::vector<RunningBroker> Running(std::span<const PodState> pods,
-                                   const std::map<NodeId, std::string>& versions = {}) {
-  std::vector<RunningBroker> brokers;
-  for (const PodState& pod : pods) {
-    const auto reported = versions.find(pod.id);
-    brokers.push_back(
-        {pod.id.value(), pod.image, reported == versions.end() ? "" : reported->second, pod.ready});
-  }
-  return brokers;
-}
-
 // Returns since when the stored status has not been Degraded, or -1 if it is Degraded or unknown.
 int64_t HealthySinceMs(const api::ClusterStatus& status) {
   const api::Condition* degraded = api::FindCondition(status.conditions, kDegradedCondition);
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
 }
 
-std::string RequestedImage(const ClusterResource& cluster, const std::vector<RunningBroker>& nodes,
+std::string RequestedImage(const ClusterResource& cluster, std::span<const PodState> pods,
                            const resources::Options& options) {
   const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
   return ImageToRun({cluster.spec.image, follow_operator, cluster.status.upgrade.image, options.broker_image},
-                    nodes);
+                    pods);
 }
 
 // metadata.version is raised first, because other features depend on it.
@@ -55,14 +44,15 @@ PlannedSteps Raise(const UpgradePlan& plan) {
 
 std::string BrokerImage(const ClusterResource& cluster, std::span<const PodState> pods,
                         const resources::Options& options) {
-  const std::string image = RequestedImage(cluster, Running(pods), options);
+  const std::string image = RequestedImage(cluster, pods, options);
   return ImageIncompatibility(image, cluster.status.upgrade).empty() ? image : cluster.status.upgrade.image;
 }
 
 UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::Options& options,
                               const UpgradeObservation& observed) {
   const UpgradeInput input{.now_ms = observed.now_ms,
-                           .brokers = Running(observed.pods, observed.versions),
+                           .pods = observed.pods,
+                           .versions = observed.versions,
                            .restarting = observed.restarting,
                            .healthy_since_ms = HealthySinceMs(cluster.status),
                            .features = observed.features,
@@ -74,7 +64,7 @@ UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::O
       cluster.spec.image.empty() && !plan.status.image.empty() && plan.status.image != options.broker_image;
   planned.status.available = kept ? options.broker_image : "";
 
-  const std::string wanted = RequestedImage(cluster, input.brokers, options);
+  const std::string wanted = RequestedImage(cluster, observed.pods, options);
   if (std::string blocker = ImageIncompatibility(wanted, cluster.status.upgrade); !blocker.empty()) {
     planned.steps.push_back(
         BlockedStep({"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted)},
