@@ -273,10 +273,11 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   ReportIfAllFailed();
 }
 
-void LogDirectories::ReportIfAllFailed() const {
+void LogDirectories::ReportIfAllFailed(const Status& other_cause) const {
   const std::shared_ptr<const OfflineDirectories> failed = offline();
   DOHLE_CHECK(failed->ids.size() <= reserves_.size());
   if (!on_all_failed_ || failed->ids.empty() || failed->ids.size() < reserves_.size()) return;
+  if (!other_cause.ok()) return on_all_failed_(other_cause);
   on_all_failed_(env::MarkDeviceFailure(
       DataLossError("repair or replace the disk of {}", fmt::join(failed->paths, " and "))));
 }

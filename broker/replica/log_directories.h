@@ -44,8 +44,9 @@ class LogDirectories : public StorageListener {
   void set_on_all_failed(std::function<void(const Status&)> callback) {
     on_all_failed_ = std::move(callback);
   }
-  // Passes a device failure to that function if offline() has all directories. It is thread-safe.
-  void ReportIfAllFailed() const;
+  // Calls that function if offline() has all directories. The function receives `other_cause` if that is an error, and
+  // otherwise a device failure, after which the operator may replace the disks. This method is thread-safe.
+  void ReportIfAllFailed(const Status& other_cause = OkStatus()) const;
 
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }

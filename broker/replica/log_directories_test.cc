@@ -1,5 +1,5 @@
 // Tests that a log's checkpoint entries are removed with the log, because the next log with the same name may
-// belong to another topic. Also tests the reported space.
+// belong to another topic. Also tests the reported space and failures.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -28,6 +28,16 @@ class ReplicaCheckpointsTest : public ReplicaSetTest {
     closes_logs_ = true;
   }
 };
+
+// The operator replaces a disk after a device failure.
+TEST_F(ReplicaSetTest, UnlistableLastDirectoryStopsTheBrokerWithoutADeviceFailure) {
+  Status reported;
+  replicas_->directories().set_on_all_failed([&](const Status& failure) { reported = failure; });
+  ASSERT_TRUE(directory_.file_system().Rename(Path(), SecondPath()).ok());
+  Publish(true);
+  EXPECT_TRUE(absl::IsNotFound(reported)) << reported;
+  EXPECT_FALSE(env::IsDeviceFailure(reported));
+}
 
 TEST_F(ReplicaCheckpointsTest, RecreatedTopicInheritsNoCheckpoints) {
   CompactTopics();

@@ -202,7 +202,13 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
                                                   std::move(belongs), now_ms, options_.recovery_threads());
   directories_.PublishOffline();
-  directories_.ReportIfAllFailed();
+  // A directory that cannot be listed is offline too, even if the broker only lacks a permission or a file descriptor.
+  Status unlisted;
+  for (const storage::LoadFailure& failure : report.failures) {
+    if (failure.partition.topic.empty() && !env::IsDeviceFailure(failure.status))
+      unlisted.Update(failure.status);
+  }
+  directories_.ReportIfAllFailed(unlisted);
   for (std::string& path : report.to_be_removed) {
     if (!FollowsCrash(logs) || !storage::KeepIfMarked(env_.file_system, path))
       directories_.RemoveLater(std::move(path), now_ms);
