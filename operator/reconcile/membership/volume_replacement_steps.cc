@@ -99,6 +99,7 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
     for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, membership.nodes, nullptr, 0)) {
       replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
       replacement.down = replacement.down || (down && state.discarded);
+      replacement.discarded = replacement.discarded || state.discarded;
       // Healing deletes failed claims too, and that must not start a drain.
       if (state.discarded && state.claim.failed && !state.claim.deleting)
         replacement.replaces_failed_volume = true;

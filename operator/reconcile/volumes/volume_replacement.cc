@@ -80,18 +80,23 @@ double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
   return room;
 }
 
+// Returns the advice to revert the spec, which follows `separator`, or "" if that would not cancel the replacement.
+std::string RevertAdvice(const VolumeReplacement& replacement, const char* separator = ", or ") {
+  return replacement.discarded ? "" : fmt::format("{}revert the storage change", separator);
+}
+
 // Returns why the volumes of a broker cannot be replaced in this cluster.
 std::optional<std::string> BrokerObstacle(const Topology& topology, const VolumeReplacement& replacement,
                                           size_t members) {
   const NodeId id(replacement.node);
   if (members < 2)
-    return "there is no other broker to hold the replicas during the replacement; add a broker, or revert "
-           "the storage change";
+    return "there is no other broker to hold the replicas during the replacement; add a broker" +
+           RevertAdvice(replacement);
   const Node node{.id = id};
   const auto judge = [&](std::span<const PartitionInfo> staying) {
     return Judge(Intent::kStartDrain, node, &topology, {.partitions = staying});
   };
-  if (const auto obstacle = judge({})) return obstacle->text + "; revert the storage change";
+  if (const auto obstacle = judge({})) return obstacle->text + RevertAdvice(replacement, "; ");
   int64_t moving = 0, held = 0;
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
@@ -101,7 +106,7 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
     } else if (const auto obstacle = judge({&partition, 1})) {
       const char* advice =
           topology.keeps_racks ? " without taking it out of a zone; raise spec.brokers" : "; add a broker";
-      return obstacle->text + advice + ", or revert the storage change";
+      return obstacle->text + advice + RevertAdvice(replacement);
     }
   }
   if (replacement.new_bytes >= 0 &&
@@ -138,8 +143,8 @@ std::optional<std::string> PermanentBlocker(const Topology* topology, const Volu
   if (!resources::IsDedicated(replacement.node))
     return topology == nullptr ? std::nullopt : BrokerObstacle(*topology, replacement, members);
   if (members > 1) return std::nullopt;
-  return "the controller holds the only copy of the metadata; set spec.controllers.replicas to 3, "
-         "or revert the storage change";
+  return "the controller holds the only copy of the metadata; set spec.controllers.replicas to 3" +
+         RevertAdvice(replacement);
 }
 
 // Returns a temporary reason not to start replacing a controller's volume.

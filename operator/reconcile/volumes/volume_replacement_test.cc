@@ -103,6 +103,9 @@ TEST(VolumeReplacementTest, ReportsPermanentObstaclesWithRemedy) {
   EXPECT_EQ(Plan({Case(0)}, &*alone, {0}),
             "0: class | there is no other broker to hold the replicas during the replacement; add a broker, "
             "or revert the storage change (permanent)\n");
+  EXPECT_EQ(Plan({{.node = 0, .reason = "deleted", .discarded = true}}, &*alone, {0}),
+            "0: deleted | there is no other broker to hold the replicas during the replacement; add a broker"
+            " (permanent)\n");
   TestTopology strict({0, 1, 2});
   strict.Topic("t", {{0, 1, 2}});
   EXPECT_EQ(Plan({Case(1)}, &*strict), "1: class\n") << "the replicas are copied back to the same broker";
