@@ -152,6 +152,10 @@ endfunction()
 
 # dohle_unit(name profile pattern ...) and dohle_test_unit(name profile pattern ...) are the rows of DohleUnits.cmake.
 function(dohle_unit name profile)
+  # The simulation spends little time in these units, and optimising them would take a third of the build.
+  if(DOHLE_OPTIMIZE_ALL AND name MATCHES "^(administration|external_services|rest_client|tool|operator_fixtures)$")
+    set(profile tool)
+  endif()
   dohle_declare_unit(library ${name}_unit ${profile} ${ARGN})
 endfunction()
 
