@@ -57,7 +57,7 @@ class DamageTracker {
   static constexpr size_t kMaxEntries = 32;
 
   enum class Failure : uint8_t {
-    kBlocked,    // Another replica did not respond, or the local disk has no space for lost records.
+    kBlocked,    // Another replica did not respond, or the local disk has no space for the repair.
     kPostponed,  // Another replica has not committed the records yet, or the log has changed in the meantime.
     kFailed,     // No other replica has an intact copy, or the local disk has refused the copy.
     kImpossible,  // The partition has no other replica.

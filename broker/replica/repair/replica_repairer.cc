@@ -396,9 +396,8 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (absl::IsCancelled(result)) return;
   const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
   Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
-  const bool lacks_space = absl::IsResourceExhausted(result) &&
-                           (damage.kind == Damage::Kind::kMissing || attempt.survey.has_value());
-  if (lacks_space || (is_temporary && attempt.source_unreachable)) failure = Failure::kBlocked;
+  if (absl::IsResourceExhausted(result) || (is_temporary && attempt.source_unreachable))
+    failure = Failure::kBlocked;
   if (attempt.leadership.replicas.size() <= 1 && (!attempt.may_give_up || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
@@ -445,6 +444,11 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
+    // The attempt is repeated for as long as space is lacking, so it must not fill the volume's reserve each time.
+    const storage::Segment& segment =
+        replica.log.segments().at(replica.log.segments().IndexOf(damage.first_offset));
+    DOHLE_RETURN_IF_ERROR(
+        attempt.partition.local_log().ClaimSpace(storage::SpaceUse::kCompaction, segment.size()));
     if (attempt.peer_is_compacted) DOHLE_RETURN_IF_ERROR(replica.log.MarkCompacted());
     attempt.gaps_expected = replica.gaps_expected || attempt.peer_is_compacted;
     DOHLE_ASSIGN_OR_RETURN(
