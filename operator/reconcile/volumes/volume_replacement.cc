@@ -103,6 +103,9 @@ std::optional<std::string> BrokerObstacle(const Topology& topology, const Volume
     held += partition.bytes;
     if (HasOtherDestination(topology, partition, id)) {
       moving += partition.bytes;
+    } else if (std::ssize(partition.replicas) >
+               std::max(1, topology.topics[partition.topic].min_in_sync_replicas)) {
+      continue;  // The other replicas suffice once they are in sync, for which BrokerStartBlocker() waits.
     } else if (const auto obstacle = judge({&partition, 1})) {
       const char* advice =
           topology.keeps_racks ? " without taking it out of a zone; raise spec.brokers" : "; add a broker";

@@ -109,6 +109,10 @@ TEST(VolumeReplacementTest, ReportsPermanentObstaclesWithRemedy) {
   TestTopology strict({0, 1, 2});
   strict.Topic("t", {{0, 1, 2}});
   EXPECT_EQ(Plan({Case(1)}, &*strict), "1: class\n") << "the replicas are copied back to the same broker";
+  TestTopology refilling = strict;
+  refilling->topics[0].min_in_sync_replicas = 2;
+  refilling->partitions[0].in_sync = {k1, k2};
+  EXPECT_EQ(Plan({Case(1)}, &*refilling), "1: class | partition t-0 has replicas that are not in sync\n");
   strict->topics[0].min_in_sync_replicas = 3;
   EXPECT_EQ(Plan({Case(1)}, &*strict),
             "1: class | partition t-0 would have 2 in-sync replicas while the broker is down, fewer than its "
