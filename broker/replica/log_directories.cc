@@ -7,6 +7,7 @@
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/tiered/tier_state.h"
 #include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
@@ -125,13 +126,28 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
 }
 
 env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary& described) {
+  // A current replica counts too, because the operator replaces a volume without moving all of its replicas away.
+  int32_t copies = 0;
+  auto count_unusable = [&copies](storage::Log& log, Offset) {
+    if (log.archive_is_known() && log.tier().listener != nullptr &&
+        log.tier().listener->HoldsUnusableUpload())
+      ++copies;
+    return OkStatus();
+  };
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const PartitionSummary& summary : described.partitions) {
+    if (slice.IsOver()) co_await slice.Pause();
+    const std::shared_ptr<Partition> partition =
+        partitions_.Find(summary.topic_id, summary.partition.partition);
+    if (partition == nullptr || !partition->config()->remote_storage_enable) continue;
+    (co_await partition->WithLog(count_unusable, /*only_from_leader=*/false)).IgnoreError();
+  }
   env::LaneGuard in_lane = co_await lane_.Enter();
   auto count = [&]() -> int32_t {
     const auto entries = env_.file_system.List(described.path);
     if (!entries.ok()) return -1;
     absl::flat_hash_set<TopicPartition> listed;
     for (const PartitionSummary& partition : described.partitions) listed.insert(partition.partition);
-    int32_t copies = 0;
     for (const env::DirectoryEntry& entry : *entries) {
       const auto name = storage::ParsePartitionDirectoryName(entry.name);
       if (!name) continue;

@@ -105,6 +105,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
   bool MayHaveUploaded(Offset offset) const override {
     return offset.value() >= withheld_from && offset.value() < withheld_end;
   }
+  bool HoldsUnusableUpload() const override { return holds_unusable; }
   void RequestPass() {
     if (!pass_requested.exchange(true)) wake_->Notify();
   }
@@ -114,6 +115,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
   // Synchronize() does not report this range of archived offsets to the replica.
   std::atomic<int64_t> withheld_from{0};
   std::atomic<int64_t> withheld_end{0};
+  std::atomic<bool> holds_unusable{false};
   std::atomic<bool> pass_requested{false};
   std::atomic<bool> follower_waits{false};
   std::atomic<bool> uploads_work{false};
@@ -176,6 +178,10 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
   const bool dormant = !log.ok() || (!log->config->remote_storage_enable && !HasObjects(*archived) &&
                                      log->log_start == log->local_start);
   passes_.OnObserved(archived->sequence, dormant);
+  const Chunk* unusable = dormant || catalog == nullptr || !context_.options.rules.replace_unusable_chunks
+                              ? nullptr
+                              : FirstUnusableChunk(*catalog, *archived, log->local_start);
+  signals_->holds_unusable = unusable != nullptr;
   if (dormant) {
     transfers_.Forget();
     co_return StepResult::kSettled;
@@ -185,9 +191,6 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
   if (catalog != nullptr) report_.sizes = MeasureSizes(*log, *archived);
   if (log->leader_epoch != passes_.leader_epoch()) co_return StepResult::kSettled;
 
-  const Chunk* unusable = catalog == nullptr || !context_.options.rules.replace_unusable_chunks
-                              ? nullptr
-                              : FirstUnusableChunk(*catalog, *archived, log->local_start);
   const bool in_doubt = !context_.accepts_uploads && ObjectsMayBeLost(context_.catalog.Health().problem);
   if (in_doubt || unusable != nullptr) {
     signals_->withheld_from = 0;

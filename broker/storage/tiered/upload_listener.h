@@ -32,6 +32,8 @@ class UploadListener {
   // Returns true if the store may have `offset` although Log::archived_end() does not include it. That end is lowered
   // to prevent drops while an earlier chunk is unusable, or while the journal is in doubt.
   virtual bool MayHaveUploaded(Offset) const { return false; }
+  // Returns true if this replica has records of an unusable object, so that its volume may hold their last copy.
+  virtual bool HoldsUnusableUpload() const { return false; }
 };
 
 }  // namespace dohle::storage

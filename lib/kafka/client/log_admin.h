@@ -35,7 +35,7 @@ struct LogDirDescription {
   // The replicas in this directory, excluding future replicas that are still being moved into it.
   std::vector<ReplicaSize> replicas;
   std::vector<ReplicaSize> future_replicas = {};
-  // The number of former replicas that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
+  // The number of logs that may have the last copy of tiered records, or -1 if it is unknown. Only Dohle
   // reports it, and only with object storage or for a cordoned directory.
   int32_t unverified_copies = -1;
   // The broker's suspected losses that the metadata lacks. Dohle reports them with the first cordoned directory.

@@ -20,7 +20,7 @@ inline constexpr int64_t kHungGraceSeconds = 5;
 
 inline constexpr char kCopiesNotVerified[] =
     "the broker has yet to report a suspected loss of records (acknowledge the listed losses to make room), "
-    "or has not reported that the object store has intact copies of the tiered records that it has set aside";
+    "or has not reported that the object store has intact copies of its tiered records";
 
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.
