@@ -630,8 +630,8 @@ env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required
   LeaderState::Proposal proposal = leader->replication().ProposeHandover(leader->View(), required_end);
   in_lane.Leave();
   if (proposal)
-    log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
-              ToString(name()));
+    log::Info("replica", "Handing over the leadership of {}, because this replica {}.", ToString(name()),
+              local_.damaged() || local_.needs_rebuild() ? "is damaged" : "cannot be written");
   Send(std::move(proposal));
   co_return true;
 }
