@@ -149,6 +149,8 @@ env::Task<Status> LossWatcher::Record(Loss loss) {
   while (saving_) co_await env::Sleep(kSuspicionsPollInterval);
   Add({SuspicionKind::kLost, loss});
   co_await Save();
+  // Check() also reports a loss that the file lacks, so a later attempt succeeds without the file.
+  if (metadata::LossEntries(*image_).contains(LossIdOf(loss))) co_return OkStatus();
   co_return CheckSaved(loss.topic_id, PartitionIndex(loss.partition));
 }
 
