@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -368,6 +369,39 @@ env::Task<std::vector<PartitionSample>> SamplePartitions(const replica::Partitio
   co_return samples;
 }
 
+// Returns true if this broker leads `partition`, but another one may have taken over without its knowledge. A lost
+// controller alone does not count, because a replica that still fetches from this broker is not its successor.
+env::Task<bool> MayHaveUnknownSuccessor(replica::Partition& partition) {
+  constexpr int64_t kMaxFollowerSilenceMs = 10'000;
+  replica::ReplicaRole& role = partition.role();
+  if (!role.context().may_be_outdated()) co_return false;
+  const env::LaneGuard in_lane = co_await partition.local_log().EnterLane();
+  if (role.leader_state() == nullptr) co_return false;
+  std::set<NodeId> silent(role.leadership().replicas.begin(), role.leadership().replicas.end());
+  silent.erase(role.node_id());
+  for (const auto& listener : role.leader_state()->followers().Live()) {
+    const std::optional<replica::ActiveFollower> follower = listener->active_follower();
+    if (follower && role.context().NowMs() - follower->since_ms <= kMaxFollowerSilenceMs)
+      silent.erase(follower->id);
+  }
+  co_return !silent.empty();
+}
+
+// Returns the partitions of __consumer_offsets whose groups may have another coordinator by now.
+env::Task<std::set<PartitionIndex>> DoubtfulOffsetsPartitions(const metadata::MetadataImage& image,
+                                                              const replica::PartitionRegistry& partitions) {
+  std::set<PartitionIndex> doubtful;
+  const metadata::TopicImage* offsets = image.topics.Find(kConsumerOffsetsTopic);
+  if (offsets == nullptr) co_return doubtful;
+  for (const auto& entry : offsets->partitions) {
+    const std::shared_ptr<replica::Partition> partition = partitions.Find(offsets->id, entry.first);
+    if (partition == nullptr) continue;
+    const bool is_doubtful = co_await MayHaveUnknownSuccessor(*partition);
+    if (is_doubtful) doubtful.insert(entry.first);
+  }
+  co_return doubtful;
+}
+
 }  // namespace
 
 BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
@@ -470,8 +504,12 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
   request.states_filter.emplace_back("Dead");
   const kafka::ListGroupsResponse listed = co_await components_.groups.ListGroups(request);
   std::vector<kafka::lag::ConsumerGroup> groups;
-  coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
+  // The recording rules take the largest lag of all brokers, so an outdated one would hide the successor's.
+  const std::set<PartitionIndex> doubtful =
+      co_await DoubtfulOffsetsPartitions(image_before, components_.partitions);
+  coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex shard,
                                                           const coordinator::GroupView& view) {
+    if (doubtful.contains(shard)) return;
     CountGroup(view, &sample.counts);
     if (view.group.Is(coordinator::GroupState::kDead)) return;
     groups.push_back(ToConsumerGroup(view, *components_.metadata_log.cache().Current()));
@@ -486,7 +524,7 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
     for (const auto& [index, partition] : offsets->partitions) {
       const metadata::PartitionRegistration* before = offsets_before->Partition(index);
       const bool led_before = before != nullptr && before->leader == config_.node_id;
-      if (led_before && partition.leader == config_.node_id)
+      if (led_before && partition.leader == config_.node_id && !doubtful.contains(index))
         sample.loaded_partitions.push_back(index.value());
     }
   }
