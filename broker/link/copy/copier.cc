@@ -83,6 +83,9 @@ struct CopyJob : FetchedMirror {
   int32_t source_epoch = -1;    // The source's leader epoch with which the fetcher asks.
   int32_t compared_epoch = -1;  // The last one in which a comparison has succeeded.
   bool has_old_leader = false;
+  // True if the source's leader is alone in its ISR and below min.insync.replicas. An eligible replica can then succeed
+  // it (KIP-966), and no follower would reveal that.
+  bool unconfirmable = false;
   int64_t step_seen_ms = 0;            // The time at which Mirror::step has arrived.
   std::optional<int64_t> paused_step;  // The step of kFinishing in which the source has had new records.
   std::optional<Problem> problem;
@@ -93,6 +96,10 @@ struct CopyJob : FetchedMirror {
   bool diverged = false;
   bool retired = false;
 };
+
+bool HasLostAllFollowers(const SourcePartition& source) {
+  return source.followers.empty() && !source.all_in_sync;
+}
 
 // Returns the header of the first batch in `records`, or nothing if it does not end at `end`. Blocks.
 StatusOr<std::string> ReadLastHeader(const env::FileSlice& records, Offset end) {
@@ -357,15 +364,19 @@ struct Copier::Driver {
         if (replica_client == used) std::exchange(replica_client, nullptr)->Close();
       } else if (topic.status.ok()) {
         job->state.OnDescribed(broker, LeaderIn(topic, job->name), sent_ms);
-        if (job->state.leader().leader == broker && job->state.AwaitsFollower(silent_since_ms))
+        if (job->state.leader().leader == broker &&
+            (job->state.AwaitsFollower(silent_since_ms) || HasLostAllFollowers(job->state.leader())))
           waiting.insert(job->name.topic);
       }
     }
     std::set<std::string> excused;
     if (!waiting.empty()) excused = co_await TopicsThatNeedTwoReplicas(*used, broker, std::move(waiting));
     for (const auto& job : hosted) {
-      if (job->state.leader().leader == broker && excused.contains(job->name.topic))
-        job->state.OnCommitsNeedTwo(sent_ms);
+      if (!listing.ok() || job->state.leader().leader != broker) continue;
+      const bool needs_two = excused.contains(job->name.topic);
+      if (needs_two) job->state.OnCommitsNeedTwo(sent_ms);
+      // A failed request also leaves `needs_two` false, so only a follower ends the doubt.
+      job->unconfirmable = (job->unconfirmable || needs_two) && HasLostAllFollowers(job->state.leader());
     }
     asked_brokers.erase(broker);
   }
@@ -608,6 +619,10 @@ struct Copier::Driver {
     job.state.AddTo(report, *local, context.NowMs());
     report.partitions.push_back({job.name.partition.value(), job.epoch.value()});
     if (job.problem || !job.copies()) report.quiet_ms = -1;
+    if (job.unconfirmable) {
+      report.current = false;
+      report.quiet_ms = report.behind_ms = -1;
+    }
     report.ended = report.ended && markers && local->replicated && local->open_transactions.empty();
     const int64_t uncommitted = local->end_offset - local->high_watermark;
     report.end_offsets -= std::max<int64_t>(0, markers.value_or(0) - uncommitted);
