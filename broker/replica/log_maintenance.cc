@@ -77,6 +77,13 @@ env::Task<void> DropUrgentCopies(const LogDirectories& directories, const Partit
   }
 }
 
+// An append flushes a log with flush.messages=1, but the log can still have records from before that setting. The
+// controller would not report their loss in a power failure.
+int64_t MaxUnflushedMs(const storage::LogConfig& config) {
+  constexpr int64_t kEarlierRecordsMs = 1000;
+  return config.flush_messages == 1 ? std::min(config.flush_ms, kEarlierRecordsMs) : config.flush_ms;
+}
+
 }  // namespace
 
 env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms,
@@ -248,7 +255,7 @@ env::Task<bool> LogMaintenance::FlushDueLogs() {
   for (size_t i = 0; i < all.size(); ++i) {
     const LocalLog& local = all[i]->local_log();
     if (const uint64_t bytes = local.unflushed_bytes(); bytes > 0)
-      unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), all[i]->config()->flush_ms});
+      unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), MaxUnflushedMs(*all[i]->config())});
   }
   std::map<DirectoryId, Partitions> due;
   for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits()))
