@@ -393,7 +393,8 @@ namespace {
 // Returns true if a successor may have committed records that this leader lacks. Its clients would take the old end
 // of the log for the current one, and only an error makes them look for the new leader.
 bool MayHaveSuccessor(const ReplicaRole& role) {
-  return role.leader_state() != nullptr && role.context().may_be_deposed(/*acks_all=*/true);
+  return role.leader_state() != nullptr &&
+         (role.deposed() || role.context().may_be_deposed(/*acks_all=*/true));
 }
 
 }  // namespace
@@ -407,7 +408,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
   fetched.status = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
   const auto ok = [&fetched] { return fetched.status.ok(); };
   if (ok() && !options.follower && !options.from_debugging_replica) {
-    fetched.status = local_.CheckNotRestoring();
+    if (local_.log().config().restoring()) fetched.status = local_.CheckNotRestoring();
     if (!options.for_rebuild && MayHaveSuccessor(role_)) {
       fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
       fetched.leader = kNoNode;  // The hint would lead the client back to this broker (KIP-951).
@@ -664,6 +665,11 @@ env::Task<LeaderState::Proposal> Partition::HandleIsrUpdateResult(uint64_t id,
   if (role_.leader_state() == nullptr) co_return std::nullopt;
   Notifications notifications;
   const Replication::Outcome outcome = role_.OnIsrUpdateResult(id, result, notifications);
+  // A full disk can keep the metadata from arriving, so the waiting and idle consumers must get their error now.
+  if (role_.deposed()) {
+    local_.MarkChanged();
+    notifications.to_wake = local_.consumers().Live();
+  }
   LeaveAndNotify(in_lane, std::move(notifications));
   if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
   log::Warning("replica", "The ISR update of {} failed with {} and will be retried.", ToString(name()),
