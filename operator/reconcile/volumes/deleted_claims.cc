@@ -59,7 +59,7 @@ bool IsDispensable(const StorageInput& input, int32_t id) {
          });
 }
 
-// Healing, or a user, deletes the claim of a broken volume on purpose, and that volume must not come back.
+// Returns true if the node is known to have failed on one of its volumes.
 bool HasBrokenVolume(const StorageInput& input, int32_t id) {
   const PodState& pod = input.nodes[id].pod;
   return pod.ExitedWith(kDamagedDataExitCode) || pod.ExitedWith(kDiskFailureExitCode) ||
@@ -120,9 +120,9 @@ void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredO
 std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& claim) {
   const auto volume = input.storage.endangered.find(claim.uid);
   if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
-  // A broken volume gets no label, so it is not reattached. It is still kept if it may hold a last copy.
-  // The annotation without the label records that decision, because the evidence disappears with the Pod.
-  // The decision holds until the node runs on the volume again.
+  // A broken volume that healing has given up gets no label, so it is kept but not reattached. The annotation without
+  // the label records that decision, because the evidence disappears with the Pod. The decision holds until the node
+  // runs on the volume again.
   const int32_t id = claim.node;
   const std::string policy = PolicyOf(volume->second);
   const std::string previous_policy(volume->second.meta.Annotation(kPreviousPolicyAnnotation));
@@ -130,7 +130,10 @@ std::optional<PlannedStep> RetainVolume(const StorageInput& input, const Claim& 
   if (was_broken && !RunsOnAllVolumes(input, id)) return std::nullopt;
   const bool broken = HasBrokenVolume(input, id);
   if (broken && IsDispensable(input, id)) return std::nullopt;
-  const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
+  // Only the operator's own deletion removes the finalizer first. Any other deletion may concern a last
+  // copy, and the disk may recover unobserved.
+  const bool given_up = broken && !claim.has_finalizer;
+  const Json owner = given_up ? Json() : Json(RetainedVolumeOwner(input.cluster, input.nodes));
   Json patch = PolicyPatch("Retain", owner, was_broken ? previous_policy : policy);
   if (!claim.host.empty()) patch["metadata"]["annotations"][std::string(kHostAnnotation)] = claim.host;
   return PatchVolume(volume->second, std::move(patch), "RetainVolume",

@@ -5,7 +5,7 @@
 // sets the reclaim policy of the PersistentVolume to Retain before it removes the finalizer, and it binds the
 // node's next claim to that volume unless the other nodes have all of its data. It restores the policy afterwards.
 // A Pod that still runs is kept until volume_replacement.h has drained the node. A volume on which its node fails
-// is retained only if it may hold a last copy, and it is not reattached unless the node has run on it again.
+// is retained only if it may hold a last copy, and it is not reattached if healing has deleted its claim.
 #pragma once
 
 #include <string_view>
