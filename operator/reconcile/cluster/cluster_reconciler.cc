@@ -163,7 +163,17 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
     co_return true;
   }
   // A new quorum must not form while it is unknown whether prepared claims hold an existing cluster.
-  if (IsApiDelay(result) && !ObserveNodes(*cluster, *live).quorum) co_return result;
+  if (!result.ok() && !ObserveNodes(*cluster, *live).quorum) {
+    if (IsApiDelay(result)) co_return result;
+    const std::string obstacle = fmt::format(
+        "no node starts until the operator has adopted the claims that may hold an existing cluster; correct "
+        "this error: {}",
+        Message(result));
+    StateOf(*cluster).awaited =
+        BlockedStep({"AdoptClaims", ObjectText(*cluster), "a new quorum would ignore existing data"},
+                    Obstacle::NeedsUser(obstacle, kReasonStepFailed));
+    co_return true;
+  }
   k8s::Json patch = RestoreRecordPatch(*cluster, *live);
   if (result.ok() && !awaited->has_value() && !patch.is_null())
     result = co_await k8s::Patch(client, k8s::kClusters, cluster->meta.name, std::move(patch));
