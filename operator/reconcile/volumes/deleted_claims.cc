@@ -222,14 +222,26 @@ void InheritHost(const StorageState& storage, const Claim& claim, DesiredObject*
 void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedSteps* steps) {
   const Claim* claim = input.nodes.FindClaim(FindString(*volume.body, "spec.claimRef.name"));
   if (claim == nullptr || claim->deleting) return;
-  if (claim->volume_name == volume.meta.name.name &&
-      FindString(*volume.body, "spec.claimRef.uid") != claim->uid) {
+  const Node& node = input.nodes[claim->node];
+  const bool reattached = claim->volume_name == volume.meta.name.name;
+  if (reattached && FindString(*volume.body, "spec.claimRef.uid") != claim->uid) {
     Json patch;
     patch["spec"]["claimRef"] = {{"uid", claim->uid}, {"resourceVersion", nullptr}};
     steps->push_back(
         PatchVolume(volume, std::move(patch), "ReattachVolume",
                     fmt::format("the volume holds the data of the deleted claim {}", claim->name)));
-  } else if (claim->bound && input.nodes[claim->node].pod.ready) {
+    return;
+  }
+  if (!claim->bound || !node.pod.ready) return;
+  if (!reattached && input.topology == nullptr) return;
+  // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
+  // created, and the other copies may have been lost since it has created its own.
+  if (!reattached && (claim->adopted || !IsDispensable(input, claim->node))) {
+    steps->push_back(PatchVolume(
+        volume, PolicyPatch("Retain", nullptr, nullptr), "RetainVolume",
+        fmt::format("claim {} has another volume, but this one may hold a last copy, so it stays retained",
+                    claim->name)));
+  } else {
     const bool deletes = volume.meta.Annotation(kPreviousPolicyAnnotation) == "Delete";
     steps->push_back(PatchVolume(volume, PolicyPatch(deletes ? "Delete" : "Retain", nullptr, nullptr),
                                  "RestoreReclaimPolicy",
