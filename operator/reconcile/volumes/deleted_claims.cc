@@ -232,7 +232,10 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
                     fmt::format("the volume holds the data of the deleted claim {}", claim->name)));
     return;
   }
-  if (!claim->bound || !node.pod.ready) return;
+  // The new claim protects a reattached volume. If that volume kept its label after a failure, it would return again
+  // when healing replaces the claim.
+  const bool failed = reattached && node.has_failed_disk();
+  if (!claim->bound || !(node.pod.ready || failed)) return;
   if (!reattached && input.topology == nullptr) return;
   // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
   // created, and the other copies may have been lost since it has created its own.
