@@ -276,6 +276,7 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   for (const auto& partition : partitions_.All()) {
     if (partition->directory_id() != id) continue;
     std::unique_ptr<storage::Log> log = co_await partition->GoOffline(id, offline);
+    if (log != nullptr && on_offline_) co_await on_offline_(partition);
     logs.push_back(std::move(log));
   }
   // The moves are cancelled last, because Cancel() waits for a copy step, which may hang on the failed disk.

@@ -48,6 +48,11 @@ class LogDirectories : public StorageListener {
   // otherwise a device failure, after which the operator may replace the disks. This method is thread-safe.
   void ReportIfAllFailed(const Status& other_cause = OkStatus()) const;
 
+  // Sets the function that is called, outside of any lane, for each partition that a failed directory takes offline.
+  // Call it before any log is loaded.
+  using OnOffline = std::function<env::Task<void>(std::shared_ptr<Partition>)>;
+  void set_on_offline(OnOffline callback) { on_offline_ = std::move(callback); }
+
   // Enters the lane that guards the registry. The next three methods must be called in it.
   env::Lane::Entry EnterLane() { return lane_.Enter(); }
   storage::LogRegistry& registry() { return logs_; }
@@ -122,6 +127,7 @@ class LogDirectories : public StorageListener {
   const PartitionRegistry& partitions_;
   const int threads_;
   std::function<void(const Status&)> on_all_failed_;
+  OnOffline on_offline_;
   std::map<DirectoryId, storage::DiskReserve> reserves_;      // Only the constructor adds entries.
   std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;  // It has the keys of `reserves_`.
   env::Lane lane_;                                            // The lane guards `logs_` and `removals_`.

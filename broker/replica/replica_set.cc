@@ -63,6 +63,15 @@ env::Task<void> SetLeadershipOf(NodeId node_id, std::shared_ptr<Partition> parti
   *change = {std::move(partition), leads ? kNoNode : applied->leader, applied->copies, applied->leader_epoch};
 }
 
+// An offline replica must not fetch. While its partition is idle, the leader would take it for caught up and add it to
+// the ISR again, and the next write would wait for replica.lag.time.max.ms. `fetchers` may be null.
+env::Task<void> StopFetching(ReplicaFetchers* fetchers, std::shared_ptr<Partition> partition) {
+  if (fetchers == nullptr) co_return;
+  std::vector<ReplicaFetchers::Change> changes;
+  changes.push_back({std::move(partition)});
+  co_await fetchers->Follow(std::move(changes));
+}
+
 // Returns true if the checkpoints of the previous process list partitions that have no log in that directory.
 bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
   for (const auto& directory : logs.directories()) {
@@ -130,7 +139,10 @@ ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogReg
       env_(env),
       partitions_(partitions),
       log_config_of_(std::move(log_config_of)),
-      directories_(env, logs, partitions, options_.recovery_threads(), options_.max_dirty_bytes) {}
+      directories_(env, logs, partitions, options_.recovery_threads(), options_.max_dirty_bytes) {
+  directories_.set_on_offline(
+      [this](std::shared_ptr<Partition> partition) { return StopFetching(fetchers_, std::move(partition)); });
+}
 
 env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const bool first = default_config_ == nullptr;

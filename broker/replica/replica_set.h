@@ -77,8 +77,8 @@ class ReplicaSet : public metadata::MetadataPublisher {
   size_t size() const { return partitions_.size(); }
 
   // Sets the fetchers that replicate the partitions of which this broker is a follower. It must be called
-  // before the first Publish(), and `fetchers` must outlive the last one. Without fetchers, nothing is
-  // replicated.
+  // before the first Publish(), and `fetchers` must outlive the last one and all open logs. Without fetchers,
+  // nothing is replicated.
   void SetFetchers(ReplicaFetchers* fetchers) { fetchers_ = fetchers; }
   ReplicationQuota& leader_quota() { return leader_quota_; }
   ReplicationQuota& follower_quota() { return follower_quota_; }
