@@ -46,8 +46,11 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
     const Follower* known = Find(id);
     Follower& follower = followers.emplace_back(known == nullptr ? Follower{} : *known);
     follower.id = id;
-    if (!new_epoch) continue;
     const bool in_sync = Contains(leadership.in_sync_replicas, id);
+    // The controller also removes a follower whose log directory has failed, although its broker stays eligible. The
+    // high watermark must not wait for that follower unless it catches up again.
+    if (follower.in_sync && !in_sync) follower.caught_up_ms = kNever;
+    if (!new_epoch) continue;
     // A follower outside the ISR is not assumed to be caught up, so the high watermark does not wait for it.
     follower.caught_up_ms = in_sync ? view.now_ms : kNever;
     follower.last_fetch_ms = !began && in_sync ? view.now_ms : kNever;
