@@ -283,6 +283,9 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // with one client, because a client avoids a frozen broker only after a request to it has timed out.
   const bool looks_healthy = all_brokers_ready && !quorum_in_doubt;
   const size_t attempts = addresses.size() + (looks_healthy && !addresses.empty() ? 2 : 0);
+  // The canary runs first, so that the observed state of the replicas is as fresh as possible. It needs the quorum to
+  // create its topic, however, and that wait must not delay the repairs of a cluster that may have none.
+  const bool canary_first = looks_healthy && !history.addresses.empty();
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
@@ -306,9 +309,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       if (IsNoQuorumLeader(observation->observe_status)) break;
       timeout = absl::InfiniteDuration();
     }
-    // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
-    // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
-    if (!quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
+    if (canary_first && attempt == 0) co_await rolls_.RunCanaryIfDue(cluster, address);
     const env::MonotonicTime start = context_.env.clock.Now();
     env::Task<StatusOr<Topology>> observe_task =
         RecordDelay(dependencies_.kafka.Observe(address), history.observations, patience);
@@ -334,7 +335,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       history.observations = std::make_shared<Patience>();
       history.broker_lists = std::make_shared<Patience>();
     }
-    if (quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
+    if (!canary_first || attempt > 0) co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
