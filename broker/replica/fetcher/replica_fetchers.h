@@ -4,8 +4,8 @@
 // That number applies to each FetcherKind, so that producers with acks=all do not wait for the large responses of a
 // reassignment, a recovery or a busy partition.
 //
-// Only the metadata publisher calls Follow() and Resize(), one call at a time. The other methods may be called
-// from any executor.
+// Only the metadata publisher calls Resize() or assigns partitions with Follow(), one call at a time. All other calls,
+// including the removal of an offline partition, may be made on any executor.
 #pragma once
 
 #include <map>

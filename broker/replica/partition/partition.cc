@@ -668,7 +668,7 @@ env::Task<LeaderState::Proposal> Partition::HandleIsrUpdateResult(uint64_t id,
   // A full disk can keep the metadata from arriving, so the waiting and idle consumers must get their error now.
   if (role_.deposed()) {
     local_.MarkChanged();
-    notifications.to_wake = local_.consumers().Live();
+    for (auto& consumer : local_.consumers().Live()) notifications.to_wake.push_back(std::move(consumer));
   }
   LeaveAndNotify(in_lane, std::move(notifications));
   if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
