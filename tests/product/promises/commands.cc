@@ -112,6 +112,9 @@ class Observer {
   StatusOr<std::vector<Scan>> ReadSettled(const std::string& topic);
   env::Task<void> ScanRepeatedly(std::string topic);
   env::Task<Status> MeasureLag(Scan scan);
+  // Counts the unread records again wherever the published lag is lower, because retention or compaction may have
+  // removed some of them between the first count and the scrape.
+  Status RecountUnreadRecords();
   // Lets a new group read the topic `name`, which was restored from `source`.
   Status Replay(const std::string& source, const std::string& name);
   Status CheckFinalState();
@@ -517,6 +520,19 @@ Status Observer::CheckFinalState() {
   for (const api::BrokerStatus& broker : api::DecodeClusterStatus(*world_.Get("Cluster", "main")).brokers) {
     const std::string page = world_.Scrape(broker.pod).value_or("");
     for (LagReading& reading : history_.lags) AddPublishedLag(page, reading);
+  }
+  return RecountUnreadRecords();
+}
+
+Status Observer::RecountUnreadRecords() {
+  for (size_t i = 0, count = history_.lags.size(); i < count; ++i) {
+    const LagReading first = history_.lags[i];
+    if (first.published.empty() || first.published[0] >= static_cast<double>(first.unread_records)) continue;
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<Scan> scans, ReadSettled(first.group));
+    const Scan& scan = scans.at(static_cast<size_t>(first.partition.partition.value()));
+    DOHLE_RETURN_IF_ERROR(Await([this, scan] { return MeasureLag(scan); }));
+    history_.lags[i].unread_records = history_.lags.at(count).unread_records;
+    history_.lags.pop_back();
   }
   return OkStatus();
 }
