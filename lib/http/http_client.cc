@@ -179,7 +179,8 @@ env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::
                                                 env::Endpoint endpoint, std::string target,
                                                 HttpGetOptions options) {
   const env::MonotonicTime end = executor.clock().Now() + options.timeout;
-  auto connection = co_await transport.Connect(executor, endpoint, options.timeout);
+  auto connection =
+      co_await transport.Connect(executor, endpoint, std::min(options.timeout, options.connect_timeout));
   if (!connection.ok()) co_return connection.status();
   const env::Deadline deadline(**connection, end - executor.clock().Now());
   std::string request =

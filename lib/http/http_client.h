@@ -16,6 +16,7 @@ namespace dohle::http {
 
 struct HttpGetOptions {
   absl::Duration timeout = absl::Seconds(1);  // The limit for the whole request, including connecting.
+  absl::Duration connect_timeout = absl::InfiniteDuration();  // A further limit for connecting alone.
   // The limit also applies to a body that is passed to `on_body`. A buffered body may exceed it by up to 16
   // KiB, because it shares its limit with the headers.
   size_t max_body_bytes = size_t{1} << 20;

@@ -37,6 +37,8 @@ env::Task<void> FetchPlacements(env::Transport* transport, env::Endpoint endpoin
   http::HttpGetOptions options;
   options.admit = std::move(admit);
   options.timeout = kPlacementsTimeout;
+  // The node may have stopped since its report, and the address of a deleted Pod does not even refuse a connection.
+  options.connect_timeout = absl::Seconds(1);
   options.max_body_bytes = kMaxPlacementsBytes;
   for (int attempt = 0; attempt < kPlacementsAttempts; ++attempt) {
     if (attempt > 0) co_await env::Sleep(kPlacementsRetryDelay);
