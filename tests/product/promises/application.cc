@@ -18,6 +18,7 @@ using kafka::ErrorCode;
 constexpr sim::ClientKind kDefaultClient = sim::ClientKind::kDefault;
 constexpr int64_t kBacklogAgeMs = 5000;
 constexpr int64_t kAutoCommitIntervalMs = 5000;
+constexpr int64_t kCloseTimeoutMs = 30'000;
 constexpr absl::Duration kRetryBackoff = absl::Milliseconds(500);
 // The producers find new partitions before the consumers, which must nevertheless skip no record.
 constexpr absl::Duration kProducerMetadataAge = absl::Seconds(3);
@@ -346,7 +347,13 @@ env::Task<void> Application::Consume(Consumer* consumer) {
     if (!std::exchange(consumer->behind, false)) co_await env::Sleep(absl::Seconds(1));
   }
   journal_.EndWait(wait);
-  if (!journal_.killed()) (void)co_await Commit(&member);
+  // Like the Java consumer, a member that closes waits for its coordinator, which it needs in order to leave.
+  for (const int64_t until_ms = metadata_.wall_ms() + kCloseTimeoutMs; !journal_.killed();) {
+    const auto lookups = member.BeginAttempt().lookups;
+    (void)co_await Commit(&member);
+    if (member.BeginAttempt().lookups == lookups || metadata_.wall_ms() >= until_ms) break;
+    co_await env::Sleep(kRetryBackoff);
+  }
   // A request to join that is still in progress would add the member again.
   while (consumer->stopped && consumer->stepping) co_await env::Sleep(absl::Milliseconds(100));
   member.LoseAll();

@@ -90,6 +90,8 @@ class Observer {
 
   void OnFault(const Fault& fault, bool done);
   void Observe();
+  // Records the plan of a restart, which can begin and end between two samples of the status.
+  void OnChange(const Object& before, const Object& after);
   Standby& standby() { return standby_; }
 
  private:
@@ -348,6 +350,16 @@ void Observer::ObserveCluster() {
     history_.disturbances.push_back({NowMs() - 1000});
 }
 
+void Observer::OnChange(const Object& before, const Object& after) {
+  if (after != nullptr || history_.statuses.empty() || k8s::FindString(*before, "kind") != "Pod" ||
+      !IsPartOf(k8s::NameOf(*before).name, "main"))
+    return;
+  StatusSample sample = history_.statuses.back();
+  sample.at_ms = NowMs();
+  sample.busy = true;
+  history_.statuses.push_back(sample);
+}
+
 void Observer::Observe() {
   if (running_.empty()) return;
   ObserveCluster();
@@ -585,6 +597,8 @@ void AddPromises(Script& script) {
   script.AtEnd([observer] { return observer->Finish(); });
   observer->standby().AddCommands();
   script.world().OnFault([observer](const Fault& fault, bool done) { observer->OnFault(fault, done); });
+  script.world().OnChange(
+      [observer](const Object& before, const Object& after) { observer->OnChange(before, after); });
   script.world().Every(absl::Seconds(1), [observer] { observer->Observe(); });
 }
 
