@@ -62,7 +62,8 @@ struct PartitionFill {
     DOHLE_CO_RETURN_IF_ERROR(co_await CopyAroundOmissions());
     if (options.rules.restore_ends_transactions) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     // A crash can have lost the log start offset, or the files of a log without records.
-    if (start > Offset(0)) DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append("", start, clock.WallTimeMs()));
+    if (start > Offset(0))
+      DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Append("", start, clock.WallTimeMs())));
     co_return co_await FlushAndReplicate();
   }
 
@@ -73,6 +74,14 @@ struct PartitionFill {
     tail = {state.end_offset, state.last_epoch};
     log_end = tail.end;
     co_return OkStatus();
+  }
+
+  // Runs `write`, and leaves the restore to another replica if this one still cannot write.
+  env::Task<Status> Write(env::Task<Status> write) {
+    const Status written = co_await std::move(write);
+    if (!written.ok() && log_end == options.stalled_at)
+      co_await partition.HandOverAfterFailedCopy(options.leader_epoch, written);
+    co_return written;
   }
 
   env::Task<Status> AdoptChunks() {
@@ -88,7 +97,7 @@ struct PartitionFill {
     storage::RemotePrefix prefix{start, end};
     prefix.epochs = storage::EpochsBetween(backup.archived->epochs, start, end);
     if (footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
-    DOHLE_CO_RETURN_IF_ERROR(co_await restored.Restart(prefix));
+    DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Restart(prefix)));
     co_return co_await Observe();
   }
 
@@ -156,7 +165,7 @@ struct PartitionFill {
           batches.empty() ? start : std::min(start, kafka::RecordBatchView(batches).base_offset());
       if (tail.end <= start && tail.end != base) {
         const storage::RemotePrefix nothing{base, base};
-        DOHLE_CO_RETURN_IF_ERROR(co_await restored.Restart(nothing));
+        DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Restart(nothing)));
         tail = {base};
       }
       if (batches.empty() && tail.end >= until) co_return OkStatus();
@@ -200,7 +209,7 @@ struct PartitionFill {
       if (stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
       const std::string_view taken =
           TakeAppend(batches, *backup.log, static_cast<size_t>(max_bytes), tail, buffer, end);
-      DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append(taken, start, clock.WallTimeMs()));
+      DOHLE_CO_RETURN_IF_ERROR(co_await Write(restored.Append(taken, start, clock.WallTimeMs())));
       log_end = tail.end;
       unreplicated_bytes += taken.size();
       if (unreplicated_bytes >= kMaxUnreplicatedBytes) DOHLE_CO_RETURN_IF_ERROR(co_await Replicate());

@@ -31,6 +31,9 @@ struct FillOptions {
   bool has_unlisted_omissions = false;
   // Records a new omission, which the fill applies only after a success. If it is null, damage is an error.
   std::function<env::Task<Status>(backup::Omission)> omit = nullptr;
+  // The log end at which earlier attempts have kept failing, if any. If the leader cannot write there, it hands over.
+  // Shorter failures are tolerated, because the uploads of a tiered topic can make room.
+  Offset stalled_at = kNoOffset;
 };
 
 // The sizes are those in the store. They exclude adopted chunks.

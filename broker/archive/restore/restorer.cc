@@ -268,6 +268,7 @@ struct Restorer::Driver {
     // A decided transaction of this cluster can have the producer id of an open one that the link has copied.
     if (origin.from_mirror) fill.rules.restore_commits_decided = false;
     fill.has_unlisted_omissions = origin.omissions_overflow;
+    if (!job.report.error.empty()) fill.stalled_at = job.failed_at;
     if (origin.allow_partial)
       fill.omit = [this, &job](backup::Omission omission) { return Omit(job, omission); };
     co_return co_await fill_slots.Run(

@@ -36,8 +36,6 @@ constexpr Backoff kCopyBackoff{absl::Milliseconds(20), absl::Seconds(3)};
 constexpr int64_t kCopyToleranceMs = 5000;
 // A partition whose followers need longer leaves its fetcher until they have caught up.
 constexpr absl::Duration kCopyCommitTimeout = absl::Milliseconds(500);
-// The time after which a leader without disk space checks again whether another replica has some.
-constexpr int64_t kCopyHandoverPauseMs = 5 * 60'000;
 constexpr absl::Duration kLookupDelay =
     absl::Milliseconds(50);  // The partitions that fail together share a lookup.
 constexpr absl::Duration kLeaderCheckInterval = absl::Seconds(5);
@@ -164,13 +162,6 @@ CopyOutcome CheckLostPromotion(const CopyJob& job, std::string_view last_header)
 struct Copier::Driver {
   using JobKey = std::tuple<TopicId, PartitionIndex, LeaderEpoch>;
 
-  // The state in which HandOver() has last tried to give up a partition.
-  struct Handover {
-    LeaderEpoch epoch = kNoLeaderEpoch;
-    Offset offset = kNoOffset;
-    int64_t time_ms = 0;
-  };
-
   env::Task<void> Run(env::RunningTasks::Hold) {
     while (!stop.stopped()) {
       const bool reconfigured = settings_changed.exchange(false);
@@ -189,8 +180,6 @@ struct Copier::Driver {
   void Reconcile(const metadata::MetadataImage& image) {
     const int64_t rate = options.throttled_rate ? options.throttled_rate() : -1;
     context.quota.SetRate(rate < 0 ? INT64_MAX : rate);
-    std::erase_if(handovers,
-                  [&](const auto& entry) { return image.topics.Find(entry.first.first) == nullptr; });
     auto old_jobs = std::exchange(jobs, {});
     has_mirrors = false;
     for (const auto& [id, topic] : image.topics.by_id) {
@@ -533,8 +522,9 @@ struct Copier::Driver {
       const Offset start = std::min(step.start, tail.end);
       const Status appended =
           co_await copied.Append(taken, start, env.clock.WallTimeMs(), storage::SpaceUse::kRecall);
-      if (absl::IsResourceExhausted(appended) || absl::IsPermissionDenied(appended))
-        co_await HandOver(job, step.from);
+      // A short failure is tolerated, because uploads or retention can make room.
+      if (!appended.ok() && job.Reported(context.NowMs()) != nullptr)
+        co_await job.partition->HandOverAfterFailedCopy(job.epoch, appended);
       if (!appended.ok()) co_return job.CannotWrite(appended);
     } while (!batches.empty() || tail.end < until);
     copied_bytes += prepared.bytes;
@@ -553,21 +543,6 @@ struct Copier::Driver {
     job.committed = tail.end;
     job.state.OnCommitted(tail.end, context.NowMs());
     co_return std::nullopt;
-  }
-
-  // Leaves the copy to another replica, because this one cannot write at `offset`. It tolerates a short failure, during
-  // which uploads or retention can make room.
-  env::Task<void> HandOver(CopyJob& job, Offset offset) {
-    const int64_t now_ms = context.NowMs();
-    if (job.Reported(now_ms) == nullptr) co_return;
-    // If the leadership has returned without a new record, the successor could not write either.
-    Handover& last = handovers[{job.topic_id, job.name.partition}];
-    if (last.offset == offset && last.epoch != job.epoch && now_ms - last.time_ms < kCopyHandoverPauseMs)
-      co_return;
-    const bool possible = co_await job.partition->TryHandOver(job.epoch, Offset(INT64_MAX));
-    if (!possible) co_return;
-    handovers[{job.topic_id, job.name.partition}] = {job.epoch, offset, now_ms};
-    co_await job.partition->EndHandover();
   }
 
   env::Task<std::vector<CopyReport>> MakeReports() {
@@ -650,7 +625,6 @@ struct Copier::Driver {
   bool confirming = false;
   const std::shared_ptr<std::set<SkipEntry>> skips = std::make_shared<std::set<SkipEntry>>();
   std::map<JobKey, std::shared_ptr<CopyJob>> jobs;
-  std::map<std::pair<TopicId, PartitionIndex>, Handover> handovers;
   std::map<std::tuple<std::string, bool, int>, std::shared_ptr<SourceFetcher>> fetchers;
   std::shared_ptr<kafka::client::ClusterClient> client;  // It serves the lookups.
   std::shared_ptr<SourceLookup> next_lookup;

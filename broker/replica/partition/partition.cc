@@ -631,8 +631,8 @@ env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required
   LeaderState::Proposal proposal = leader->replication().ProposeHandover(leader->View(), required_end);
   in_lane.Leave();
   if (proposal)
-    log::Info("replica", "Handing over the leadership of {}, because this replica {}.", ToString(name()),
-              local_.damaged() || local_.needs_rebuild() ? "is damaged" : "cannot be written");
+    log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
+              ToString(name()));
   Send(std::move(proposal));
   co_return true;
 }
@@ -640,6 +640,14 @@ env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required
 env::Task<void> Partition::EndHandover() {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   role_.set_resigning(false);
+}
+
+env::Task<void> Partition::HandOverAfterFailedCopy(LeaderEpoch leader_epoch, Status failure) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (role_.leadership().leader_epoch != leader_epoch || role_.deposed()) co_return;
+  LeaderState::Proposal proposal = HandOverAfter(failure);
+  in_lane.Leave();
+  Send(std::move(proposal));
 }
 
 void Partition::Send(LeaderState::Proposal proposal) {

@@ -261,6 +261,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<bool> TryHandOver(LeaderEpoch leader_epoch, Offset required_end);
   // Makes the partition accept appends again after TryHandOver(). A new leader epoch has the same effect.
   env::Task<void> EndHandover();
+  // Hands over the leadership of `leader_epoch` after a write through RestoredLog has returned `failure`, under the
+  // same conditions as after a producer's append. It does not wait for the handover.
+  env::Task<void> HandOverAfterFailedCopy(LeaderEpoch leader_epoch, Status failure);
 
   // Returns the attachment, or null before the first Attach(). It lives as long as the partition.
   const Attachment* attachment() const { return attachment_.load(std::memory_order_acquire); }
