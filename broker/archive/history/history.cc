@@ -185,12 +185,14 @@ env::Task<ObjectVerdict> TryPackRange(object_store::ObjectStore& store, PackRang
   co_return ObjectVerdict{DataLossError("The object {} does not match its checksum.", key), crc};
 }
 
-// Applies CheckNoNewerObjects() to a journal whose owner may be running.
-env::Task<Status> CheckJournalEndsAt(object_store::ObjectStore& store, int64_t last) {
-  const Status checked = co_await CheckNoNewerObjects(store, last);
+// Runs `search` for objects that are newer than the commit `last`, in a journal whose owner may be running. Returns
+// `if_continued` if later commits explain them.
+env::Task<Status> CheckJournalEndsAt(object_store::ObjectStore& store, int64_t last, env::Task<Status> search,
+                                     Status if_continued) {
+  const Status checked = co_await std::move(search);
   if (!absl::IsDataLoss(checked)) co_return checked;
   const StatusOr<JournalObject> next = co_await ReadEitherCopy(store, kCommitPrefix, last + 1);
-  if (next.ok()) co_return UnavailableError("The journal changed while it was being read.");
+  if (next.ok()) co_return if_continued;
   co_return absl::IsDataLoss(next.status()) ? checked : next.status();
 }
 
@@ -201,7 +203,10 @@ env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env
   DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await SalvageJournal(store, pool, history.state_));
   // A journal that is absent or ends at a checkpoint may have lost all of its commits.
   if (loaded.damage.ok() && loaded.last_commits.empty()) {
-    loaded.damage = co_await CheckJournalEndsAt(store, loaded.state.last.sequence);
+    const int64_t last = loaded.state.last.sequence;
+    loaded.damage =
+        co_await CheckJournalEndsAt(store, last, CheckNoNewerObjects(store, last),
+                                    UnavailableError("The journal changed while it was being read."));
     if (!loaded.damage.ok() && !absl::IsDataLoss(loaded.damage)) co_return loaded.damage;
   }
   if (loaded.state.last.sequence < 0) {
@@ -217,6 +222,11 @@ env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env
       history.points_.push_back(history.state_.window.Assess(point));
   }
   co_return history;
+}
+
+env::Task<Status> History::CheckNewestCommits() const {
+  const int64_t last = state_.last.sequence;
+  return CheckJournalEndsAt(*store_, last, SearchNewerObjects(*store_, last), OkStatus());
 }
 
 std::vector<Period> History::Periods() const {

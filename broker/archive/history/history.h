@@ -64,6 +64,9 @@ class History {
   const JournalState& state() const { return state_; }
   // It is an error if the end of the journal is unreadable. The points before the damage remain usable.
   const Status& damage() const { return damage_; }
+  // Returns kDataLoss if a chunk or a pack proves that the newest commits are lost, which damage() misses as long as
+  // earlier ones remain. It lists all chunks and packs.
+  env::Task<Status> CheckNewestCommits() const;
   // These lists are in the order of the sequences, and need no request to the store.
   const std::vector<PointSummary>& points() const { return points_; }
   std::vector<Period> Periods() const;

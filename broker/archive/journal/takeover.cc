@@ -63,6 +63,10 @@ env::Task<Status> CheckNoNewerObjects(object_store::ObjectStore& store, int64_t 
     if (commit.ok() || absl::IsUnauthenticated(commit.status())) co_return OkStatus();
     if (!absl::IsDataLoss(commit.status())) co_return commit.status();
   }
+  co_return co_await SearchNewerObjects(store, last);
+}
+
+env::Task<Status> SearchNewerObjects(object_store::ObjectStore& store, int64_t last) {
   static constexpr std::string_view kPrefixes[] = {kChunkPrefix, kPackPrefix};
   for (const std::string_view prefix : kPrefixes) {
     object_store::ObjectPage page;

@@ -14,6 +14,8 @@ namespace dohle::archive {
 // Returns kDataLoss if the commit `last` is missing and newer chunks or packs exist. Further commits would take the
 // keys of the lost ones, and make garbage of those objects. `last` is -1 if there is no journal.
 env::Task<Status> CheckNoNewerObjects(object_store::ObjectStore& store, int64_t last);
+// Like CheckNoNewerObjects(), but it lists all chunks and packs even if the commit `last` exists.
+env::Task<Status> SearchNewerObjects(object_store::ObjectStore& store, int64_t last);
 
 class Takeover {
  public:

@@ -213,6 +213,11 @@ env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::
     const ResetRequest reset{loaded.archive_id, loaded.point().sequence, RequestedRestoreTime(settings),
                              settings.dohle_restore_take_over_from};
     target = CheckReset(history.state(), reset);
+    // The new cluster would take the keys of lost commits, and delete the objects that only they name.
+    if (target.ok() && !request.allow_partial) target = co_await history.CheckNewestCommits();
+    if (absl::IsDataLoss(target))
+      co_return DataLossError("{} To give up the records of those commits, set dohle.restore.allow.partial.",
+                              Message(target));
   } else if (stores.own != nullptr) {
     target = co_await CheckTargetIsEmpty(env, *stores.own, settings.dohle_object_storage_url);
   }
