@@ -328,7 +328,8 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .topology = topology,
        .changing = changing,
        .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
-       .pause = ScalingRestartBlocker(observation.membership, topology, scaling),
+       .pause = ScalingRestartBlocker(observation.membership, topology, scaling,
+                                      observation.restore.in_progress()),
        .now_ms = dependencies_.clock.WallTimeMs(),
        .kept = std::move(kept)},
       pending);

@@ -286,10 +286,11 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
 }
 
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
-                                  const PlannedSteps& scale_steps) {
-  // A drain must not block a restart that it needs. The verification may need one for new credentials.
+                                  const PlannedSteps& scale_steps, bool restoring) {
+  // A drain must not block a restart that it needs. The verification may need one for new credentials. No replica
+  // moves before the end of a restore, which may need one for a corrected spec.
   const auto drains = [&](int32_t id) {
-    return !AwaitsVerification(membership, id, topology) &&
+    return !restoring && !AwaitsVerification(membership, id, topology) &&
            !AwaitsRestartOfSuccessor(membership, id, topology);
   };
   // A drain that waits for another broker may also wait for that broker's restart.

@@ -41,8 +41,9 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
 
 // Returns why no ready node may restart because of a membership change, or "" if none is in progress.
 // A broker that only has to verify its tiered copies blocks no restart. Neither does a drained voter
-// whose successors lack the controller role. `scale_steps` must contain the result of PlanScale().
+// whose successors lack the controller role, nor any drain while the cluster is `restoring` its backup.
+// `scale_steps` must contain the result of PlanScale().
 std::string ScalingRestartBlocker(const Membership& membership, const Topology* topology,
-                                  const PlannedSteps& scale_steps);
+                                  const PlannedSteps& scale_steps, bool restoring = false);
 
 }  // namespace dohle::reconcile
