@@ -137,6 +137,8 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
     const Node& node = nodes[restart.wish.node.value()];
     return node.has_claim_deleted_under_pod() && node.pod.ready;
   });
+  // Clients wait for a restore, which may only continue with a corrected spec.
+  if (observation.restore.in_progress()) return needed;
   // A volume that grows only when it is remounted could be full before the window opens.
   const std::vector<PendingRestart> urgent = PlanRemounts(volumes, nodes, {});
   needed.deferred =
