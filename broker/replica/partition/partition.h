@@ -246,8 +246,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Runs `inspect` in the lane on an I/O thread, whether this replica leads or not, and returns its result. A
   // device failure in the result takes the log directory offline.
   env::Task<Status> Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect);
-  // Makes one attempt to hand the leadership to another replica, because this replica is damaged or cannot be
-  // written. It does not wait for the handover.
+  // Makes one attempt to hand the leadership to another replica, because this replica is damaged. It does not
+  // wait for the handover.
   //
   // After a call has returned true, the partition rejects appends with kFailedPrecondition, so that the
   // followers can catch up. Once every in-sync follower has reached `required_end` or the log end, whichever
