@@ -43,8 +43,8 @@ class RollPlanner {
       if (!controllers_ && WaitReason().empty()) PlanPreferredElections(/*all=*/false);
       return;
     }
-    if (!controllers_ && nodes_.size() == 1 && !nodes_.front().keep && !nodes_.front().changing &&
-        !nodes_.front().deleting) {
+    if (!controllers_ && nodes_.size() == 1 && !limits_.has_stopped_members && !nodes_.front().keep &&
+        !nodes_.front().changing && !nodes_.front().deleting) {
       return SetWave({nodes_.front().id}, Intent::kRestartAtOnce, "this is the only broker");
     }
     SelectDownNodes();

@@ -26,6 +26,8 @@ struct RollNode : PodState {
 struct RollLimits {
   // The maximum number of serving brokers in one wave. A wave of nodes that are already down can be larger.
   int32_t max_unavailable = 1;
+  // True if the role has further members without a Pod, such as fenced brokers. They may still have replicas.
+  bool has_stopped_members = false;
   // The rolling restart is reported as halted if a node is not ready for this long.
   int64_t ready_timeout_ms = 600'000;
   // After the last wave, leadership is returned to the brokers that became ready within this time.

@@ -61,6 +61,7 @@ RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vecto
       .max_unavailable = trial.one_at_a_time
                              ? 1
                              : MaxUnavailable(spec.roll.max_unavailable, static_cast<int32_t>(nodes.size())),
+      .has_stopped_members = WithRole(input.membership.members, role).size() > nodes.size(),
       .ready_timeout_ms = spec.roll.ready_timeout_seconds * int64_t{1000}};
   const RollPlan roll =
       PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold.empty() ? trial.hold : input.hold,
