@@ -83,9 +83,27 @@ class ScalePlanner {
     return membership_.nodes[id.value()].pod.pod_ip;
   }
 
+  bool IsFencedByUser(NodeId id) const { return std::ranges::count(membership_.fenced, id.value()) > 0; }
+
+  // A node that the user has fenced looks caught up until some time after its stop, but no majority may depend on it.
+  VoterChange NextChangeWithoutFencedNodes() const {
+    QuorumInfo quorum = topology_.quorum;
+    for (std::vector<QuorumVoter>* nodes : {&quorum.voters, &quorum.observers}) {
+      for (QuorumVoter& node : *nodes) {
+        if (IsFencedByUser(node.id) && CaughtUp(node)) node.ms_since_caught_up = kCaughtUpMs + 1;
+      }
+    }
+    VoterChange change = NextVoterChange(quorum, Candidates(), WantedVoters(cluster_, membership_));
+    if (change.kind != VoterChange::Kind::kNone && IsFencedByUser(quorum.leader)) {
+      change.kind = VoterChange::Kind::kWait;
+      change.reason = fmt::format("the annotation {} lists the quorum leader {}, which must stop first",
+                                  resources::kFenceAnnotation, quorum.leader.value());
+    }
+    return change;
+  }
+
   void ChangeVoters() {
-    const VoterChange change =
-        NextVoterChange(topology_.quorum, Candidates(), WantedVoters(cluster_, membership_));
+    const VoterChange change = NextChangeWithoutFencedNodes();
     switch (change.kind) {
       case VoterChange::Kind::kNone:
         return;
