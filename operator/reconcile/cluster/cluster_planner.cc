@@ -234,8 +234,9 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const HealPlan repairs = PlanRepairs(observed);
   const bool restarting =
       HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps) || !needed.deferred.empty();
-  const UpgradeSteps upgrade = PlanUpgradeSteps(
-      cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
+  const UpgradeSteps upgrade = PlanUpgradeSteps(cluster, options,
+                                                {observation.pods, observation.versions, observation.features,
+                                                 restarting, now_ms, !membership.fenced.empty()});
 
   // Combine the steps into one plan, and publish the other results for the status.
   plan.steps =

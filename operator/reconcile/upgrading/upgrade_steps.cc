@@ -57,7 +57,8 @@ UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::O
                            .healthy_since_ms = HealthySinceMs(cluster.status),
                            .features = observed.features,
                            .spec = cluster.spec.upgrade,
-                           .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation))};
+                           .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation)),
+                           .has_fenced_nodes = observed.has_fenced_nodes};
   const UpgradePlan plan = PlanUpgrade(input, cluster.status.upgrade);
   UpgradeSteps planned{Raise(plan), plan.status};
   const bool kept =
