@@ -1,5 +1,7 @@
 #include "operator/reconcile/cluster/cluster_observer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -241,6 +243,20 @@ env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObs
   const ClusterResource& cluster = *observation->cluster;
   const Membership membership =
       ComputeMembership(cluster, live_(cluster.meta.name), observation->observed_topology());
+  // Deleting the claims and the Cluster is the way to start empty, but it may also have been an accident.
+  const bool starts_empty = !membership.quorum.formed && membership.nodes.AllClaims().empty();
+  if (starts_empty && cluster.errors.empty() && !cluster.spec.paused) {
+    const std::vector<std::string> left = co_await FindVolumesOfPredecessor(&context_.client, &cluster);
+    if (!left.empty()) {
+      context_.events.Warning(
+          k8s::kClusters, cluster.meta, "DataLeftBehind", "StartCluster",
+          fmt::format("The Cluster starts without the data of its deleted predecessor, which is retained in "
+                      "PersistentVolume {}{}. To use that data instead, delete this Cluster and its claims "
+                      "before clients write to it, and follow \"Apply a Cluster over retained volumes\" in "
+                      "docs/how-to/restore.md.",
+                      left.front(), left.size() == 1 ? "" : fmt::format(" and {} more", left.size() - 1)));
+    }
+  }
   bool& may_retain = histories_[cluster.meta.name].may_retain_volumes;
   if (!may_retain && !HasUnsettledClaim(cluster, membership.members, membership.nodes))
     co_return StorageState();

@@ -9,6 +9,7 @@
 #include "operator/k8s/requests.h"
 #include "operator/k8s/resource.h"
 #include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -147,6 +148,24 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
     if (volume.ok() && volume->meta.Label(kRetainedForLabel) != owner) state.endangered[claim->uid] = *volume;
   }
   co_return state;
+}
+
+env::Task<std::vector<std::string>> FindVolumesOfPredecessor(k8s::Client* client,
+                                                             const ClusterResource* cluster) {
+  std::vector<std::string> names;
+  bool observed = true;
+  const std::string selector(kRetainedForLabel);
+  const Listing volumes = co_await ListStorage(client, k8s::kPersistentVolumes, selector, &observed);
+  if (!volumes) co_return names;
+  const k8s::ObjectName& name = cluster->meta.name;
+  for (const OwnedObject& volume : *volumes) {
+    const std::string claim = k8s::FindString(*volume.body, "spec.claimRef.name");
+    const int32_t id = IdInName(claim);
+    if (id >= 0 && claim.ends_with(resources::ClaimName("", name.name, id)) && !volume.meta.deleting() &&
+        k8s::FindString(*volume.body, "spec.claimRef.namespace") == name.ns)
+      names.push_back(volume.meta.name.name);
+  }
+  co_return names;
 }
 
 }  // namespace dohle::reconcile

@@ -62,4 +62,9 @@ struct StorageState {
 env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
                                        const Nodes* nodes);
 
+// Returns the names of the PersistentVolumes that the operator has retained for the claims of an earlier Cluster with
+// the name of the new `cluster`. Returns none after an error. The arguments must outlive the task.
+env::Task<std::vector<std::string>> FindVolumesOfPredecessor(k8s::Client* client,
+                                                             const ClusterResource* cluster);
+
 }  // namespace dohle::reconcile
