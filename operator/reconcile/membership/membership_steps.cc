@@ -94,7 +94,10 @@ class ScalePlanner {
       }
     }
     VoterChange change = NextVoterChange(quorum, Candidates(), WantedVoters(cluster_, membership_));
-    if (change.kind != VoterChange::Kind::kNone && IsFencedByUser(quorum.leader)) {
+    // Any other change may be what gives the quorum a majority without the leader.
+    const auto voter = std::ranges::find(quorum.voters, change.id, &QuorumVoter::id);
+    const bool removes_running_voter = change.kind == VoterChange::Kind::kRemove && CaughtUp(*voter);
+    if (removes_running_voter && IsFencedByUser(quorum.leader)) {
       change.kind = VoterChange::Kind::kWait;
       change.reason = fmt::format("the annotation {} lists the quorum leader {}, which must stop first",
                                   resources::kFenceAnnotation, quorum.leader.value());
