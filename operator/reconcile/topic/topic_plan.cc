@@ -273,6 +273,17 @@ void ReportScaling(TopicDecision& decision, const TopicInput& input, const Obser
                 status->message);
 }
 
+// Returns true if the pass that wrote `status` found no surplus replicas. A Topic that is not Ready can prove that
+// too, if its reason is one that is only reported after the replicas have been compared with the spec.
+bool HadNoSurplusReplicas(const api::TopicStatus& status) {
+  const std::string_view cause = ReadyReason(status);
+  if (IsReady(status)) return cause != reason::kMoreReplicas;
+  return cause == reason::kUnwritable || cause == reason::kMorePartitions ||
+         cause == reason::kRetentionKept || cause == reason::kKeysPaused || cause == reason::kReadOnly ||
+         cause == reason::kWaitingForBrokers || cause == reason::kCountInUse ||
+         cause == reason::kUnknownReaders;
+}
+
 // Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
 // or a manual reassignment, are never dropped. If a failure has hidden the origin, the replicas stay.
 bool ReductionIsRequested(const TopicInput& input) {
@@ -280,7 +291,7 @@ bool ReductionIsRequested(const TopicInput& input) {
   const std::optional<int32_t>& replicas = input.resource->spec.replicas;
   if (!replicas || status.topic_id != ToString(input.topic->id)) return false;
   if (IsChangingReplicas(status)) return true;
-  if (ReadyReason(status) == reason::kMoreReplicas || !IsReady(status)) return false;
+  if (!HadNoSurplusReplicas(status)) return false;
   return status.observed_generation != input.resource->meta.generation && status.replicas > *replicas;
 }
 
