@@ -58,6 +58,20 @@ bool HasTooManyBrokers(const Topology& topology) {
   return std::max(ids.size(), topology.brokers.size()) > kMaxPlannedBrokers;
 }
 
+// Returns why a removal of replicas that has already started cannot complete, or "". The controller completes it
+// only when all replicas that stay are in sync.
+std::string WhyRemovalWaits(const Topology& topology, const StringMap<ReplicaTarget>& wanted) {
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (partition.removing.empty() || !wanted.contains(topology.topics[partition.topic].name)) continue;
+    const Replicas lagging =
+        ReplicasExcept(ReplicasExcept(partition.replicas, partition.removing), partition.in_sync);
+    if (lagging.empty()) continue;
+    return fmt::format("partition {} keeps all its replicas until the one on broker {} is in sync",
+                       NameOf(topology, partition), lagging.front().value());
+  }
+  return "";
+}
+
 bool RepeatsABroker(const Replicas& replicas) {
   return std::set<NodeId>(replicas.begin(), replicas.end()).size() != replicas.size();
 }
@@ -81,7 +95,7 @@ StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
     replication.min_replicas = first ? current : std::min(replication.min_replicas, current);
     replication.max_replicas = std::max(replication.max_replicas, current);
     const auto final_replicas = static_cast<int32_t>(partition.replicas.size() - partition.removing.size());
-    if (current >= final_replicas) replication.final_replica_counts.push_back(final_replicas);
+    if (current == final_replicas) replication.final_replica_counts.push_back(final_replicas);
   }
   for (const kafka::client::LogDirDescription& dir : dirs.dirs) {
     for (const kafka::client::ReplicaSize& replica : dir.replicas) {
@@ -154,6 +168,7 @@ ReplicationStep PlanReplication(const Topology& observed, const StringMap<Replic
         {std::move(move.topic), move.partition, {move.replicas.begin(), move.replicas.end()}});
   }
   if (!step.moves.empty() || wave.in_progress > 0) return step;
+  step.refusal = WhyRemovalWaits(topology, wanted);
   if (!plan.blocks.empty()) step.refusal = plan.blocks.front().message;
   if (wave.waiting > 0) step.refusal = wave.wait_reason;
   return step;

@@ -27,7 +27,7 @@ struct ObservedReplication {
   int32_t brokers = 0;  // The brokers of the cluster that accept new replicas.
   // The extremes of the number of replicas of a partition, not counting those that are still being copied.
   int32_t min_replicas = 0, max_replicas = 0;
-  // For each partition that is not gaining replicas, the number that it has after its reassignment.
+  // For each partition that is neither gaining nor losing replicas, the number that it has.
   std::vector<int32_t> final_replica_counts;
   int32_t partitions = 0;
   // These two sizes omit the bytes that are in the object store.
@@ -71,7 +71,7 @@ ReplicationDecision DecideReplication(const std::string& topic, const Replicatio
 struct ReplicationStep {
   std::vector<kafka::client::Reassignment> moves;  // The reassignments to start now.
   std::set<std::string> copied;                    // The topics whose data these reassignments copy.
-  std::string refusal;  // Explains why no reassignment can start although one is needed. Otherwise empty.
+  std::string refusal;  // Explains why no needed reassignment can start or complete. Otherwise empty.
 };
 
 // Returns the next reassignments towards the targets in `wanted`, which is keyed by topic name. At most
