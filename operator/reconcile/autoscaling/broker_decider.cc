@@ -18,6 +18,8 @@ namespace {
 namespace reason = broker_reason;
 
 constexpr double kTolerance = 0.1;
+// The disk usage that a scale-in must respect if the spec has no target for it. The balancer has the same limit.
+constexpr double kScaleInDiskShare = 0.85;
 constexpr double kSmoothingMs = 10'000;
 // Observations are normally a few seconds apart. After a longer gap, the history is discarded.
 constexpr int64_t kMaxObservationGapMs = 60'000;
@@ -116,6 +118,13 @@ int32_t BrokersForScaleOut(const Requirement& demand, int32_t brokers) {
 // Leaves the tolerance as headroom, so that a scale-in is not followed by a scale-out.
 int32_t BrokersForScaleIn(const Requirement& demand) { return Ceiling(demand.brokers / (1 - kTolerance)); }
 
+// Returns the brokers that `zone` needs to hold its data, or 0 if no disk has been measured.
+int32_t BrokersForData(const BrokerObservation& observed, const BrokerZone& zone) {
+  Requirements required;
+  EvaluateTarget(kDisk, kScaleInDiskShare, observed, zone, nullptr, required);
+  return required.out ? BrokersForScaleIn(*required.in) : 0;
+}
+
 // Returns the zones as they will be with `brokers` brokers in total (see membership/zones.h).
 std::vector<BrokerZone> ResizedZones(std::vector<BrokerZone> zones, int32_t brokers) {
   if (zones.empty()) return zones;
@@ -140,7 +149,7 @@ std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const Broker
   std::erase_if(state.cpu, is_gone);
   BrokerNeeds needs;
   double highest_load = -1;
-  int32_t sum = 0, missing = 0;
+  int32_t sum = 0, missing = 0, for_data = 0;
   for (const BrokerZone& zone : zones) {
     Requirements required;
     EvaluateTarget(kBytes, limits.bytes_per_second, observed, zone, &state.bytes[zone.name], required);
@@ -148,6 +157,7 @@ std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const Broker
     EvaluateTarget(kDisk, limits.disk_share, observed, zone, nullptr, required);
     if (required.in && count * BrokersForScaleIn(*required.in) >= needs.in.brokers)
       needs.in = {required.in->reason, count * BrokersForScaleIn(*required.in), required.in->note};
+    if (limits.disk_share <= 0) for_data = std::max(for_data, count * BrokersForData(observed, zone));
     if (!required.out) continue;
     const int32_t brokers = BrokersForScaleOut(*required.out, zone.brokers);
     sum += brokers;
@@ -160,6 +170,7 @@ std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const Broker
     needs.out.note = required.out->note;
   }
   if (highest_load < 0) return std::nullopt;
+  needs.in.brokers = std::max(needs.in.brokers, for_data);
   // If the scheduler has placed the brokers unevenly, a whole step can be smaller than the cluster.
   needs.out.brokers = missing == 0 ? sum : std::max(count * needs.out.per_zone, observed.brokers + missing);
   DOHLE_CHECK(observed.step > 0);
