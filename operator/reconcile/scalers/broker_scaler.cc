@@ -122,10 +122,12 @@ env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   const SampleRef sample = dependencies_.samples(ToString(resource->meta.name));
   const bool sampled = cluster.window.Advance(sample, dependencies_.executor.clock().Now());
   const bool ignored = dependencies_.locate(resource->meta.name).ignored;
-  if (sampled && !ignored && dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
-    // Read the Cluster again, because it may have changed during the requests above.
-    const Ref latest = dependencies_.clusters.Get(resource->meta.name);
-    const BrokerObservation observed = Observe(latest == nullptr ? *resource : *latest, cluster);
+  // The Cluster may have changed during the requests above. The limits of an older spec must not be enforced.
+  const Ref latest = dependencies_.clusters.Get(resource->meta.name);
+  const bool same_spec = latest != nullptr && latest->meta.uid == resource->meta.uid &&
+                         latest->meta.generation == resource->meta.generation;
+  if (sampled && same_spec && !ignored && dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
+    const BrokerObservation observed = Observe(*latest, cluster);
     const BrokerLimits limits = LimitsOf(*resource->spec.autoscaling);
     BrokerDecision decision = DecideBrokers(limits, observed, cluster.state);
     cluster.report = BrokerReport(limits, observed, decision);
