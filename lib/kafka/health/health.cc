@@ -23,13 +23,7 @@ const Broker* FindObservedBroker(const Observation& observation, NodeId id) {
   return found != observation.brokers.end() && found->id == id ? &*found : nullptr;
 }
 
-bool IsFull(const LogDir& dir) {
-  // The broker refuses a batch that does not fit, so the free space stops just above the reserve.
-  constexpr int64_t kLargeBatchBytes = 1 << 20;
-  if (!dir.online || dir.total_bytes <= 0 || dir.free_bytes < 0) return false;
-  const int64_t reserve = VolumeReserveBytes(static_cast<uint64_t>(dir.total_bytes));
-  return dir.free_bytes < reserve + std::min(kLargeBatchBytes, reserve / 4);
-}
+bool IsFull(const LogDir& dir) { return dir.online && IsVolumeFull(dir.total_bytes, dir.free_bytes); }
 
 bool IsLedFromFullDir(const Broker& leader, const Partition& partition) {
   if (partition.leader_dir < 0 || partition.leader_dir >= std::ssize(leader.log_dirs))

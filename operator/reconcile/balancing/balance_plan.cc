@@ -16,6 +16,7 @@
 #include "operator/reconcile/balancing/load_goals.h"
 #include "operator/reconcile/balancing/placement.h"
 #include "operator/reconcile/balancing/traffic_goal.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -149,7 +150,8 @@ bool WantsElection(const Topology& topology, const Placement& placement, uint32_
   const PartitionInfo& info = topology.partitions[p];
   if (info.reassigned() || info.replicas.empty() || info.leader == info.replicas[0]) return false;
   const PlacedBroker& preferred = placement.brokers()[placement.partition(p).assignment[0]];
-  return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id);
+  return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id) &&
+         !IsOnFullVolume(topology, preferred.id, p);
 }
 
 // A large plan is sorted in each pass, so the keys are computed only once and the moves are copied only once.

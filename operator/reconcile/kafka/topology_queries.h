@@ -1,9 +1,11 @@
 // Pure queries about the roles of the nodes in a Topology.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
+#include "lib/kafka/volume_reserve.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
@@ -32,6 +34,16 @@ inline size_t Majority(size_t voters) { return voters / 2 + 1; }
 int64_t ReplicasOn(const Topology& topology, NodeId id);
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsRemovable(const Topology& topology, NodeId id);
+
+// Returns true if `broker` stores the partition at index `p` on a full volume. As the leader, it would refuse
+// the next records and hand the leadership over again.
+inline bool IsOnFullVolume(const Topology& topology, NodeId broker, uint32_t p) {
+  const auto info = std::ranges::find(topology.brokers, broker, &BrokerInfo::id);
+  return info != topology.brokers.end() && std::ranges::any_of(info->log_dirs, [&](const LogDirInfo& dir) {
+           return kafka::IsVolumeFull(dir.total_bytes, dir.free_bytes) &&
+                  std::ranges::count(dir.replicas, p, &LogDirInfo::Replica::partition) > 0;
+         });
+}
 
 // Marks the partitions whose leader has listed its logs without them. The controller does not know that a broker has
 // failed to load a log, so it can elect that broker.

@@ -174,11 +174,13 @@ class RollPlanner {
       if (all || (node.ready_since_ms > 0 && Age(node) < limits_.leader_restore_window_ms))
         due.insert(node.id);
     }
-    for (const PartitionInfo& partition : topology_->partitions) {
+    for (uint32_t p = 0; p < topology_->partitions.size(); ++p) {
+      const PartitionInfo& partition = topology_->partitions[p];
       if (partition.replicas.empty() || partition.reassigned()) continue;
       const NodeId preferred = partition.replicas.front();
       if (partition.leader == preferred || !due.contains(preferred) || !Has(partition.in_sync, preferred))
         continue;
+      if (IsOnFullVolume(*topology_, preferred, p)) continue;
       plan_.preferred_elections.emplace_back(topology_->topics[partition.topic].name, partition.index);
     }
   }
