@@ -72,6 +72,25 @@ env::Task<void> StopFetching(ReplicaFetchers* fetchers, std::shared_ptr<Partitio
   co_await fetchers->Follow(std::move(changes));
 }
 
+// Notifies the partitions that `self` leads of the followers whose log directory `update` takes offline. The controller
+// changes no partition whose ISR lacks such a follower, but the leader may expect that follower to join.
+env::Task<void> ReportOfflineFollowers(const metadata::MetadataUpdate& update, NodeId self,
+                                       const PartitionRegistry& partitions) {
+  if (update.before == nullptr) co_return;
+  for (const NodeId broker : update.changes.brokers) {
+    const metadata::BrokerRegistration* before = update.before->cluster.Broker(broker);
+    const metadata::BrokerRegistration* after = update.after->cluster.Broker(broker);
+    if (before == nullptr || after == nullptr || before->log_dirs == after->log_dirs) continue;
+    const auto concerned = [&](const Partition& partition) {
+      const TopicPartition& name = partition.name();
+      const auto* registration = update.after->topics.Partition(name.topic, name.partition);
+      return registration != nullptr && registration->leader == self && registration->HasReplica(broker) &&
+             std::ranges::count(after->log_dirs, registration->DirectoryOf(broker)) == 0;
+    };
+    for (const auto& partition : partitions.Filter(concerned)) co_await partition->OnFollowerOffline(broker);
+  }
+}
+
 // Returns true if the checkpoints of the previous process list partitions that have no log in that directory.
 bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
   for (const auto& directory : logs.directories()) {
@@ -174,6 +193,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   co_await SetKeyOrder(*update.after, changed);
   co_await SetLeadership(roles);
   co_await leaderless_.Update(*update.after, changed);
+  co_await ReportOfflineFollowers(update, options_.node_id, partitions_);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
   if (all && own_registration_.begun()) {

@@ -113,6 +113,14 @@ void Replication::SetLeftBehind(NodeId follower, bool left_behind) {
   if (found != followers_.end()) found->left_behind = left_behind;
 }
 
+void Replication::OnFollowerOffline(NodeId follower) {
+  const auto found = std::ranges::find(followers_, follower, &Follower::id);
+  if (found == followers_.end() || found->in_sync) return;
+  found->caught_up_ms = kNever;
+  found->last_fetch_ms = kNever;
+  found->has_fetched = false;
+}
+
 void Replication::OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end) {
   const auto follower = std::ranges::find(followers_, active_follower.id, &Follower::id);
   if (follower == followers_.end() || follower->end < end) return;

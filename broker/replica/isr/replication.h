@@ -95,6 +95,9 @@ class Replication {
   // Records whether the response to `follower` leaves it behind the log end, because of a quota or a size limit.
   // A throttle on either broker can delay the remaining records for any time, so that follower is not about to join.
   void SetLeftBehind(NodeId follower, bool left_behind);
+  // Records that the log directory of `follower` has failed. If that follower is outside the ISR, its earlier fetches
+  // no longer let it join, and the high watermark does not wait for it.
+  void OnFollowerOffline(NodeId follower);
 
   // Records that a follower was caught up until its latest fetch, although its fetch session skipped this
   // idle partition. The caller calls this after an append, and `end` is the log end offset before that

@@ -621,6 +621,16 @@ env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
   Send(std::move(proposal));
 }
 
+env::Task<void> Partition::OnFollowerOffline(NodeId broker) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return;
+  leader->replication().OnFollowerOffline(broker);
+  Notifications notifications;
+  leader->UpdateHighWatermark(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+}
+
 env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required_end) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   LeaderState* leader = role_.leader_state();

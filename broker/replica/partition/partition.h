@@ -207,6 +207,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Proposes to add `broker` to the ISR if it has caught up. It should be called when that broker is
   // unfenced, so that the replica can join before its next fetch.
   env::Task<void> OnBrokerUnfenced(NodeId broker);
+  // Stops waiting for the replica on `broker`, which is outside the ISR and whose log directory has failed.
+  env::Task<void> OnFollowerOffline(NodeId broker);
   bool has_followers() const { return role_.has_followers(); }
   // Returns the in-sync replicas from which a consumer can read `offset` (KIP-392), with the leader first.
   // A follower returns only the leader if it may be out of sync. Otherwise the result is empty, unless this broker
