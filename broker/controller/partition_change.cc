@@ -128,13 +128,22 @@ class Builder {
       return {replicas_.front(), false};
     }
     if (IsValid(partition_.leader)) return {partition_.leader, false};
-    for (const NodeId id : replicas_) {
+    const Replicas successors = Successors();
+    for (const NodeId id : successors) {
       if (IsValid(id) && !HoldsPermit(context_, id)) return {id, false};
     }
-    for (const NodeId id : replicas_) {
+    for (const NodeId id : successors) {
       if (IsValid(id)) return {id, false};
     }
     return ChooseUnclean();
+  }
+  // Returns the replicas in the order in which they may replace the leader. A leader that hands over can rejoin the ISR
+  // at once, so the search starts behind it. Two replicas with full disks would otherwise only elect each other.
+  Replicas Successors() const {
+    Replicas successors = replicas_;
+    if (change_.isr.has_value() && change_.broker.removed != kNoNode)
+      std::ranges::rotate(successors, std::ranges::find(successors, change_.broker.removed));
+    return successors;
   }
   // Chooses among the replicas that are not known to be complete.
   Leader ChooseUnclean() const {
