@@ -1,6 +1,7 @@
 #include "broker/replica/partition/partition.h"
 
 #include "broker/replica/partition/archive_leader.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/control_record.h"
@@ -12,6 +13,8 @@ namespace {
 constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
 // The time after which a leader without disk space checks again whether another replica has some.
 constexpr int64_t kHandOverAgainAfterMs = 5 * 60'000;
+// The shorter time that applies if an election has undone the handover.
+constexpr Backoff kUndoneHandoverBackoff = Backoff::FromMs(250, kHandOverAgainAfterMs);
 // A fetch of fewer unflushed bytes at the end of the log assumes that they are in the page cache.
 constexpr uint64_t kMinProbedTailBytes = 128 << 10;
 
@@ -50,7 +53,11 @@ const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment
 env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leadership) {
   Notifications notifications;
   env::LaneGuard in_lane = co_await local_.EnterLane();
+  // A leader that hands over leaves the ISR, unlike one that makes way for the preferred replica.
+  const bool predecessor_stays = Contains(leadership.in_sync_replicas, role_.leadership().leader);
   StatusOr<LeadershipChange> change = role_.Apply(std::move(leadership), notifications);
+  if (change.ok() && change->kind == LeadershipChange::Kind::kLeader)
+    last_handover_.undone = predecessor_stays;
   if (change.ok()) LeaveAndNotify(in_lane, std::move(notifications));
   co_return change;
 }
@@ -202,13 +209,19 @@ KeyGate::Verdict Partition::JudgeKeys(const AppendOptions& options) {
 LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
   LeaderState* leader = role_.leader_state();
   if (leader == nullptr || !local_.usable()) return std::nullopt;
-  const Handover next{role_.leadership().leader_epoch, local_.log().log_end_offset(),
-                      role_.context().NowMs()};
-  // If the leadership has returned without a new record, the successor could not write either. Passing it
-  // around would fill the remaining space with metadata.
-  if (last_handover_.log_end == next.log_end && last_handover_.epoch != next.epoch &&
-      next.time_ms - last_handover_.time_ms < kHandOverAgainAfterMs)
-    return std::nullopt;
+  const Handover& last = last_handover_;
+  Handover next{.epoch = role_.leadership().leader_epoch,
+                .log_end = local_.log().log_end_offset(),
+                .time_ms = role_.context().NowMs()};
+  if (last.log_end == next.log_end) next.repeats = last.repeats;
+  // If the leadership was handed back without a new record, the successor could not write either. Passing it
+  // around would fill the remaining space with metadata. An election may have come before the producer's retry, however.
+  if (last.log_end == next.log_end && last.epoch != next.epoch) {
+    const int64_t pause_ms =
+        last.undone ? kUndoneHandoverBackoff.DelayMs(last.repeats) : kHandOverAgainAfterMs;
+    if (next.time_ms - last.time_ms < pause_ms) return std::nullopt;
+    if (next.repeats < UINT8_MAX) ++next.repeats;
+  }
   LeaderState::Proposal proposal = leader->OnAppendFailure(failure);
   if (proposal) last_handover_ = next;
   return proposal;

@@ -328,6 +328,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // The state in which HandOverAfter() has last returned a proposal.
   struct Handover {
     LeaderEpoch epoch = kNoLeaderEpoch;
+    uint8_t repeats = 0;  // The number of earlier epochs in which it has done so with the same log end.
+    // True if an election has since taken the leadership from a successor that was in sync.
+    bool undone = false;
     Offset log_end = kNoOffset;
     int64_t time_ms = 0;
   } last_handover_;
