@@ -241,6 +241,12 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
                    fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
   }
   decision.wanted = std::min(decision.wanted, max_partitions);
+  if (observed.has_full_volume) {
+    return blocked(
+        partition_reason::kVolumeFull,
+        "a broker's volume is full, and a new partition on it could not be written. The status of the "
+        "cluster names the volume.");
+  }
   if (observed.broker_recently_lost) {
     return blocked(partition_reason::kBrokerRecentlyLost,
                    "a broker may have disappeared without an orderly stop, so a growth could fail sends that "
@@ -327,7 +333,7 @@ PartitionLimits LimitsOf(const api::TopicSpec& spec) {
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
   return RespectsKeys(limits, observed) && !RisksSends(limits, observed) && !observed.obstacle &&
-         !observed.broker_recently_lost;
+         !observed.broker_recently_lost && !observed.has_full_volume;
 }
 
 bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,

@@ -73,6 +73,8 @@ struct PartitionObservation {
   bool producers_at_risk = false;
   // True if the topic keeps the order of its keys, and producers may still have dead connections to a lost broker.
   bool broker_recently_lost = false;
+  // True if a broker refuses new records for lack of space. Like `obstacle`, it is only determined before a growth.
+  bool has_full_volume = false;
 };
 
 // The values of PartitionDecision::reason. The first two accompany a decision to grow.
@@ -87,6 +89,7 @@ inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
 inline constexpr std::string_view kProducersAtRisk = "ProducersAtRisk";
 inline constexpr std::string_view kBrokerRecentlyLost = "BrokerRecentlyLost";
+inline constexpr std::string_view kVolumeFull = "VolumeFull";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
 inline constexpr std::string_view kCountInUse = reconcile::topic_reason::kCountInUse;

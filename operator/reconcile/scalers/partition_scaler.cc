@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "lib/kafka/volume_reserve.h"
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/scalers/partition_inputs.h"
 
@@ -123,7 +124,7 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (const auto found = groups.find(topic.name); found != groups.end()) {
       observed.groups = std::move(found->second);
     }
-    co_await CheckReaders(input.client.get(), &cluster, topic.name, names.at(topic.name), &observed);
+    co_await CheckObstacles(input.client.get(), &cluster, topic.name, names.at(topic.name), &observed);
     changed = Decide(known, names.at(topic.name), observed) || changed;
     known.scaling.moves_keys = known.scaling.partitions > 0 && !observed.keyless;
     known.report =
@@ -177,19 +178,25 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
   }
 }
 
-env::Task<void> PartitionScaler::CheckReaders(KafkaClient* kafka, Cluster* cluster, std::string name,
-                                              PartitionLimits limits, PartitionObservation* observed) {
+env::Task<void> PartitionScaler::CheckObstacles(KafkaClient* kafka, Cluster* cluster, std::string name,
+                                                PartitionLimits limits, PartitionObservation* observed) {
   Topic& topic = cluster->topics[name];
   const bool requested = topic.scaling.partitions > observed->partitions;
   if (!requested && !WouldGrow(limits, *observed, topic.state)) co_return;
   const env::Clock& clock = dependencies_.executor.clock();
   if (clock.Now() >= cluster->readers_expire) {
     cluster->readers = co_await kafka::client::FindTopicReaders(kafka->client);
+    const kafka::client::LogDirs log_dirs = co_await kafka->admin.DescribeLogDirs();
+    cluster->has_full_volume = std::ranges::any_of(log_dirs.dirs, [](const auto& dir) {
+      return dir.status.ok() && kafka::IsVolumeFull(dir.total_bytes, dir.usable_bytes);
+    });
     cluster->readers_expire = clock.Now() + kTopicReadersTtl;
   }
   observed->obstacle = kafka::client::FindGrowthObstacle(cluster->readers, name);
+  observed->has_full_volume = cluster->has_full_volume;
   // The pause after a request that is now withdrawn would claim that the topic has enough partitions.
-  if (observed->obstacle || observed->broker_recently_lost) topic.state.grown_ms.reset();
+  if (observed->obstacle || observed->broker_recently_lost || observed->has_full_volume)
+    topic.state.grown_ms.reset();
 }
 
 bool PartitionScaler::Decide(Topic& topic, const PartitionLimits& limits,

@@ -66,6 +66,7 @@ class PartitionScaler {
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
     kafka::client::TopicReaders readers;  // They are only read while the load of some topic demands growth.
+    bool has_full_volume = false;         // It expires together with `readers`.
     env::MonotonicTime readers_expire;
     int64_t brokers = 0;
     bool busy = false;  // True while this cluster is being evaluated.
@@ -85,9 +86,9 @@ class PartitionScaler {
                            env::StopSignal* stop);
   GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
-  // Sets `observed->obstacle` if the topic `name` is about to grow.
-  env::Task<void> CheckReaders(KafkaClient* kafka, Cluster* cluster, std::string name, PartitionLimits limits,
-                               PartitionObservation* observed);
+  // Sets `observed->obstacle` and `observed->has_full_volume` if the topic `name` is about to grow.
+  env::Task<void> CheckObstacles(KafkaClient* kafka, Cluster* cluster, std::string name,
+                                 PartitionLimits limits, PartitionObservation* observed);
   bool Decide(Topic& topic, const PartitionLimits& limits, const PartitionObservation& observed);
 
   const Dependencies dependencies_;
