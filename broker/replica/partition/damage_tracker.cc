@@ -126,15 +126,13 @@ bool DamageTracker::ExpectsRepair() const {
                              [](const Entry& entry) { return entry.state == State::kRepairPending; });
 }
 
-bool DamageTracker::HasRepairableDamage() const {
-  return std::ranges::any_of(lists_->entries,
-                             [](const Entry& entry) { return entry.state != State::kAbandoned; });
-}
+bool DamageTracker::HasRepairableDamage() const { return FirstRepairableOffset() != Offset(INT64_MAX); }
 
 Offset DamageTracker::FirstRepairableOffset() const {
   Offset first(INT64_MAX);
   for (const Entry& entry : lists_->entries) {
-    if (entry.state != State::kAbandoned) first = std::min(first, entry.damage.first_offset);
+    if (entry.state != State::kAbandoned && !entry.needs_space)
+      first = std::min(first, entry.damage.first_offset);
   }
   return first;
 }
@@ -196,6 +194,7 @@ bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t
     entry->first_attempt_ms = now_ms;
   entry->next_attempt_ms = now_ms + kRepairBackoff.DelayMs(entry->attempts++);
   if (failure == Failure::kFailed) ++entry->failures;
+  entry->needs_space = failure == Failure::kNoSpace && entry->attempts >= kMaxFailures;
   if (now_ms - entry->first_attempt_ms >= kMaxRetriableMs) entry->state = State::kOverdue;
   if (failure == Failure::kImpossible || entry->failures >= kMaxFailures) entry->state = State::kAbandoned;
   return entry->state == State::kAbandoned;
@@ -224,7 +223,9 @@ std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
 }
 
 bool DamageTracker::has_work() const {
-  return checkpoint_outdated_ || !lists_->verification_requests.empty() || HasRepairableDamage();
+  return checkpoint_outdated_ || !lists_->verification_requests.empty() ||
+         std::ranges::any_of(lists_->entries,
+                             [](const Entry& entry) { return entry.state != State::kAbandoned; });
 }
 
 }  // namespace dohle::replica

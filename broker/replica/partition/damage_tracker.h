@@ -57,7 +57,8 @@ class DamageTracker {
   static constexpr size_t kMaxEntries = 32;
 
   enum class Failure : uint8_t {
-    kBlocked,    // Another replica did not respond, or the local disk has no space for the repair.
+    kBlocked,    // Another replica did not respond, or the local disk has no space for lost records.
+    kNoSpace,    // The local disk has no space for records that another replica has.
     kPostponed,  // Another replica has not committed the records yet, or the log has changed in the meantime.
     kFailed,     // No other replica has an intact copy, or the local disk has refused the copy.
     kImpossible,  // The partition has no other replica.
@@ -115,7 +116,8 @@ class DamageTracker {
   //   not retry forever.
   bool ExpectsRepair() const;
 
-  // Returns true if any damage is known that has not been abandoned.
+  // Returns true if any damage is known for which retention and compaction must wait. They wait neither for an
+  // abandoned repair, nor for one that has had kMaxFailures attempts and needs the space that they can free.
   bool HasRepairableDamage() const;
   // Returns the lowest offset of such damage, or INT64_MAX if there is none.
   Offset FirstRepairableOffset() const;
@@ -182,6 +184,8 @@ class DamageTracker {
     State state = State::kRepairPending;
     bool lost = false;  // True if the range is a gap that compaction cannot explain.
     bool reported = false;
+    bool needs_space =
+        false;  // True if the attempts continue, but no longer delay the maintenance of the log.
     int attempts = 0;
     int failures = 0;
     int64_t first_attempt_ms = kNever;

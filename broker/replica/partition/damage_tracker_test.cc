@@ -123,5 +123,19 @@ TEST(DamageTrackerTest, CheckpointKeepsOldEntriesUntilTheyAreVerified) {
   EXPECT_EQ(tracker.TakeCheckpoint(), std::vector<Damage>{kCorrupt});
 }
 
+TEST(DamageTrackerTest, RepairWithoutSpaceContinuesButLetsRetentionFreeSome) {
+  DamageTracker tracker;
+  const storage::Damage damage{.first_offset = Offset(20), .end_offset = Offset(30)};
+  ASSERT_TRUE(tracker.Add(damage));
+  for (int attempt = 0; attempt < DamageTracker::kMaxFailures; ++attempt) {
+    EXPECT_EQ(tracker.FirstRepairableOffset(), Offset(20));
+    EXPECT_FALSE(tracker.RecordFailure(damage, DamageTracker::Failure::kNoSpace, 0));
+  }
+  EXPECT_FALSE(tracker.HasRepairableDamage());
+  EXPECT_TRUE(tracker.TakeCheckpoint().has_value());
+  EXPECT_TRUE(tracker.has_work());
+  EXPECT_EQ(tracker.NextRepair(60'000), damage);
+}
+
 }  // namespace
 }  // namespace dohle::replica

@@ -139,6 +139,9 @@ struct ReplicaRepairer::Attempt {
   Offset lost_uploads_end{0};
   Offset backup_removed_end{0};
 
+  // Returns true if this attempt may be what decides whether records are lost.
+  bool may_be_lost() const { return damage->kind == Damage::Kind::kMissing || survey.has_value(); }
+
   // Returns the state that replaces `own` when the complete repair is installed.
   storage::CompactionState StateAfter(storage::CompactionState own) const {
     if (!repair->mixes_versions()) return own;
@@ -396,8 +399,9 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (absl::IsCancelled(result)) return;
   const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
   Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
-  if (absl::IsResourceExhausted(result) || (is_temporary && attempt.source_unreachable))
-    failure = Failure::kBlocked;
+  if (is_temporary && attempt.source_unreachable) failure = Failure::kBlocked;
+  if (absl::IsResourceExhausted(result))
+    failure = attempt.may_be_lost() ? Failure::kBlocked : Failure::kNoSpace;
   if (attempt.leadership.replicas.size() <= 1 && (!attempt.may_give_up || failure == Failure::kFailed))
     failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
@@ -444,11 +448,12 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
-    // The attempt is repeated for as long as space is lacking, so it must not fill the volume's reserve each time.
-    const storage::Segment& segment =
-        replica.log.segments().at(replica.log.segments().IndexOf(damage.first_offset));
-    DOHLE_RETURN_IF_ERROR(
-        attempt.partition.local_log().ClaimSpace(storage::SpaceUse::kCompaction, segment.size()));
+    // The attempts continue while space is lacking, so only records that may be lost justify using the whole reserve.
+    if (!attempt.may_be_lost()) {
+      const storage::SegmentList& segments = replica.log.segments();
+      const uint64_t bytes = segments.at(segments.IndexOf(damage.first_offset)).size();
+      DOHLE_RETURN_IF_ERROR(attempt.partition.local_log().ClaimSpace(storage::SpaceUse::kCompaction, bytes));
+    }
     if (attempt.peer_is_compacted) DOHLE_RETURN_IF_ERROR(replica.log.MarkCompacted());
     attempt.gaps_expected = replica.gaps_expected || attempt.peer_is_compacted;
     DOHLE_ASSIGN_OR_RETURN(
