@@ -236,7 +236,9 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
   // when healing replaces the claim.
   const bool failed = reattached && node.has_failed_disk();
   if (!claim->bound || !(node.pod.ready || failed)) return;
-  if (!reattached && input.topology == nullptr) return;
+  // The decision below is final, so it waits for a complete observation.
+  const auto is_ready = [&](const resources::Member& member) { return input.nodes[member.id].pod.ready; };
+  if (!reattached && (input.topology == nullptr || !std::ranges::all_of(input.members, is_ready))) return;
   // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
   // created, and the other copies may have been lost since it has created its own.
   if (!reattached && (claim->adopted || !IsDispensable(input, claim->node))) {
