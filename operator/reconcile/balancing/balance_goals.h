@@ -80,8 +80,9 @@ inline constexpr double kDiskLimit = 0.85;  // The highest disk usage after all 
 inline constexpr double kDiskLimitMoving = 0.95;
 
 // Returns the number of bytes that must always stay free on a disk of `disk_bytes`. This is the only disk
-// limit for moves that the user requested, which are drains and changes of the replication factor. It is a
-// fifth more than the reserve in which a broker refuses the records of producers (lib/kafka/volume_reserve.h).
+// limit for moves that the user requested, which are drains and changes of the replication factor. On a volume of
+// at least 640 MiB, it is a fifth more than the reserve in which a broker refuses the records of producers
+// (lib/kafka/volume_reserve.h).
 inline double MinFreeBytes(double disk_bytes) {
   return 1.2 * std::min(0.05 * disk_bytes, 1024.0 * 1024 * 1024);
 }
