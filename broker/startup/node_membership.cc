@@ -70,7 +70,10 @@ env::Task<Status> NodeMembership::Register(std::vector<metadata::ListenerEndpoin
   options.heartbeat_interval = absl::Milliseconds(config_.broker_heartbeat_interval_ms);
   options.registration_timeout = absl::Milliseconds(config_.initial_broker_registration_timeout_ms);
   options.controlled_shutdown = config_.controlled_shutdown_enable;
-  options.on_registered = [this] { env::Spawn(*env_.executors.front(), parts_.data.fetchers().WakeAll()); };
+  options.on_registered = [this] {
+    if (ping_sender_ != nullptr) ping_sender_->PingNow();
+    env::Spawn(*env_.executors.front(), parts_.data.fetchers().WakeAll());
+  };
   options.replicas = &parts_.data.replicas();
   options.losses = &parts_.data.losses();
   options.progress = &parts_.progress;

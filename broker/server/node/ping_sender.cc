@@ -36,9 +36,16 @@ struct PingSender::Link {
   bool suspected = false;
   LinkHistory history;
   env::StopSignal stop;
+  // Stopping this signal ends the pause that follows the latest ping or connection attempt.
+  std::optional<env::StopSignal> pause;
+
+  void EndPause() {
+    if (pause.has_value()) pause->Stop();
+  }
 
   void Close() {
     stop.Stop();
+    EndPause();
     client->Close();
   }
 };
@@ -52,6 +59,13 @@ PingSender::PingSender(PingSenderOptions options, const OwnBrokerEpoch& epoch, m
       process_(static_cast<int64_t>(env.random.Next() >> 1)) {}
 
 void PingSender::Start() { env::Spawn(*options_.executor, FollowVoters(stop_)); }
+
+void PingSender::PingNow() {
+  options_.executor->Post([this, stop = stop_] {
+    if (stop->stopped()) return;
+    for (const auto& [id, link] : links_) link->EndPause();
+  });
+}
 
 absl::Duration PingSender::UntilNextMultiple(absl::Duration period) const {
   return period - absl::Nanoseconds(env_.clock.Now().nanoseconds()) % period;
@@ -104,6 +118,7 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
                        env::Endpoint{link->endpoint.host, link->endpoint.port});
   int rejections = 0;
   while (!link->stop.stopped()) {
+    link->pause.emplace();
     Status failure = co_await link->client->Connect();
     if (failure.ok()) failure = co_await SendPings(link);
     if (!link->client->connecting()) link->client->Disconnect();
@@ -111,7 +126,7 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
     rejections = rejected ? rejections + 1 : 0;
     const absl::Duration delay =
         std::max(kPingBackoff.Delay(link->failures++), kRejectedPingBackoff.Delay(rejections - 1));
-    (void)co_await link->stop.SleepFor(delay);
+    (void)co_await link->pause->SleepFor(delay);
   }
 }
 
@@ -122,6 +137,7 @@ env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
   env::MonotonicTime due = env_.clock.Now();
   while (!link->stop.stopped() && link->client->connected()) {
     const env::MonotonicTime sent = env_.clock.Now();
+    link->pause.emplace();
     kafka::ApiVersionsRequest request;
     request.client_software_name = kafka::Text::Copy(kPingSoftwareName);
     request.client_software_version = kafka::Text(FormatPing(MakePing()));
@@ -142,7 +158,7 @@ env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
     SetSuspected(*link, false);
     const absl::Duration pause = UntilNextMultiple(kPingInterval);
     due = now + pause;
-    (void)co_await link->stop.SleepFor(pause);
+    if (co_await link->pause->SleepFor(pause)) due = env_.clock.Now();
   }
   co_return OkStatus();
 }

@@ -43,6 +43,9 @@ class PingSender {
 
   // Starts to ping the current voters and those that are added later. The metadata log must have been started.
   void Start();
+  // Pings all voters without waiting for the interval. Call it when the broker epoch has changed, because a voter can
+  // fence a silent broker only after a ping has named its registration.
+  void PingNow();
   // Closes all open connections, but does not wait for connection attempts. The object may be destroyed when the
   // task has finished, whereas the executor and the transport must remain valid for those attempts.
   env::Task<void> Stop();
