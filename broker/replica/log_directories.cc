@@ -128,11 +128,12 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
 env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary& described) {
   // A current replica counts too, because the operator replaces a volume without moving all of its replicas away.
   int32_t copies = 0;
+  bool complete = true;
   auto count_unusable = [&copies](storage::Log& log, Offset) {
-    if (log.archive_is_known() && log.tier().listener != nullptr &&
-        log.tier().listener->HoldsUnusableUpload())
-      ++copies;
-    return OkStatus();
+    const auto& listener = log.tier().listener;
+    const std::optional<bool> holds = listener == nullptr ? std::nullopt : listener->HoldsUnusableUpload();
+    copies += holds.value_or(false) ? 1 : 0;
+    return holds.has_value() ? OkStatus() : UnavailableError("the archive is not known yet");
   };
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const PartitionSummary& summary : described.partitions) {
@@ -140,7 +141,8 @@ env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary&
     const std::shared_ptr<Partition> partition =
         partitions_.Find(summary.topic_id, summary.partition.partition);
     if (partition == nullptr || !partition->config()->remote_storage_enable) continue;
-    (co_await partition->WithLog(count_unusable, /*only_from_leader=*/false)).IgnoreError();
+    const Status counted = co_await partition->WithLog(count_unusable, /*only_from_leader=*/false);
+    complete = complete && counted.ok();
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
   auto count = [&]() -> int32_t {
@@ -161,7 +163,7 @@ env::Task<int32_t> LogDirectories::CountUnverifiedCopies(const DirectorySummary&
         ++copies;  // The broker has stopped serving this replica, and may be about to set it aside.
       }
     }
-    return copies;
+    return complete || copies > 0 ? copies : -1;
   };
   co_return co_await OnIoThread(env_.blocking_pool, count);
 }

@@ -406,6 +406,18 @@ TEST_F(ReplicaSetTest, ATieredReplicaThatMovesKeepsItsSegmentsForTheirVerificati
   EXPECT_EQ(copies[0].segments.at(0).end_offset, Offset(3));
 }
 
+TEST_F(ReplicaSetTest, TheCopiesAreUnknownUntilATieredReplicaWasComparedWithItsArchive) {
+  config_.remote_storage_enable = config_.has_object_storage = true;
+  Stop();
+  Start();
+  Publish(true);
+  Assign(0, {kSelf}, kSelf);
+  Publish();
+  Append(0);
+  const DirectorySummary described = Run(replicas_->directories().Describe()).at(0);
+  EXPECT_EQ(Run(replicas_->directories().CountUnverifiedCopies(described)), -1);
+}
+
 TEST_F(ReplicaSetTest, CountsTheCopiesThatAreNotVerified) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kSelf);

@@ -105,7 +105,9 @@ class PartitionWorker::Signals : public storage::UploadListener {
   bool MayHaveUploaded(Offset offset) const override {
     return offset.value() >= withheld_from && offset.value() < withheld_end;
   }
-  bool HoldsUnusableUpload() const override { return holds_unusable; }
+  std::optional<bool> HoldsUnusableUpload() const override {
+    return compared ? std::optional<bool>(holds_unusable) : std::nullopt;
+  }
   void RequestPass() {
     if (!pass_requested.exchange(true)) wake_->Notify();
   }
@@ -116,6 +118,7 @@ class PartitionWorker::Signals : public storage::UploadListener {
   std::atomic<int64_t> withheld_from{0};
   std::atomic<int64_t> withheld_end{0};
   std::atomic<bool> holds_unusable{false};
+  std::atomic<bool> compared{false};  // True if `holds_unusable` is valid.
   std::atomic<bool> pass_requested{false};
   std::atomic<bool> follower_waits{false};
   std::atomic<bool> uploads_work{false};
@@ -138,6 +141,7 @@ void PartitionWorker::OnMetadata(LeaderEpoch leader_epoch) {
 void PartitionWorker::OnCatalog(const Catalog& catalog) {
   const auto archived = catalog.Find(id_);
   passes_.OnCatalog(archived == nullptr ? -1 : archived->sequence);
+  if (!signals_->compared) signals_->RequestPass();
 }
 
 void PartitionWorker::RetryNow() {
@@ -181,7 +185,10 @@ env::Task<StatusOr<StepResult>> PartitionWorker::Step() {
   const Chunk* unusable = dormant || catalog == nullptr || !context_.options.rules.replace_unusable_chunks
                               ? nullptr
                               : FirstUnusableChunk(*catalog, *archived, log->local_start);
-  signals_->holds_unusable = unusable != nullptr;
+  if (log.ok() && catalog != nullptr) {
+    signals_->holds_unusable = unusable != nullptr;
+    signals_->compared = true;
+  }
   if (dormant) {
     transfers_.Forget();
     co_return StepResult::kSettled;

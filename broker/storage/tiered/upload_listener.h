@@ -1,6 +1,8 @@
 // Lets a tiered log call the component that uploads its segments.
 #pragma once
 
+#include <optional>
+
 #include "lib/base/ids.h"
 
 namespace dohle::storage {
@@ -33,7 +35,8 @@ class UploadListener {
   // to prevent drops while an earlier chunk is unusable, or while the journal is in doubt.
   virtual bool MayHaveUploaded(Offset) const { return false; }
   // Returns true if this replica has records of an unusable object, so that its volume may hold their last copy.
-  virtual bool HoldsUnusableUpload() const { return false; }
+  // Returns nothing until the listener has compared the log with the catalog.
+  virtual std::optional<bool> HoldsUnusableUpload() const { return false; }
 };
 
 }  // namespace dohle::storage
