@@ -81,7 +81,7 @@ struct CopyJob : FetchedMirror {
   int32_t source_epoch = -1;    // The source's leader epoch with which the fetcher asks.
   int32_t compared_epoch = -1;  // The last one in which a comparison has succeeded.
   bool has_old_leader = false;
-  // True if the source's leader is alone in its ISR and below min.insync.replicas. An eligible replica can then succeed
+  // True if the source's leader is alone in its ISR, and may be below min.insync.replicas. An eligible replica can then succeed
   // it (KIP-966), and no follower would reveal that.
   bool unconfirmable = false;
   int64_t step_seen_ms = 0;            // The time at which Mirror::step has arrived.
@@ -358,14 +358,14 @@ struct Copier::Driver {
           waiting.insert(job->name.topic);
       }
     }
-    std::set<std::string> excused;
-    if (!waiting.empty()) excused = co_await TopicsThatNeedTwoReplicas(*used, broker, std::move(waiting));
+    std::map<std::string, bool> needs_two;
+    if (!waiting.empty()) needs_two = co_await TopicsThatNeedTwoReplicas(*used, broker, std::move(waiting));
     for (const auto& job : hosted) {
       if (!listing.ok() || job->state.leader().leader != broker) continue;
-      const bool needs_two = excused.contains(job->name.topic);
-      if (needs_two) job->state.OnCommitsNeedTwo(sent_ms);
-      // A failed request also leaves `needs_two` false, so only a follower ends the doubt.
-      job->unconfirmable = (job->unconfirmable || needs_two) && HasLostAllFollowers(job->state.leader());
+      const auto found = needs_two.find(job->name.topic);
+      const bool known = found != needs_two.end();
+      if (known && found->second) job->state.OnCommitsNeedTwo(sent_ms);
+      job->unconfirmable = (!known || found->second) && HasLostAllFollowers(job->state.leader());
     }
     asked_brokers.erase(broker);
   }

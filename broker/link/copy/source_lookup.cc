@@ -91,8 +91,9 @@ env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, con
   co_return source;
 }
 
-env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
-                                                           NodeId broker, std::set<std::string> topics) {
+env::Task<std::map<std::string, bool>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
+                                                                 NodeId broker,
+                                                                 std::set<std::string> topics) {
   static constexpr std::string_view kMinimumKey = "min.insync.replicas";
   // Before 3.7, Apache Kafka advanced the high watermark below that minimum (KIP-966). This setting exists since 3.8.
   static constexpr std::string_view kRecentKey = "compression.gzip.level";
@@ -101,7 +102,7 @@ env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::Cluste
                                    .type = static_cast<int8_t>(kafka::ConfigResource::kTopic),
                                    .names = names,
                                    .keys = {std::string(kMinimumKey), std::string(kRecentKey)}};
-  std::set<std::string> result;
+  std::map<std::string, bool> result;
   kafka::client::ConfigVisitor visit = [&](size_t index, const kafka::client::DescribedConfigs& found) {
     int32_t minimum = 0;
     bool recent = false;
@@ -110,7 +111,7 @@ env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::Cluste
       if (config.name.view() == kMinimumKey && config.value)
         minimum = ParseNumber<int32_t>(config.value->view()).value_or(0);
     }
-    if (recent && minimum >= 2) result.insert(names[index]);
+    result[names[index]] = recent && minimum >= 2;
   };
   (void)co_await kafka::client::DescribeResourceConfigs(client, std::move(query), std::move(visit));
   co_return result;

@@ -1,6 +1,7 @@
 // Asks the source for the leader of a partition, and for the extent of its log. The code runs on the client's executor.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -30,9 +31,9 @@ env::Task<StatusOr<SourceLog>> DescribeSourceLog(const SourceLookup& lookup, con
                                                  SourcePartition leader, Offset copied_end,
                                                  int32_t compared_epoch);
 
-// Returns those of `topics` whose high watermarks, according to `broker`, advance only with at least two in-sync
-// replicas. A topic is left out after any error.
-env::Task<std::set<std::string>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
-                                                           NodeId broker, std::set<std::string> topics);
+// Returns for each of `topics` whether its high watermark, according to `broker`, advances only with at least two
+// in-sync replicas. A topic is left out after any error.
+env::Task<std::map<std::string, bool>> TopicsThatNeedTwoReplicas(kafka::client::ClusterClient& client,
+                                                                 NodeId broker, std::set<std::string> topics);
 
 }  // namespace dohle::link
