@@ -84,6 +84,20 @@ void AdoptProducer(const LostBatches& lost, const ProducerStates& producers, kaf
   }
 }
 
+// Returns the offset in [first, last] that differs from `damaged` in one byte, if there is exactly one.
+std::optional<Offset> OnlyOffsetWithinOneByte(Offset damaged, Offset first, Offset last) {
+  std::optional<Offset> found;
+  for (int shift = 0; shift < 64; shift += 8) {
+    for (uint64_t mask = 1; mask <= UINT8_MAX; ++mask) {
+      const Offset candidate(damaged.value() ^ static_cast<int64_t>(mask << shift));
+      if (candidate < first || candidate > last) continue;
+      if (found) return std::nullopt;
+      found = candidate;
+    }
+  }
+  return found;
+}
+
 }  // namespace
 
 void TransactionTracker::Apply(const BatchHeader& header) {
@@ -123,7 +137,12 @@ std::optional<std::string> RestoreBatchPrefix(std::string_view bytes, Offset fir
   if (!rules.gaps_allowed && latest_base > std::max(first, rules.local_start_offset)) return std::nullopt;
   const bool base_fits =
       rules.gaps_allowed && header.base_offset >= first && header.base_offset <= latest_base;
-  const Offset base = base_fits ? header.base_offset : latest_base;
+  // Without evidence, the batch goes to the end of the gap. A consumer may then read it twice, but cannot skip it.
+  const Offset base = base_fits
+                          ? header.base_offset
+                          : OnlyOffsetWithinOneByte(header.base_offset,
+                                                    std::max(first, rules.local_start_offset), latest_base)
+                                .value_or(latest_base);
   kafka::SetBaseOffset(batch.data(), base);
   kafka::SetPartitionLeaderEpoch(batch.data(), EpochAt(rules.epochs, base + header.last_offset_delta));
   return batch;

@@ -133,6 +133,19 @@ TEST_F(LostBatchesTest, AFlippedBitCostsAtMostItsBatch) {
   }
 }
 
+TEST(RestoreBatchPrefixTest, TheIntactBytesOfABaseOffsetLocateTheBatchInAGap) {
+  std::string original = testing::SimpleBatch(1);
+  kafka::SetBaseOffset(original.data(), Offset(6));
+  const BatchRules rules{.end_offset = Offset(20), .gaps_allowed = true};
+  for (size_t position = 0; position < sizeof(int64_t); ++position) {
+    std::string damaged = original;
+    damaged[position] ^= 0x40;
+    const std::string restored = RestoreBatchPrefix(damaged, Offset(2), Offset(10), rules).value();
+    // The last byte could have had any value of the gap.
+    EXPECT_EQ(DecodeBatchHeader(restored.data()).base_offset, Offset(position == 7 ? 9 : 6)) << position;
+  }
+}
+
 TEST_F(LostBatchesTest, ACorruptMarkerChangesNoOutcome) {
   for (const bool abort_first : {false, true}) {
     const std::vector<int64_t> committed =
