@@ -10,6 +10,7 @@
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/safety.h"
+#include "operator/reconcile/volumes/deleted_claims.h"
 #include "operator/resources/names.h"
 #include "operator/resources/secrets.h"
 
@@ -55,12 +56,42 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
   co_return absl::IsNotFound(result) ? OkStatus() : result;
 }
 
+// The deletion of `claim` may have been an accident that preceded the deletion of its Cluster.
+env::Task<Status> RetainVolumeOf(k8s::Client* client, const OwnedObject* claim) {
+  const k8s::ObjectName name{"", k8s::FindString(*claim->body, "spec.volumeName")};
+  if (name.name.empty()) co_return OkStatus();
+  const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
+  if (!found.ok()) co_return found.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const OwnedObject volume, ReadOwnedObject(*found));
+  k8s::Json patch = RetentionWithoutCluster(*claim, volume);
+  if (patch.is_null()) co_return OkStatus();
+  const StatusOr<bool> torn_down =
+      co_await IsTornDown(client, k8s::kPersistentVolumeClaims, claim->meta.name.ns);
+  if (torn_down.value_or(true)) co_return torn_down.status();
+  const Status patched = co_await k8s::Patch(client, k8s::kPersistentVolumes, name, std::move(patch));
+  if (patched.ok()) {
+    log::Warning(
+        "operator",
+        "PersistentVolume {} is retained, because its claim {} may have been deleted before its Cluster.",
+        name.name, ToString(claim->meta.name));
+  }
+  co_return patched;
+}
+
 }  // namespace
 
-env::Task<Status> ReleaseClaims(k8s::Client* client, const LiveObjects* live) {
+env::Task<Status> ReleaseClaims(k8s::Client* client, const ClusterResource* cluster,
+                                const LiveObjects* live) {
+  const bool keeps_data =
+      cluster == nullptr || cluster->spec.storage.deletion_policy != api::DeletionPolicy::kDelete;
   for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
     const k8s::ObjectMeta& claim = entry.second->meta;
     if (!claim.HasFinalizer(kClaimFinalizer)) continue;
+    if (keeps_data && claim.deleting()) {
+      const Status retained = co_await RetainVolumeOf(client, entry.second.get());
+      if (!retained.ok() && !absl::IsNotFound(retained) && !absl::IsPermissionDenied(retained))
+        co_return retained;
+    }
     k8s::DeleteOptions same_claim;
     same_claim.uid = claim.uid;
     const Status released = co_await ReleaseClaim(client, claim.name, &same_claim);

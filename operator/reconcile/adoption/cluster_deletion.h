@@ -10,9 +10,11 @@
 
 namespace dohle::reconcile {
 
-// Removes the finalizer from the claims in `live`, whose Cluster is missing or being deleted. Their owner can
-// then delete them, even after the operator has been uninstalled. The arguments must outlive the task.
-env::Task<Status> ReleaseClaims(k8s::Client* client, const LiveObjects* live);
+// Removes the finalizer from the claims in `live`, whose `cluster` is being deleted or is null. Their owner can
+// then delete them, even after the operator has been uninstalled. If a claim is already deleted, it first retains the
+// volume, unless the policy is Delete, the namespace is being deleted, or the operator lacks the permission. The
+// arguments must outlive the task.
+env::Task<Status> ReleaseClaims(k8s::Client* client, const ClusterResource* cluster, const LiveObjects* live);
 
 // Deletes the claims and the Secrets of `cluster`, which is being deleted, and removes its finalizer. It
 // keeps them if the policy is not Delete, if the CRD or the namespace is being deleted, or after

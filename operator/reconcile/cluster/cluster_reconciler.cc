@@ -112,7 +112,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   }
   const LiveObjects live = live_(name);
   if (cluster == nullptr || cluster->meta.deleting()) {
-    Status finalized = co_await ReleaseClaims(&context_.client, &live);
+    Status finalized = co_await ReleaseClaims(&context_.client, cluster.get(), &live);
     if (finalized.ok() && cluster != nullptr)
       finalized = co_await FinalizeCluster(&context_.client, cluster.get(), &live);
     if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;

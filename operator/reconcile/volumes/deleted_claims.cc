@@ -297,6 +297,22 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
   return steps;
 }
 
+Json RetentionWithoutCluster(const OwnedObject& claim, const OwnedObject& volume) {
+  const Claim state = ReadClaim(claim.meta, *claim.body);
+  const std::string owner = RetainedVolumeOwner({}, {.quorum = resources::ReadQuorum(claim.meta)});
+  const bool needed = (state.adopted || !owner.empty()) && state.removal != resources::Removal::kDone;
+  const bool retained =
+      PolicyOf(volume) == "Retain" && !volume.meta.Annotation(kPreviousPolicyAnnotation).empty();
+  // A claim can name any volume, so only the volume's own reference proves that it belongs to the claim.
+  if (!needed || retained || volume.meta.deleting() ||
+      FindString(*volume.body, "spec.claimRef.uid") != state.uid)
+    return nullptr;
+  Json patch = PolicyPatch("Retain", owner, PolicyOf(volume));
+  patch["metadata"]["resourceVersion"] = volume.meta.resource_version;
+  if (!state.host.empty()) patch["metadata"]["annotations"][std::string(kHostAnnotation)] = state.host;
+  return patch;
+}
+
 void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes) {
   for (auto& [id, node] : nodes->by_id) {
     for (Claim& claim : node.claims) {

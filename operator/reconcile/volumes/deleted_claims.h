@@ -24,6 +24,10 @@ void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired)
 // `desired`, it forbids evictions and points new claims to the retained volumes.
 PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired);
 
+// Returns the merge patch that retains `volume` for the deleted `claim` of a Cluster that has been deleted too, so that
+// a successor can reattach the volume. Returns null if the volume holds no needed data or needs no change.
+k8s::Json RetentionWithoutCluster(const OwnedObject& claim, const OwnedObject& volume);
+
 // Sets Claim::retained. Until then, plan/safety.h keeps every Pod that has a deleted claim.
 void MarkRetainedVolumes(const StorageState& storage, Nodes* nodes);
 
