@@ -105,10 +105,38 @@ class ScalePlanner {
     return change;
   }
 
+  // Reports a voter that cannot leave, because the user has fenced a node that must vote in its place.
+  void ReportFencedSuccessor() {
+    const Role role = membership_.wanted_controllers > 0 ? Role::kController : Role::kBroker;
+    const auto leaving = std::ranges::find_if(topology_.quorum.voters, [&](const QuorumVoter& voter) {
+      const int32_t id = voter.id.value();
+      return resources::IsDedicated(id) ? membership_.IsLeaving(id) : role == Role::kController;
+    });
+    int32_t available = 0, fenced = -1;
+    for (const Member& member : WithRole(membership_.members, role)) {
+      if (membership_.NeedsDrain(member.id)) continue;
+      if (IsFencedByUser(NodeId(member.id))) {
+        fenced = member.id;
+      } else {
+        ++available;
+      }
+    }
+    if (leaving == topology_.quorum.voters.end() || fenced < 0 ||
+        available >= WantedVoters(cluster_, membership_))
+      return;
+    steps_.push_back(
+        BlockedStep({"ChangeVoters", resources::NodeObjectText(leaving->id.value()),
+                     "the node must leave the metadata quorum"},
+                    Obstacle::NeedsUser(fmt::format(
+                        "a node that must vote in its place is stopped; remove {} from the annotation {}",
+                        resources::NodeText(fenced), resources::kFenceAnnotation))));
+  }
+
   void ChangeVoters() {
     const VoterChange change = NextChangeWithoutFencedNodes();
     switch (change.kind) {
       case VoterChange::Kind::kNone:
+        ReportFencedSuccessor();
         return;
       case VoterChange::Kind::kAdd:
         if (HostOf(change.id).empty()) return;

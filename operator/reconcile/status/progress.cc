@@ -92,11 +92,16 @@ std::string BlockedRestartSummary(const ClusterObservation& s, const std::vector
                      NamedControllersOrBrokers(not_ready), NamedControllersOrBrokers(blocked));
 }
 
+// A fenced controller stops under the rules of a restart, but it does not return.
+bool IsRestart(const PlannedStep& step) {
+  return step.restart() != nullptr && step.restart()->intent != Intent::kFenceController;
+}
+
 std::optional<Operation> RestartOperation(const ClusterObservation& s) {
   std::vector<int32_t> restarting, blocked;
   std::string cause;
   for (const PlannedStep& step : s.plan.steps) {
-    if (step.restart() == nullptr) continue;
+    if (!IsRestart(step)) continue;
     if (cause.empty()) cause = fmt::format("{}: {}", step.description.object, step.description.reason);
     (step.blocked() ? blocked : restarting).push_back(step.restart()->node.value());
   }
@@ -120,7 +125,7 @@ std::optional<Operation> MoveOperation(const ClusterObservation& s) {
 int64_t CountUnfinishedRestarts(const ClusterObservation& observed) {
   return std::ranges::count_if(observed.pods, [&](const PodState& pod) {
     return !pod.ready || std::ranges::any_of(observed.plan.steps, [&](const PlannedStep& step) {
-      return step.restart() != nullptr && step.restart()->node == pod.id;
+      return IsRestart(step) && step.restart()->node == pod.id;
     });
   });
 }
