@@ -218,7 +218,8 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
 
   // Grow, replace and delete volumes.
   const PlannedSteps growth = PlanVolumeGrowth(volumes, desired.objects);
-  const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, topology);
+  const PlannedSteps replacements =
+      VolumeReplacementSteps(cluster, membership, topology, observation.restore.in_progress());
   const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, topology);
 
   // Decide which of the nodes that need a restart get it now.
