@@ -218,6 +218,17 @@ void InheritHost(const StorageState& storage, const Claim& claim, DesiredObject*
   if (!host.empty()) desired->body["metadata"]["annotations"][std::string(kHostAnnotation)] = host;
 }
 
+// Returns true if another broker has each partition of the node `id` in sync, but a further replica is catching up.
+bool AwaitsOtherReplicas(const Topology& topology, NodeId id) {
+  const auto lags = [&](const PartitionInfo& partition) {
+    return Has(partition.replicas, id) && std::ranges::any_of(partition.replicas, [&](NodeId other) {
+             return other != id && !(Has(partition.in_sync, other) && IsServing(topology, other));
+           });
+  };
+  return std::ranges::any_of(topology.partitions, lags) &&
+         !Judge(Intent::kStayStopped, {.id = id}, &topology);
+}
+
 // Reattaches or releases a retained volume once its claim has a successor.
 void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedSteps* steps) {
   const Claim* claim = input.nodes.FindClaim(FindString(*volume.body, "spec.claimRef.name"));
@@ -242,6 +253,9 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
   // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
   // created, and the other copies may have been lost since it has created its own.
   if (!reattached && (claim->adopted || !IsDispensable(input, claim->node))) {
+    // A broker is ready before it is in sync again, and that delay must not retain the volume forever.
+    if (!claim->adopted && !AreSuspected(node.copies) && AwaitsOtherReplicas(*input.topology, node.id))
+      return;
     steps->push_back(PatchVolume(
         volume, PolicyPatch("Retain", nullptr, nullptr), "RetainVolume",
         fmt::format("claim {} has another volume, but this one may hold a last copy, so it stays retained",
