@@ -10,6 +10,7 @@
 #include "operator/reconcile/balancing/balance_wave.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
+#include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -70,6 +71,21 @@ std::string WhyRemovalWaits(const Topology& topology, const StringMap<ReplicaTar
                        NameOf(topology, partition), lagging.front().value());
   }
   return "";
+}
+
+// Returns why none of the copies in progress can complete, or "" if one of them can.
+std::string WhyCopiesWait(const Topology& topology, const StringMap<ReplicaTarget>& wanted) {
+  std::string cause;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (partition.adding.empty() || !wanted.contains(topology.topics[partition.topic].name)) continue;
+    const auto down =
+        std::ranges::find_if(partition.adding, [&](NodeId id) { return !IsServing(topology, id); });
+    if (down == partition.adding.end()) return "";
+    if (!cause.empty()) continue;
+    cause = fmt::format("partition {} is being copied to broker {}, which is not serving",
+                        NameOf(topology, partition), down->value());
+  }
+  return cause;
 }
 
 bool RepeatsABroker(const Replicas& replicas) {
@@ -167,7 +183,8 @@ ReplicationStep PlanReplication(const Topology& observed, const StringMap<Replic
     step.moves.push_back(
         {std::move(move.topic), move.partition, {move.replicas.begin(), move.replicas.end()}});
   }
-  if (!step.moves.empty() || wave.in_progress > 0) return step;
+  if (!step.moves.empty()) return step;
+  if (wave.in_progress > 0) return {.refusal = WhyCopiesWait(topology, wanted)};
   step.refusal = WhyRemovalWaits(topology, wanted);
   if (!plan.blocks.empty()) step.refusal = plan.blocks.front().message;
   if (wave.waiting > 0) step.refusal = wave.wait_reason;
