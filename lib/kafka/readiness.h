@@ -1,13 +1,11 @@
-// Declares the responses of a broker's /readyz that the operator recognises. The two may have different versions, so the
-// texts must not change.
+// Declares the tokens by which the operator recognises a response of a broker's /readyz. The body begins with the token,
+// and a sentence for people follows. The two programs may have different versions, so a token must not change.
 #pragma once
 
 #include <string_view>
 
 namespace dohle::kafka {
 
-// The text names no setting, because the port needs no login.
-inline constexpr std::string_view kInvalidSaslReadiness =
-    "The broker is not ready, because its stored SASL settings are invalid. See its log.\n";
+inline constexpr std::string_view kInvalidSaslToken = "InvalidSaslSettings:";
 
 }  // namespace dohle::kafka

@@ -71,8 +71,13 @@ std::string AdminEndpoint::metrics_url() const {
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
-  if (const std::atomic<bool>* waits = waits_for_sasl_.load(); waits != nullptr && waits->load())
-    co_return Text(503, std::string(kafka::kInvalidSaslReadiness));
+  if (const std::atomic<bool>* waits = waits_for_sasl_.load(); waits != nullptr && waits->load()) {
+    // The text names no setting, because the port needs no login.
+    co_return Text(
+        503, fmt::format(
+                 "{} The broker is not ready, because its stored SASL settings are invalid. See its log.\n",
+                 kafka::kInvalidSaslToken));
+  }
   const Status checked = ready_ && check_ ? check_() : OkStatus();
   if (!checked.ok())
     co_return Text(503, fmt::format("The broker is not ready, because {}.\n", Message(checked)));

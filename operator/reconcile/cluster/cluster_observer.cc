@@ -406,7 +406,7 @@ env::Task<void> ClusterObserver::ObserveStart(const PodState& pod, ClusterObserv
   const http::HttpGetOptions options{.max_body_bytes = 1024};
   const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(context_.env.transport, context_.executor, endpoint, "/readyz", options);
-  if (response.ok() && response->body == kafka::kInvalidSaslReadiness)
+  if (response.ok() && response->body.starts_with(kafka::kInvalidSaslToken))
     observation->invalid_sasl.push_back(pod.id);
 }
 
