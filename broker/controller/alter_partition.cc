@@ -46,7 +46,8 @@ bool MayLeave(const PartitionRegistration& partition, const Replicas& others) {
 }
 
 // Returns INELIGIBLE_REPLICA if `member` must not be in an ISR.
-ApiError CheckEligible(const DecisionContext& context, const IsrMember& member) {
+ApiError CheckEligible(const DecisionContext& context, const PartitionRegistration& partition,
+                       const IsrMember& member) {
   const auto ineligible = [&](std::string_view reason) {
     return MakeApiError(ErrorCode::kIneligibleReplica, "replica {} is not eligible for the ISR: {}",
                         member.broker_id, reason);
@@ -55,6 +56,10 @@ ApiError CheckEligible(const DecisionContext& context, const IsrMember& member) 
   if (broker == nullptr) return ineligible("not registered");
   if (broker->in_controlled_shutdown) return ineligible("shutting down");
   if (broker->fenced) return ineligible("fenced");
+  // The failure of a directory changes no partition whose ISR lacks the replica, so the epochs do not reveal it.
+  if (!partition.InIsr(broker->id) &&
+      !HasOnlineDirectory(context.image, broker->id, partition.DirectoryOf(broker->id)))
+    return ineligible("its log directory is offline");
   if (member.broker_epoch == kAnyEpoch || member.broker_epoch == broker->epoch.value() ||
       !context.config.rules.check_broker_epochs)
     return ApiError();
@@ -105,7 +110,7 @@ ApiError CheckIsr(const DecisionContext& context, const PartitionRegistration& p
       partition.leader_recovery_state == LeaderRecoveryState::kRecovered) {
     return {ErrorCode::kInvalidRequest, "the leader recovery state cannot change back to RECOVERING"};
   }
-  for (const IsrMember& member : wanted) DOHLE_RETURN_IF_API_ERROR(CheckEligible(context, member));
+  for (const IsrMember& member : wanted) DOHLE_RETURN_IF_API_ERROR(CheckEligible(context, partition, member));
   return {};
 }
 

@@ -298,8 +298,9 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   const metadata::ImagePtr image = log_.cache().Current();
   if (image->features.metadata_version() < kDirectoryAssignment) co_return;
   // If the broker has only one directory, the controller assigns new replicas to it. Existing replicas must
-  // be checked once, because they may still be assigned to a directory that was lost.
-  if (options_.log_dirs.size() == 1 && directories_known_) co_return;
+  // be checked once they have a log, because they may still be assigned to a directory that was lost.
+  const size_t replica_count = options_.replicas->size();
+  if (options_.log_dirs.size() == 1 && checked_replica_count_ == replica_count) co_return;
   kafka::AssignReplicasToDirsRequest request;
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
@@ -307,8 +308,8 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   for (const auto& unknown : options_.replicas->UnknownDirectories(*image, kMaxAssignments)) {
     by_directory[unknown.directory_id][unknown.topic_id].push_back(unknown.partition);
   }
-  directories_known_ = by_directory.empty();
-  if (directories_known_) co_return;
+  checked_replica_count_ = by_directory.empty() ? std::optional(replica_count) : std::nullopt;
+  if (by_directory.empty()) co_return;
   for (const auto& [directory_id, topics] : by_directory) {
     auto& directory = request.directories.emplace_back();
     directory.id = directory_id;

@@ -123,10 +123,11 @@ class Registration {
   ControllerChannel& controller_;
   const metadata::MetadataLog& log_;
   env::Env& env_;
-  bool fenced_ = false;             // Whether the last heartbeat response reported the broker as fenced.
-  Offset reported_offset_{-1};      // The metadata offset that the last heartbeat reported.
-  Offset fenced_at_offset_{-1};     // The value of `reported_offset_` when `fenced_` became true.
-  bool directories_known_ = false;  // True if the metadata had the correct directory for every replica.
+  bool fenced_ = false;          // Whether the last heartbeat response reported the broker as fenced.
+  Offset reported_offset_{-1};   // The metadata offset that the last heartbeat reported.
+  Offset fenced_at_offset_{-1};  // The value of `reported_offset_` when `fenced_` became true.
+  // The number of replicas at the last check, if the metadata had the correct directory for each of them.
+  std::optional<size_t> checked_replica_count_;
   std::shared_ptr<const void> reported_logs_;  // Identifies the leaderless logs in the last heartbeat.
   env::MonotonicTime heard_at_;  // The time of the last successful heartbeat, or of the start of the loop.
   std::atomic<bool> stopped_{false};
