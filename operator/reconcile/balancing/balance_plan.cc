@@ -151,7 +151,7 @@ bool WantsElection(const Topology& topology, const Placement& placement, uint32_
   if (info.reassigned() || info.replicas.empty() || info.leader == info.replicas[0]) return false;
   const PlacedBroker& preferred = placement.brokers()[placement.partition(p).assignment[0]];
   return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id) &&
-         !IsOnFullVolume(topology, preferred.id, p);
+         !IsShortOfSpace(topology, preferred.id, p);
 }
 
 // A large plan is sorted in each pass, so the keys are computed only once and the moves are copied only once.

@@ -35,12 +35,15 @@ int64_t ReplicasOn(const Topology& topology, NodeId id);
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.
 bool IsRemovable(const Topology& topology, NodeId id);
 
-// Returns true if `broker` stores the partition at index `p` on a full volume. As the leader, it would refuse
-// the next records and hand the leadership over again.
-inline bool IsOnFullVolume(const Topology& topology, NodeId broker, uint32_t p) {
+// Returns true if `broker` stores the partition at index `p` on a volume that is full or almost full. As the leader,
+// it may refuse the next records and hand the leadership over again. The leader of a mirror does so first, because it
+// leaves twice the reserve free.
+inline bool IsShortOfSpace(const Topology& topology, NodeId broker, uint32_t p) {
   const auto info = std::ranges::find(topology.brokers, broker, &BrokerInfo::id);
   return info != topology.brokers.end() && std::ranges::any_of(info->log_dirs, [&](const LogDirInfo& dir) {
-           return kafka::IsVolumeFull(dir.total_bytes, dir.free_bytes) &&
+           const int64_t reserve = kafka::VolumeReserveBytes(static_cast<uint64_t>(dir.total_bytes));
+           return dir.free_bytes >= 0 &&
+                  kafka::IsVolumeFull(dir.total_bytes, std::max<int64_t>(dir.free_bytes - reserve, 0)) &&
                   std::ranges::count(dir.replicas, p, &LogDirInfo::Replica::partition) > 0;
          });
 }

@@ -180,7 +180,7 @@ class RollPlanner {
       const NodeId preferred = partition.replicas.front();
       if (partition.leader == preferred || !due.contains(preferred) || !Has(partition.in_sync, preferred))
         continue;
-      if (IsOnFullVolume(*topology_, preferred, p)) continue;
+      if (IsShortOfSpace(*topology_, preferred, p)) continue;
       plan_.preferred_elections.emplace_back(topology_->topics[partition.topic].name, partition.index);
     }
   }
