@@ -55,8 +55,15 @@ void BrokerSessions::Touch(NodeId broker, int64_t metadata_offset, int64_t now_m
 
 bool BrokerSessions::IsStalled(NodeId broker, int64_t metadata_offset, int64_t now_ms) const {
   const auto found = brokers_.find(broker);
-  return found != brokers_.end() && found->second.metadata_offset == metadata_offset &&
-         now_ms - found->second.behind_since_ms.value_or(now_ms) >= kMaxStallMs;
+  if (found == brokers_.end() || found->second.metadata_offset != metadata_offset) return false;
+  const bool missed_handover = Offset(metadata_offset) < found->second.handover_offset;
+  return now_ms - found->second.behind_since_ms.value_or(now_ms) >=
+         (missed_handover ? kMaxStallAfterHandoverMs : kMaxStallMs);
+}
+
+void BrokerSessions::NoteHandover(NodeId broker, Offset offset) {
+  if (const auto found = brokers_.find(broker); found != brokers_.end())
+    found->second.handover_offset = offset;
 }
 
 void BrokerSessions::EndSession(NodeId broker) {

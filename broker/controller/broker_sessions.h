@@ -19,6 +19,8 @@ class BrokerSessions {
  public:
   // The time for which a broker may be behind another broker without applying any metadata.
   static constexpr int64_t kMaxStallMs = 30'000;
+  // The shorter time that applies if the broker has missed the result of its own handover.
+  static constexpr int64_t kMaxStallAfterHandoverMs = 4000;
 
   // If `patient` is true, the session of a broker grows after a late heartbeat (lib/base/patience.h). Fencing a broker
   // changes all its partitions, so it would prolong the overload that has delayed the heartbeat.
@@ -44,6 +46,9 @@ class BrokerSessions {
   // although another broker had applied more. A slow broker is not stalled as long as its offset changes, and no
   // broker is stalled merely because the quorum commits nothing.
   bool IsStalled(NodeId broker, int64_t metadata_offset, int64_t now_ms) const;
+  // Records that `broker` has given up a leadership, and that it learns of its successor at `offset`. Until then, it
+  // directs the clients to itself and refuses them.
+  void NoteHandover(NodeId broker, Offset offset);
   // Ends the session of a broker that has exited or has been allowed to shut down. A new process can then
   // register without waiting for the timeout.
   void EndSession(NodeId broker);
@@ -76,6 +81,7 @@ class BrokerSessions {
     int64_t metadata_offset = -1;
     std::optional<int64_t> behind_since_ms;  // The time since which another broker is known to be ahead.
     std::optional<Offset> controlled_shutdown_offset;
+    Offset handover_offset = kNoOffset;
   };
 
   // Returns how long the session lasts after the last contact. `state.last_contact_ms` must be set.

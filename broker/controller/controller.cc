@@ -32,6 +32,14 @@ bool SetsUncleanElection(const RecordList& records) {
   });
 }
 
+// Returns whether the records of an AlterPartition request replace `leader` without completing a reassignment.
+bool HandsOver(int32_t leader, const RecordList& records) {
+  return std::ranges::any_of(records, [leader](const VersionedRecord& record) {
+    const auto& change = std::get<kafka::PartitionChangeRecord>(record.record);
+    return change.leader >= 0 && change.leader != leader && !change.replicas.has_value();
+  });
+}
+
 // Returns the offset that the last record of `changes` will get.
 Offset LastOffset(const DecisionContext& context, const Changes& changes) {
   DOHLE_CHECK(!changes.records.empty());
@@ -132,9 +140,13 @@ std::optional<kafka::ControllerRegistrationRequest> Controller::RegistrationFor(
 
 env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
     const kafka::AlterPartitionRequest& request, int16_t version) {
-  return runner_->Run<kafka::AlterPartitionResponse>([&request, version](const DecisionContext& context) {
-    return controller::AlterPartition(context, request, version);
-  });
+  return runner_->Run<kafka::AlterPartitionResponse>(
+      [this, &request, version](const DecisionContext& context) {
+        auto decision = controller::AlterPartition(context, request, version);
+        if (HandsOver(request.broker_id, decision.records))
+          sessions_->NoteHandover(NodeId(request.broker_id), context.next_offset);
+        return decision;
+      });
 }
 
 env::Task<StatusOr<kafka::CreatePartitionsResponse>> Controller::CreatePartitions(
