@@ -35,8 +35,9 @@ bool SetsUncleanElection(const RecordList& records) {
 // Returns whether the records of an AlterPartition request replace `leader` without completing a reassignment.
 bool HandsOver(int32_t leader, const RecordList& records) {
   return std::ranges::any_of(records, [leader](const VersionedRecord& record) {
-    const auto& change = std::get<kafka::PartitionChangeRecord>(record.record);
-    return change.leader >= 0 && change.leader != leader && !change.replicas.has_value();
+    const auto* change = std::get_if<kafka::PartitionChangeRecord>(&record.record);
+    return change != nullptr && change->leader >= 0 && change->leader != leader &&
+           !change->replicas.has_value();
   });
 }
 
