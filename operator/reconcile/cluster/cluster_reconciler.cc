@@ -102,7 +102,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
       // The deleted Clusters may be what fills the share. A claim that is not cached is kept.
       if (cluster->meta.deleting()) {
         const LiveObjects cached = live_(name);
-        reported = co_await FinalizeCluster(&context_.client, cluster.get(), &cached);
+        reported = co_await ReleaseClaims(&context_.client, cluster.get(), &cached);
+        if (reported.ok()) reported = co_await FinalizeCluster(&context_.client, cluster.get(), &cached);
       }
       if (!reported.ok() && !absl::IsCancelled(reported)) co_return reported;
     } else if (ObjectsOfKind(live_(name), k8s::kPersistentVolumeClaims).empty()) {
