@@ -300,7 +300,13 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   // If the broker has only one directory, the controller assigns new replicas to it. Existing replicas must
   // be checked once they have a log, because they may still be assigned to a directory that was lost.
   const size_t replica_count = options_.replicas->size();
-  if (options_.log_dirs.size() == 1 && checked_replica_count_ == replica_count) co_return;
+  // The count stays the same if one replica leaves while another one gets its log.
+  constexpr absl::Duration kMaxUncheckedTime = absl::Seconds(30);
+  const env::MonotonicTime now = env_.clock.Now();
+  if (options_.log_dirs.size() == 1 && checked_replica_count_ == replica_count &&
+      now < directories_checked_at_ + kMaxUncheckedTime)
+    co_return;
+  directories_checked_at_ = now;
   kafka::AssignReplicasToDirsRequest request;
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
