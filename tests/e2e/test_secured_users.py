@@ -59,6 +59,7 @@ def test_users_leave_other_principals_alone(clients, world):
     world.gone("Secret", "goes")
 
 
+@pytest.mark.alone
 def test_a_thousand_users_become_ready_quickly(clients, world):
     """A thousand Users become Ready within 30 s of their creation, and then cause few requests."""
     address = eventually(world.leader, "an operator leads", deadlines.TAKE_OVER)["status"]["podIP"]
