@@ -218,6 +218,14 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
   if (!std::exchange(started_, true)) co_await ExamineStart(update.after);
   const std::vector<AssignedPartition> changed =
       ChangedPartitions(update, node_id_, update.changes.everything);
+  // A directory that the search finds only after a comparison would count as its result.
+  const auto is_first_comparison = [this](const AssignedPartition& each) {
+    const auto start = starts_.find({each.topic->id, each.partition});
+    return start != starts_.end() && !start->second.compared &&
+           metadata::HasNoCompleteReplica(*each.registration);
+  };
+  if (std::ranges::any_of(changed, is_first_comparison))
+    co_await FindDirectories(update.after, /*at_start=*/false);
   NoteComparisons(changed);
   if (!changed.empty()) next_search_ = std::min(next_search_, env_.clock.Now() + kSoonestDirectorySearch);
   // The survivor of a recovery may have missed that a replica had left its ISR. A recovery clears the incarnation ids.
