@@ -155,7 +155,7 @@ kafka-diff: deps-test  ## Lists what the release KAFKA_VERSION of Apache Kafka h
 	@tests/conformance/compare_release.py $(KAFKA_VERSION)
 
 robustness:  ## Sends hostile requests, damages files and makes configuration mistakes
-	@$(SCENARIOS) tests/robustness -- --times -n $(SCENARIO_JOBS) $(ARGS)
+	@$(SCENARIOS) tests/robustness -- --times -m 'not alone' -n $(SCENARIO_JOBS) $(ARGS)
 
 local:  ## Runs all scenarios of the operator without Kubernetes
 	@$(SCENARIOS) tests/local -- --times -n $$((2 * $(SCENARIO_JOBS))) $(ARGS)
@@ -178,8 +178,8 @@ interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
 	@$(SCENARIOS) tests/chaos -- --times -m 'not alone' -n 2 $(ARGS)
 
-chaos-alone:  ## Runs the chaos and interop tests that overload the machine or measure latency; needs root
-	@$(SCENARIOS) tests/chaos tests/interop -- --times -m alone $(ARGS)
+chaos-alone:  ## Runs the chaos, interop and robustness tests that overload the machine or measure latency; needs root
+	@$(SCENARIOS) tests/chaos tests/interop tests/robustness -- --times -m alone $(ARGS)
 
 soak:  ## Checks that memory use and latency stay flat during an hour of faults and two hours of steady load (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)

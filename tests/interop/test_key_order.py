@@ -182,6 +182,7 @@ def grow_twice(ground, cleanup, libraries):
     return applications, growths
 
 
+@pytest.mark.alone
 def test_java_and_librdkafka_keep_the_order_without_a_failed_send(ground):
     with contextlib.ExitStack() as cleanup:
         applications, growths = grow_twice(ground, cleanup, [JAVA, LIBRDKAFKA])

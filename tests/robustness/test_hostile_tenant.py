@@ -154,6 +154,7 @@ def _await_recovery(operator):
     )
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("sample", range(6))
 def test_hostile_tenant_harms_no_other_namespace(operator, seed, sample, tmp_path):
     rng = random.Random(f"{seed} {sample}")

@@ -215,6 +215,7 @@ def test_a_waiting_group_member_does_not_keep_its_request(node, protocol, connec
     )
 
 
+@pytest.mark.alone
 def test_responses_are_charged_while_they_are_built(node, protocol, connect):
     resources = [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}] * 500
     request = framed(
