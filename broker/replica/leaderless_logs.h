@@ -4,13 +4,13 @@
 // Only the metadata publisher calls Update(). Current() may be called from any thread.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <vector>
 
 #include "broker/replica/fetcher/fetch_plan.h"
 #include "broker/replica/unloadable_logs.h"
+#include "lib/base/atomic_shared_ptr.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 
 namespace dohle::replica {
@@ -36,7 +36,8 @@ class LeaderlessLogs {
   const PartitionRegistry& partitions_;
   const UnloadableLogs& unloadable_;
   std::map<TopicIdPartition, Description> logs_;
-  std::atomic<Report> current_{std::make_shared<const std::vector<Description>>()};
+  AtomicSharedPtr<const std::vector<Description>> current_{
+      std::make_shared<const std::vector<Description>>()};
 };
 
 }  // namespace dohle::replica
