@@ -526,15 +526,13 @@ env::Task<StatusOr<PartitionBounds>> Partition::CheckEpochAndBounds(LeaderEpoch 
 
 env::Task<Status> Partition::WithLog(LogQuery query, bool only_from_leader) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  // A deposed leader lacks the markers that its successor has written, so a caller would report them as lost.
-  if (only_from_leader ? !role_.leads() || role_.deposed() : !local_.usable())
-    co_return local_.NotLeaderError();
+  if (!role_.MayQueryLog(only_from_leader)) co_return local_.NotLeaderError();
   co_return query(local_.log(), local_.high_watermark());
 }
 
 env::Task<Status> Partition::SearchLog(LogQuery query, bool only_from_leader) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (only_from_leader ? !role_.leads() : !local_.usable()) co_return local_.NotLeaderError();
+  if (!role_.MayQueryLog(only_from_leader)) co_return local_.NotLeaderError();
   Status searched =
       co_await OnIoThread(local_.pool(), [&] { return query(local_.log(), local_.high_watermark()); });
   local_.RequestVerificationAfter(searched);

@@ -67,6 +67,12 @@ class ReplicaRole {
   // Wakes all waiting fetches, and fails all other waiting requests.
   void FailAllWaiters(Notifications& notifications);
 
+  // Returns true if a caller may draw conclusions from the log. With `only_from_leader`, that excludes a deposed
+  // leader, which lacks the records and markers of its successor.
+  bool MayQueryLog(bool only_from_leader) const {
+    return only_from_leader ? leads() && !deposed() : local_.usable();
+  }
+
  private:
   void TakeRole(Leadership leadership, Notifications& notifications);
   // Returns the offset below which the records are as durable on this broker as flush.messages requires.
