@@ -75,6 +75,8 @@ class ReplicaSet : public metadata::MetadataPublisher {
 
   // Returns the number of replicas. It may be called from any thread.
   size_t size() const { return partitions_.size(); }
+  // Returns the number of logs that were loaded or created so far. It may be called from any thread.
+  uint64_t added_count() const { return partitions_.added_count(); }
 
   // Sets the fetchers that replicate the partitions of which this broker is a follower. It must be called
   // before the first Publish(), and `fetchers` must outlive the last one and all open logs. Without fetchers,

@@ -142,6 +142,7 @@ void PartitionRegistry::Add(std::vector<std::shared_ptr<Partition>> partitions) 
     table->Put(old, std::move(topic));
   }
   table_.store(std::move(table));
+  added_count_ += partitions.size();
 }
 
 void PartitionRegistry::Remove(const std::vector<std::shared_ptr<Partition>>& partitions) {

@@ -22,6 +22,8 @@ class PartitionRegistry {
   // Returns the partitions for which `chosen` returns true, in the same order.
   std::vector<std::shared_ptr<Partition>> Filter(absl::FunctionRef<bool(const Partition&)> chosen) const;
   size_t size() const { return size_.load(std::memory_order_relaxed); }
+  // Returns the number of partitions that were ever added. A lookup after this call sees all of those that remain.
+  uint64_t added_count() const { return added_count_; }
 
   // Only the metadata publisher may call these methods. Adding a partition twice or removing an unknown one
   // aborts the process.
@@ -34,6 +36,7 @@ class PartitionRegistry {
 
   AtomicSharedPtr<const Table> table_;
   std::atomic<size_t> size_{0};
+  std::atomic<uint64_t> added_count_{0};
 };
 
 }  // namespace dohle::replica

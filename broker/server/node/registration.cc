@@ -299,14 +299,8 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   if (image->features.metadata_version() < kDirectoryAssignment) co_return;
   // If the broker has only one directory, the controller assigns new replicas to it. Existing replicas must
   // be checked once they have a log, because they may still be assigned to a directory that was lost.
-  const size_t replica_count = options_.replicas->size();
-  // The count stays the same if one replica leaves while another one gets its log.
-  constexpr absl::Duration kMaxUncheckedTime = absl::Seconds(30);
-  const env::MonotonicTime now = env_.clock.Now();
-  if (options_.log_dirs.size() == 1 && checked_replica_count_ == replica_count &&
-      now < directories_checked_at_ + kMaxUncheckedTime)
-    co_return;
-  directories_checked_at_ = now;
+  const uint64_t added_count = options_.replicas->added_count();
+  if (options_.log_dirs.size() == 1 && checked_added_count_ == added_count) co_return;
   kafka::AssignReplicasToDirsRequest request;
   request.broker_id = options_.node_id.value();
   request.broker_epoch = epoch_.Get().value();
@@ -314,7 +308,7 @@ env::Task<void> Registration::AssignDirectories(absl::Duration timeout) {
   for (const auto& unknown : options_.replicas->UnknownDirectories(*image, kMaxAssignments)) {
     by_directory[unknown.directory_id][unknown.topic_id].push_back(unknown.partition);
   }
-  checked_replica_count_ = by_directory.empty() ? std::optional(replica_count) : std::nullopt;
+  checked_added_count_ = by_directory.empty() ? std::optional(added_count) : std::nullopt;
   if (by_directory.empty()) co_return;
   for (const auto& [directory_id, topics] : by_directory) {
     auto& directory = request.directories.emplace_back();

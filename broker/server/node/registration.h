@@ -126,9 +126,8 @@ class Registration {
   bool fenced_ = false;          // Whether the last heartbeat response reported the broker as fenced.
   Offset reported_offset_{-1};   // The metadata offset that the last heartbeat reported.
   Offset fenced_at_offset_{-1};  // The value of `reported_offset_` when `fenced_` became true.
-  // The number of replicas at the last check, if the metadata had the correct directory for each of them.
-  std::optional<size_t> checked_replica_count_;
-  env::MonotonicTime directories_checked_at_;
+  // ReplicaSet::added_count() at the last check, if the metadata had the correct directory for each replica.
+  std::optional<uint64_t> checked_added_count_;
   std::shared_ptr<const void> reported_logs_;  // Identifies the leaderless logs in the last heartbeat.
   env::MonotonicTime heard_at_;  // The time of the last successful heartbeat, or of the start of the loop.
   std::atomic<bool> stopped_{false};
