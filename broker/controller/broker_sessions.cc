@@ -45,6 +45,9 @@ void BrokerSessions::Touch(NodeId broker, int64_t metadata_offset, int64_t now_m
   }
   state.last_contact_ms = now_ms;
   if (state.metadata_offset != metadata_offset) {
+    if (state.behind_since_ms)
+      state.metadata_patience.Record(absl::Milliseconds(now_ms - *state.behind_since_ms),
+                                     absl::Milliseconds(now_ms));
     state.metadata_offset = metadata_offset;
     state.behind_since_ms.reset();
     return;
@@ -57,8 +60,10 @@ bool BrokerSessions::IsStalled(NodeId broker, int64_t metadata_offset, int64_t n
   const auto found = brokers_.find(broker);
   if (found == brokers_.end() || found->second.metadata_offset != metadata_offset) return false;
   const bool missed_handover = Offset(metadata_offset) < found->second.handover_offset;
-  return now_ms - found->second.behind_since_ms.value_or(now_ms) >=
-         (missed_handover ? kMaxStallAfterHandoverMs : kMaxStallMs);
+  const absl::Duration limit = found->second.metadata_patience.Stretch(
+      absl::Milliseconds(missed_handover ? kMaxStallAfterHandoverMs : kMaxStallMs),
+      absl::Milliseconds(now_ms));
+  return absl::Milliseconds(now_ms - found->second.behind_since_ms.value_or(now_ms)) >= limit;
 }
 
 void BrokerSessions::NoteHandover(NodeId broker, Offset offset) {

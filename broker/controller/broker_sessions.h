@@ -19,7 +19,8 @@ class BrokerSessions {
  public:
   // The time for which a broker may be behind another broker without applying any metadata.
   static constexpr int64_t kMaxStallMs = 30'000;
-  // The shorter time that applies if the broker has missed the result of its own handover.
+  // The shorter time that applies if the broker has missed the result of its own handover. It grows for a
+  // broker that has recently stood still and then continued (lib/base/patience.h).
   static constexpr int64_t kMaxStallAfterHandoverMs = 4000;
 
   // If `patient` is true, the session of a broker grows after a late heartbeat (lib/base/patience.h). Fencing a broker
@@ -82,6 +83,7 @@ class BrokerSessions {
     std::optional<int64_t> behind_since_ms;  // The time since which another broker is known to be ahead.
     std::optional<Offset> controlled_shutdown_offset;
     Offset handover_offset = kNoOffset;
+    Patience metadata_patience;  // It records how long the broker has stood still behind another one.
   };
 
   // Returns how long the session lasts after the last contact. `state.last_contact_ms` must be set.

@@ -55,6 +55,18 @@ TEST_F(BrokerSessionsTest, OnlyABrokerThatStandsStillBehindAnotherIsStalled) {
   EXPECT_FALSE(sessions.IsStalled(NodeId(3), 1000, 122'000));
 }
 
+TEST_F(BrokerSessionsTest, ASlowBrokerGetsMoreTimeToLearnOfItsHandover) {
+  sessions.Touch(NodeId(1), 1000, 0);
+  for (const int64_t now_ms : {0, 2000}) sessions.Touch(NodeId(2), 10, now_ms);
+  for (const NodeId broker : {NodeId(2), NodeId(3)}) {
+    for (const int64_t now_ms : {8000, 10'000}) sessions.Touch(broker, 20, now_ms);
+    sessions.NoteHandover(broker, Offset(1000));
+  }
+  EXPECT_TRUE(sessions.IsStalled(NodeId(3), 20, 14'000));
+  EXPECT_FALSE(sessions.IsStalled(NodeId(2), 20, 21'999)) << "its last update has taken six seconds";
+  EXPECT_TRUE(sessions.IsStalled(NodeId(2), 20, 22'000));
+}
+
 TEST_F(BrokerSessionsTest, ReportsExpiredSessionsAndNextExpiry) {
   EXPECT_EQ(sessions.NextExpiryMs(cluster.image()), kSessionMs);
   sessions.Touch(NodeId(1), 0, 100);
