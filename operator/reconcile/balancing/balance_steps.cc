@@ -414,4 +414,18 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   return planned;
 }
 
+BalanceSteps AwaitRestore(const Membership& membership, const Topology* topology) {
+  BalanceSteps planned;
+  if (topology == nullptr) return planned;
+  const BalanceGoals goals = GoalsOf(membership, *topology);
+  for (const NodeId id : goals.drained) {
+    if (goals.temporary_drain ? !DrainBlocker(*topology, id) : ReplicasOn(*topology, id) == 0) continue;
+    planned.steps.push_back(BlockedStep(
+        {"MoveReplicas", resources::NodeObjectText(id.value()),
+         goals.temporary_drain ? membership.broker_replacement.reason : "the broker is being removed"},
+        Obstacle::Brief("the restore must finish first, because no replica moves until then")));
+  }
+  return planned;
+}
+
 }  // namespace dohle::reconcile

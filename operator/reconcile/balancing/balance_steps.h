@@ -79,4 +79,8 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
                          std::optional<BalanceGoals> goals, const ThrottleState& throttle = {},
                          const std::string& replacement_reason = "");
 
+// Replaces PlanBalance() while the Cluster restores a backup. The result has a blocked step for each broker whose
+// drain waits for the restore. `topology` may be null.
+BalanceSteps AwaitRestore(const Membership& membership, const Topology* topology);
+
 }  // namespace dohle::reconcile

@@ -204,7 +204,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   clients_.Hold(&stops);
   // The sizes of the partitions mean nothing until they are restored.
   const BalanceSteps moves =
-      observation.restore.in_progress() ? BalanceSteps() : PlanMoves(observed, windows);
+      observation.restore.in_progress() ? AwaitRestore(membership, topology) : PlanMoves(observed, windows);
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, membership.nodes, topology, now_ms);
@@ -218,8 +218,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
 
   // Grow, replace and delete volumes.
   const PlannedSteps growth = PlanVolumeGrowth(volumes, desired.objects);
-  const PlannedSteps replacements =
-      VolumeReplacementSteps(cluster, membership, topology, observation.restore.in_progress());
+  const PlannedSteps replacements = VolumeReplacementSteps(cluster, membership, topology);
   const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, topology);
 
   // Decide which of the nodes that need a restart get it now.

@@ -40,7 +40,7 @@ bool WaitsForLeavingBrokers(const Membership& membership, const VolumeReplacemen
 
 PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Member& member,
                                      const VolumeReplacementPlan& plan, const Nodes& nodes,
-                                     const Topology* topology, bool restoring) {
+                                     const Topology* topology) {
   const Node& node = nodes[member.id];
   const bool broker = member.role() == Role::kBroker;
   const Intent intent = plan.down ? Intent::kDeleteGivenUp : Intent::kDeleteDrained;
@@ -50,8 +50,6 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
   } else if (!broker || !RejectsNewReplicas(*topology, node.id)) {
     obstacle = Obstacle::Brief(broker ? "the broker must be cordoned first, so that it gets no new replicas"
                                       : "the controller must leave the quorum first");
-  } else if (restoring && DrainBlocker(*topology, node.id)) {
-    obstacle = Obstacle::Brief("the restore must finish first, because no replica moves until then");
   } else {
     // The balance planner drains the broker and reports its progress.
     if (DrainBlocker(*topology, node.id)) return {};
@@ -143,15 +141,15 @@ Removal NextReplacementState(const Member& member, const Membership& membership,
 }
 
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                    const Topology* topology, bool restoring) {
+                                    const Topology* topology) {
   PlannedSteps steps;
   for (const Role role : {Role::kBroker, Role::kController}) {
     const VolumeReplacementPlan& plan = membership.replacement(role);
     if (plan.node) {
       const Member* member = membership.Find(*plan.node);
       DOHLE_CHECK(member != nullptr);
-      steps = Concatenate(std::move(steps), CurrentReplacementSteps(cluster, *member, plan, membership.nodes,
-                                                                    topology, restoring));
+      steps = Concatenate(std::move(steps),
+                          CurrentReplacementSteps(cluster, *member, plan, membership.nodes, topology));
     }
     for (const VolumeReplacementPlan::Waiting& waiting : plan.waiting) {
       steps.push_back(WaitingReplacement(waiting.node, waiting.reason, waiting.obstacle));

@@ -38,9 +38,8 @@ resources::Removal NextReplacementState(const resources::Member& member, const M
 
 // Returns the steps for the current replacements and for the waiting ones. membership_steps.h cordons the
 // node, removes its vote and stops it, and balancing/balance_steps.h drains it.
-// `restoring` is true while the Cluster restores a backup, which a drain must wait for.
 PlannedSteps VolumeReplacementSteps(const ClusterResource& cluster, const Membership& membership,
-                                    const Topology* topology, bool restoring = false);
+                                    const Topology* topology);
 
 // Returns the step that shows in status.plan that the replacement of the volumes of `node` is waiting.
 PlannedStep WaitingReplacement(int32_t node, std::string reason, Obstacle obstacle);
