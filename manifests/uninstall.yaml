@@ -39,6 +39,9 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [list, patch]
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
 ---
 # Source: dohle/templates/uninstall.yaml
 apiVersion: rbac.authorization.k8s.io/v1

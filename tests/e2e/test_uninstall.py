@@ -134,10 +134,26 @@ def _delete_tenant(world, name):
     equal(["kept"], world.consume(name), "the records of the deleted namespace's topic")
 
 
+def _leave_deleted_claim(world, name):
+    """Leaves a deleted claim that only Dohle's finalizer keeps."""
+    world.apply(
+        {
+            "apiVersion": "v1",
+            "kind": "PersistentVolumeClaim",
+            "metadata": {"name": name, "finalizers": ["dohle.dev/data"]},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+        }
+    )
+    world.kubectl("delete", "pvc", name, "--wait=false")
+
+
 def test_chart_uninstalled_leaves_clusters_serving(world):
     """The operator is removed, the clusters keep serving, and namespaces with Topics can be deleted."""
     _create_tenant(world, "helm-tenant")
+    _leave_deleted_claim(world, "unsaved")
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
+    # This fails if the Job has released the deleted claim.
+    world.kubectl("patch", "pvc", "unsaved", "--type=merge", "-p", '{"metadata":{"finalizers":null}}')
     _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
     check(world.get("Cluster", "quickstart"), "the Cluster was deleted with the chart")

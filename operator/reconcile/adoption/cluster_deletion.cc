@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/safety.h"
@@ -56,18 +57,18 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
   co_return absl::IsNotFound(result) ? OkStatus() : result;
 }
 
-// The deletion of `claim` may have been an accident that preceded the deletion of its Cluster.
+// Retains the volume of the deleted `claim`, whose deletion may have been an accident that preceded that of its Cluster.
 env::Task<Status> RetainVolumeOf(k8s::Client* client, const OwnedObject* claim) {
-  const k8s::ObjectName name{"", k8s::FindString(*claim->body, "spec.volumeName")};
-  if (name.name.empty()) co_return OkStatus();
-  const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
-  if (!found.ok()) co_return found.status();
-  DOHLE_CO_ASSIGN_OR_RETURN(const OwnedObject volume, ReadOwnedObject(*found));
-  k8s::Json patch = RetentionWithoutCluster(*claim, volume);
-  if (patch.is_null()) co_return OkStatus();
+  if (!MayHoldData(*claim)) co_return OkStatus();
   const StatusOr<bool> torn_down =
       co_await IsTornDown(client, k8s::kPersistentVolumeClaims, claim->meta.name.ns);
   if (torn_down.value_or(true)) co_return torn_down.status();
+  const k8s::ObjectName name{"", k8s::FindString(*claim->body, "spec.volumeName")};
+  const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
+  if (!found.ok()) co_return absl::IsNotFound(found.status()) ? OkStatus() : found.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const OwnedObject volume, ReadOwnedObject(*found));
+  k8s::Json patch = RetentionWithoutCluster(*claim, volume);
+  if (patch.is_null()) co_return OkStatus();
   const Status patched = co_await k8s::Patch(client, k8s::kPersistentVolumes, name, std::move(patch));
   if (patched.ok()) {
     log::Warning(
@@ -75,33 +76,34 @@ env::Task<Status> RetainVolumeOf(k8s::Client* client, const OwnedObject* claim) 
         "PersistentVolume {} is retained, because its claim {} may have been deleted before its Cluster.",
         name.name, ToString(claim->meta.name));
   }
-  co_return patched;
+  // Such a volume only lacks the label by which a successor would find it.
+  const bool retained = k8s::FindString(*found, "spec.persistentVolumeReclaimPolicy") == "Retain";
+  co_return absl::IsNotFound(patched) || (retained && absl::IsPermissionDenied(patched)) ? OkStatus()
+                                                                                         : patched;
 }
 
-}  // namespace
-
-env::Task<Status> ReleaseClaims(k8s::Client* client, const ClusterResource* cluster,
-                                const LiveObjects* live) {
-  const bool keeps_data =
-      cluster == nullptr || cluster->spec.storage.deletion_policy != api::DeletionPolicy::kDelete;
-  for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
-    const k8s::ObjectMeta& claim = entry.second->meta;
-    if (!claim.HasFinalizer(kClaimFinalizer)) continue;
-    if (keeps_data && claim.deleting()) {
-      const Status retained = co_await RetainVolumeOf(client, entry.second.get());
-      if (!retained.ok() && !absl::IsNotFound(retained) && !absl::IsPermissionDenied(retained))
-        co_return retained;
+// The cache may have missed the deletion of the claim, so the decision uses the API server's version, and the patch
+// applies only to that version.
+env::Task<Status> ReleaseWithoutCluster(k8s::Client* client, EventSink* events, const k8s::ObjectMeta* cached,
+                                        bool keeps_data) {
+  const k8s::Resource& kind = k8s::kPersistentVolumeClaims;
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json current, co_await client->Get(kind, cached->name));
+  DOHLE_CO_ASSIGN_OR_RETURN(const OwnedObject claim, ReadOwnedObject(current));
+  if (claim.meta.uid != cached->uid || !claim.meta.HasFinalizer(kClaimFinalizer)) co_return OkStatus();
+  if (keeps_data && claim.meta.deleting()) {
+    const Status retained = co_await RetainVolumeOf(client, &claim);
+    if (absl::IsPermissionDenied(retained)) {
+      events->Warning(kind, claim.meta, kReasonClaimDeleted, "KeepClaim",
+                      "The operator may not retain the volume. " + AdviceForKeptClaim(cached->name));
     }
-    k8s::DeleteOptions same_claim;
-    same_claim.uid = claim.uid;
-    const Status released = co_await ReleaseClaim(client, claim.name, &same_claim);
-    if (!released.ok() && !absl::IsNotFound(released)) co_return released;
+    DOHLE_CO_RETURN_IF_ERROR(retained);
   }
-  co_return OkStatus();
+  co_return co_await k8s::Patch(client, kind, cached->name,
+                                FinalizerPatch(claim.meta, kClaimFinalizer, false));
 }
 
-env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cluster,
-                                  const LiveObjects* live) {
+env::Task<Status> ApplyDeletionPolicy(k8s::Client* client, const ClusterResource* cluster,
+                                      const LiveObjects* live) {
   if (!cluster->meta.HasFinalizer(api::kStorageFinalizer)) co_return OkStatus();
   const StatusOr<bool> keep = co_await KeepsStorage(client, cluster);
   if (!keep.ok()) co_return keep.status();
@@ -129,6 +131,22 @@ env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cl
   log::Info("operator", "Cluster {} is deleted. Its claims and certificates are {}.", ToString(name),
             *keep ? "kept" : "deleted too");
   co_return OkStatus();
+}
+
+}  // namespace
+
+env::Task<Status> FinalizeCluster(k8s::Client* client, EventSink* events, const ClusterResource* cluster,
+                                  const LiveObjects* live) {
+  const bool keeps_data =
+      cluster == nullptr || cluster->spec.storage.deletion_policy != api::DeletionPolicy::kDelete;
+  Status result;
+  for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
+    if (!entry.second->meta.HasFinalizer(kClaimFinalizer)) continue;
+    const Status released = co_await ReleaseWithoutCluster(client, events, &entry.second->meta, keeps_data);
+    if (!absl::IsNotFound(released)) result.Update(released);
+  }
+  if (!result.ok() || cluster == nullptr) co_return result;
+  co_return co_await ApplyDeletionPolicy(client, cluster, live);
 }
 
 }  // namespace dohle::reconcile

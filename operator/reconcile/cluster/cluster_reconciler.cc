@@ -102,8 +102,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
       // The deleted Clusters may be what fills the share. A claim that is not cached is kept.
       if (cluster->meta.deleting()) {
         const LiveObjects cached = live_(name);
-        reported = co_await ReleaseClaims(&context_.client, cluster.get(), &cached);
-        if (reported.ok()) reported = co_await FinalizeCluster(&context_.client, cluster.get(), &cached);
+        reported = co_await FinalizeCluster(&context_.client, &context_.events, cluster.get(), &cached);
       }
       if (!reported.ok() && !absl::IsCancelled(reported)) co_return reported;
     } else if (ObjectsOfKind(live_(name), k8s::kPersistentVolumeClaims).empty()) {
@@ -113,9 +112,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   }
   const LiveObjects live = live_(name);
   if (cluster == nullptr || cluster->meta.deleting()) {
-    Status finalized = co_await ReleaseClaims(&context_.client, cluster.get(), &live);
-    if (finalized.ok() && cluster != nullptr)
-      finalized = co_await FinalizeCluster(&context_.client, cluster.get(), &live);
+    const Status finalized =
+        co_await FinalizeCluster(&context_.client, &context_.events, cluster.get(), &live);
     if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;
     co_return std::nullopt;
   }

@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/log.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/sleep.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/ownership/ownership.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -25,7 +27,32 @@ env::Task<void> RemoveOneFinalizer(k8s::Client* client, k8s::Resource kind, std:
   }
 }
 
+// Takes the claims whose release could erase needed data out of `claims`, and returns their names.
+env::Task<std::vector<k8s::ObjectName>> SpareDeletedClaims(k8s::Client* client,
+                                                           std::vector<k8s::ObjectMeta>* claims) {
+  std::vector<k8s::ObjectName> spared;
+  for (k8s::ObjectMeta& claim : std::exchange(*claims, {})) {
+    StatusOr<bool> releasable = true;
+    if (claim.deleting())
+      releasable = co_await IsTornDown(client, k8s::kPersistentVolumeClaims, claim.name.ns);
+    if (releasable.value_or(false)) {
+      claims->push_back(std::move(claim));
+    } else {
+      spared.push_back(claim.name);
+    }
+  }
+  co_return spared;
+}
+
 }  // namespace
+
+std::string AdviceForKeptClaim(const k8s::ObjectName& name) {
+  return fmt::format(
+      "The deleted claim {} keeps its finalizer, because its volume may hold the last copy of records. To "
+      "keep the data, first set the reclaim policy of its PersistentVolume to Retain. Once no Pod uses the "
+      "claim, remove the finalizer {}, as docs/how-to/recover.md describes.",
+      ToString(name), kClaimFinalizer);
+}
 
 k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer, bool present) {
   k8s::Json finalizers = k8s::Json::array();
@@ -70,9 +97,12 @@ env::Task<StatusOr<int64_t>> RemoveFinalizers(k8s::Client* client, k8s::Resource
       objects.push_back(*std::move(meta));
     };
     const auto listed = co_await k8s::ListEach(client, kind, options, keep);
+    std::vector<k8s::ObjectName> spared;
+    if (finalizer == kClaimFinalizer) spared = co_await SpareDeletedClaims(client, &objects);
     if (!listed.ok() && !absl::IsNotFound(listed.status())) {
       error = listed.status();
     } else if (objects.empty()) {
+      for (const k8s::ObjectName& name : spared) log::Warning("operator", "{}", AdviceForKeptClaim(name));
       co_return removed;
     } else {
       const auto remove = [&](size_t i) {

@@ -24,8 +24,13 @@ k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer
 // hold, and kNotFound if the claim no longer exists. The pointers must outlive the task.
 env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::DeleteOptions* deletion);
 
+// Returns sentences that explain how to save or erase the volume of the deleted claim `name`, which keeps its finalizer
+// although no Cluster or no operator takes care of it.
+std::string AdviceForKeptClaim(const k8s::ObjectName& name);
+
 // Removes `finalizer` from all objects of `kind` in the namespace `ns`, or in all namespaces if `ns` is
-// empty, and returns the number of objects that it changed. A missing CRD is not an error.
+// empty, and returns the number of objects that it changed. A missing CRD is not an error. A deleted claim keeps
+// its finalizer and causes a warning, unless its namespace is known to be deleted too.
 //
 // The operator must have stopped, because a running operator adds the finalizers again. Failed requests are
 // retried for about half a minute, after which the last error is returned. `client` and `finalizer` must

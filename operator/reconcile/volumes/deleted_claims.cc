@@ -311,15 +311,20 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
   return steps;
 }
 
+bool MayHoldData(const OwnedObject& claim) {
+  const Claim state = ReadClaim(claim.meta, *claim.body);
+  const bool was_used =
+      state.adopted || !RetainedVolumeOwner({}, {.quorum = resources::ReadQuorum(claim.meta)}).empty();
+  return was_used && !state.volume_name.empty() && state.removal != resources::Removal::kDone;
+}
+
 Json RetentionWithoutCluster(const OwnedObject& claim, const OwnedObject& volume) {
   const Claim state = ReadClaim(claim.meta, *claim.body);
   const std::string owner = RetainedVolumeOwner({}, {.quorum = resources::ReadQuorum(claim.meta)});
-  const bool needed = (state.adopted || !owner.empty()) && state.removal != resources::Removal::kDone;
   const bool retained =
       PolicyOf(volume) == "Retain" && !volume.meta.Annotation(kPreviousPolicyAnnotation).empty();
   // A claim can name any volume, so only the volume's own reference proves that it belongs to the claim.
-  if (!needed || retained || volume.meta.deleting() ||
-      FindString(*volume.body, "spec.claimRef.uid") != state.uid)
+  if (retained || volume.meta.deleting() || FindString(*volume.body, "spec.claimRef.uid") != state.uid)
     return nullptr;
   Json patch = PolicyPatch("Retain", owner, PolicyOf(volume));
   patch["metadata"]["resourceVersion"] = volume.meta.resource_version;

@@ -24,8 +24,11 @@ void AddClaimFinalizers(const Nodes& nodes, std::vector<DesiredObject>* desired)
 // `desired`, it forbids evictions and points new claims to the retained volumes.
 PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired);
 
+// Returns true if the volume of `claim` may hold data that a successor of its deleted Cluster would use.
+bool MayHoldData(const OwnedObject& claim);
+
 // Returns the merge patch that retains `volume` for the deleted `claim` of a Cluster that has been deleted too, so that
-// a successor can reattach the volume. Returns null if the volume holds no needed data or needs no change.
+// a successor can reattach the volume. Returns null if the volume needs no change.
 k8s::Json RetentionWithoutCluster(const OwnedObject& claim, const OwnedObject& volume);
 
 // Sets Claim::retained. Until then, plan/safety.h keeps every Pod that has a deleted claim.

@@ -182,6 +182,7 @@ void AddRequestFaults(Script& script) {
   };
   script.AddCommand("reject-pods", 4, reject(k8s::kPods));
   script.AddCommand("reject-claims", 4, reject(k8s::kPersistentVolumeClaims));
+  script.AddCommand("reject-volumes", 4, reject(k8s::kPersistentVolumes));
   script.AddCommand("reject-apply", 1, [&world](const Step& step) {
     world.operator_client().RejectApply(step.words[0] == "none" ? "" : step.words[0]);
     return OkStatus();
