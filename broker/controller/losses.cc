@@ -78,7 +78,7 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
   if (!logs.awaited.empty() || !Contains(logs.best, leader)) return LossCause::kUncleanElection;
   // The leader has the best remaining log. It lacks records only if all replicas that had them were lost.
   const Replicas& last_complete = state.isr.empty() ? state.last_known_elr : state.isr;
-  int32_t emptied = 0, given_up = 0, lost_power = 0;
+  int32_t emptied = 0, given_up = 0, lost_power = 0, unflushed = 0;
   bool may_be_complete = false;
   for (const NodeId id : state.replicas) {
     const metadata::BrokerRegistration* broker = context.image.cluster.Broker(id);
@@ -94,10 +94,11 @@ std::optional<LossCause> CauseOfLoss(const DecisionContext& context, const Parti
       // After a power failure or a recovery of the quorum, a broker cannot know whether its replica is complete.
       may_be_complete = may_be_complete || Contains(last_complete, id) || log->was_in_sync;
       if (log->lost_power) ++lost_power;
+      if (log->lost_power && !log->flushed) ++unflushed;
     }
   }
   // A power failure counts even for a log that looks idle, because unflushed records can vanish without a trace.
-  if (emptied + given_up == 0 && FlushesEveryRecord(context.image, partition.topic)) return std::nullopt;
+  if (emptied + given_up == 0 && FlushesEveryRecord(context.image, partition.topic)) lost_power = unflushed;
   // Each committed record was on at least min.insync.replicas replicas. Without eligible leader replicas, that holds
   // only for records with acks=all, which are those that the guarantee covers.
   if (emptied + given_up + lost_power < EffectiveMinIsr(partition)) return std::nullopt;

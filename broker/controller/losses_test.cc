@@ -28,12 +28,13 @@ class LossesTest : public ::testing::TestWithParam<bool> {
     }
   }
   void Report(int broker, int64_t end, bool emptied = false, bool was_in_sync = false,
-              bool lost_power = false) {
+              bool lost_power = false, bool flushed = false) {
     LeaderlessLog log{topic_id,         0, cluster.Partition("orders").leader_epoch.value(),
                       end > 0 ? 0 : -1, 0, end};
     log.emptied = emptied;
     log.was_in_sync = was_in_sync;
     log.lost_power = lost_power;
+    log.flushed = flushed;
     cluster.ReportLogs(broker, std::vector{log});
   }
   void Commit(RecordList records) {
@@ -118,7 +119,7 @@ TEST_P(LossesTest, APowerFailureIsNoLossIfEveryRecordIsFlushed) {
   cluster.SetConfig(metadata::ConfigResourceType::kTopic, "orders", "flush.messages", "1");
   CrashAll();
   for (const int broker : {1, 2, 3})
-    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true);
+    Report(broker, 10, /*emptied=*/false, /*was_in_sync=*/true, /*lost_power=*/true, /*flushed=*/true);
   EXPECT_EQ(Elect(), "");
 }
 

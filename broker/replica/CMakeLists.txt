@@ -38,7 +38,7 @@ dohle_test(broker_replica_test
   DEPS broker_replica broker_storage_set_aside env_posix env_sim)
 
 dohle_library(broker_replica_loss PROFILE broker_compact
-  SRCS loss/loss_watcher.cc loss/suspicion.cc
+  SRCS loss/flushed_topics.cc loss/loss_watcher.cc loss/suspicion.cc
   DEPS broker_replica broker_storage_set_aside)
 
 dohle_test(broker_replica_loss_test

@@ -77,8 +77,7 @@ env::Task<void> DropUrgentCopies(const LogDirectories& directories, const Partit
   }
 }
 
-// An append flushes a log with flush.messages=1, but the log can still have records from before that setting. The
-// controller would not report their loss in a power failure.
+// An append flushes a log with flush.messages=1, but the log can still have records from before that setting.
 int64_t MaxUnflushedMs(const storage::LogConfig& config) {
   constexpr int64_t kEarlierRecordsMs = 1000;
   return config.flush_messages == 1 ? std::min(config.flush_ms, kEarlierRecordsMs) : config.flush_ms;

@@ -255,6 +255,7 @@ env::Task<void> LossWatcher::ExamineStart(metadata::ImagePtr image) {
   };
   co_await OnIoThread(env_.blocking_pool, read);
   for (Suspicion& suspicion : ParseSuspicions(stored)) Add(std::move(suspicion));
+  flushed_topics_.Load(stored);
   quorum_was_recovered_ = stored.find(kQuorumWasRecoveredLine) != std::string::npos;
   // A disk that is formatted again can get the same id, so only the files show that a broker has used it before. The
   // list of directories and their checkpoints do not change after the start, so they need no lane.
@@ -457,6 +458,7 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     log.emptied =
         suspicions_.contains(PartitionKey(SuspicionKind::kEmptied, log.topic_id, log.partition_index));
     log.lost_power = lost_power_ && start != starts_.end();
+    log.flushed = flushed_topics_.Contains(log.topic_id);
     log.was_in_sync = !log.emptied && !quorum_was_recovered_ && start != starts_.end() &&
                       (start->second.in_sync || start->second.last_known) &&
                       start->second.end_offset.value() == log.log_end_offset;
@@ -526,6 +528,7 @@ env::Task<void> LossWatcher::Save() {
   if (!boot_id_.empty()) text += fmt::format("{}{}\n", kBootIdPrefix, boot_id_);
   if (lost_power_) text += fmt::format("{}\n", kLostPowerLine);
   if (quorum_was_recovered_) text += fmt::format("{}\n", kQuorumWasRecoveredLine);
+  text += flushed_topics_.Format();
   for (const auto& [key, suspicion] : suspicions_) text += FormatSuspicion(suspicion);
   std::set<std::string> failed;
   auto write = [&] {
@@ -589,6 +592,8 @@ env::Task<std::vector<Loss>> LossWatcher::Check() {
       unsaved_ = true;
     }
   }
+  // After a power failure, the list must describe the time before it until all replicas are in sync again.
+  if (flushed_topics_.Update(partitions_, env_.clock.WallTimeMs(), /*may_add=*/!lost_power_)) unsaved_ = true;
   // Only this coroutine removes suspicions from now on, so the keys stay valid while it is suspended.
   std::vector<std::string> undecided, finished;
   for (const auto& [key, suspicion] : suspicions_) {

@@ -18,6 +18,7 @@
 #include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/leaderless_logs.h"
+#include "broker/replica/loss/flushed_topics.h"
 #include "broker/replica/loss/suspicion.h"
 #include "broker/replica/partition/loss_recorder.h"
 
@@ -98,6 +99,7 @@ class LossWatcher : public metadata::MetadataPublisher, public LossRecorder {
   // After either event, the replicas in `starts_` may lack committed records without any evidence.
   bool lost_power_ = false;
   bool quorum_was_recovered_ = false;
+  FlushedTopics flushed_topics_;
   std::map<std::string, Suspicion> suspicions_;
   bool unsaved_ = false;
   bool saving_ = false;
