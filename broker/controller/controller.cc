@@ -275,6 +275,9 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
     const NodeId broker(request.broker_id);
     const Offset registration_offset = sessions_->RegistrationOffset(context.image, broker);
     const bool lossy = broker == NodeId(lossy_broker_.load()) && IsDispensable(context, broker);
+    // The unfencing of a partition's only replica would otherwise elect it before its log is known.
+    if (CheckBrokerEpoch(context, broker, BrokerEpoch(request.broker_epoch)).ok())
+      elect |= runner_->log_reports().Update(context.image, request);
     HeartbeatDecision decision = DecideHeartbeat(context, *sessions_, registration_offset, request, lossy);
     DOHLE_CHECK(decision.response.error_code == 0 || decision.records.empty());
     if (decision.response.error_code == 0) {
@@ -290,7 +293,6 @@ env::Task<StatusOr<kafka::BrokerHeartbeatResponse>> Controller::BrokerHeartbeat(
         sessions_->SetControlledShutdownOffset(broker, LastOffset(context, decision));
       if (decision.response.should_shut_down && !decision.more) sessions_->EndSession(broker);
       elect |= decision.has_more_elections;
-      elect |= runner_->log_reports().Update(context.image, request);
     }
     return {{std::move(decision.records), decision.more}, decision.response};
   };

@@ -89,7 +89,7 @@ TEST_P(LossesTest, AnUncleanElectionOrALossOfTheTransactionLogPutsTheExistingPro
   allocate(1000);
   CrashAll();
   EXPECT_EQ(end(), ProducerId(0));
-  Report(1, 10);
+  Report(1, 10, /*emptied=*/false, /*was_in_sync=*/true);
   Commit(ElectForLeaderless(cluster.Context()).records);
   EXPECT_TRUE(Stored().empty());
   allocate(2000);

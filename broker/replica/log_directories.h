@@ -64,6 +64,7 @@ class LogDirectories : public StorageListener {
 
   // Returns the directories that are offline now. It is thread-safe.
   std::shared_ptr<const OfflineDirectories> offline() const { return offline_.load(); }
+  bool IsOffline(const DirectoryId& directory) const;
   // Returns the number of storage failures since the broker started. It is thread-safe.
   uint64_t storage_errors() const { return storage_errors_; }
   // Returns the id of the log directory at `path`, for AlterReplicaLogDirs (KIP-113). Returns kNotFound if
@@ -120,7 +121,6 @@ class LogDirectories : public StorageListener {
 
  private:
   env::Task<void> TakeOffline(DirectoryId directory, Status cause);
-  bool IsOffline(const DirectoryId& directory) const;
 
   env::Env& env_;
   storage::LogRegistry& logs_;

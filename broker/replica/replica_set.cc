@@ -176,6 +176,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const uint64_t quota_version = follower_quota_.version();
   follower_quota_.Update(update);
   if (fetchers_ != nullptr && follower_quota_.version() != quota_version) co_await fetchers_->WakeAll();
+  former_.set_image(update.after);
   co_await RemovePartitions(update);
   co_await unloadable_.Remove(unloadable_.FindUnassigned(update), default_config_->file_delete_delay_ms);
   // The partitions that this broker leads were skipped until the metadata contained its registration, so all
@@ -184,6 +185,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   const std::vector<AssignedPartition> changed = ChangedPartitions(update, options_.node_id, all);
   if (own_registration_.begun())
     co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), std::nullopt);
+  co_await ReinstateFormerReplicas(*update.after, changed);
   co_await CreateMissingLogs(update, changed);
   if (own_registration_.begun()) co_await omitted_.ForgetUnneededDirectories(*update.after);
   std::deque<metadata::PartitionRegistration> altered;
@@ -192,7 +194,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
                                 : changed;
   co_await SetKeyOrder(*update.after, changed);
   co_await SetLeadership(roles);
-  co_await leaderless_.Update(*update.after, changed);
+  co_await leaderless_.Update(update, changed);
   co_await ReportOfflineFollowers(update, options_.node_id, partitions_);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
@@ -242,7 +244,8 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   }
   directories_.ReportIfAllFailed(unlisted);
   for (std::string& path : report.to_be_removed) {
-    if (!FollowsCrash(logs) || !storage::KeepIfMarked(env_.file_system, path))
+    const bool may_be_needed = FollowsCrash(logs) || MayBeLastCopy(*update.after, path);
+    if (!may_be_needed || !storage::KeepIfMarked(env_.file_system, path))
       directories_.RemoveLater(std::move(path), now_ms);
   }
   for (const storage::LoadFailure& failure : report.failures)
@@ -300,6 +303,22 @@ bool ReplicaSet::MayCreate(const MetadataUpdate& update, const AssignedPartition
       "Partition {} has no log in any online log directory. It stays offline until {} is online again.",
       ToString(partition), absl::StrJoin(logs.offline_paths(), " or "));
   return false;
+}
+
+env::Task<void> ReplicaSet::ReinstateFormerReplicas(const metadata::MetadataImage& image,
+                                                    const std::vector<AssignedPartition>& changed) {
+  std::vector<std::shared_ptr<Partition>> reinstated;
+  for (const AssignedPartition& each : changed) {
+    if (partitions_.Find(each.topic->id, each.partition) != nullptr) continue;
+    FormerReplica former = co_await former_.Reinstate(each);
+    if (former.loaded.log == nullptr) continue;
+    former.loaded.log->set_config(ConfigOf(image, each.topic->name));
+    reinstated.push_back(MakePartition(std::move(former.loaded), former.high_watermark));
+  }
+  if (reinstated.empty()) co_return;
+  partitions_.Add(std::move(reinstated));
+  // The removal has dropped the checkpoints of these logs. The periodic checkpoint repeats a write that fails.
+  co_await directories_.TryWriteCheckpoints();
 }
 
 // Creates the missing logs in memory only, so that a topic with thousands of partitions is available
@@ -361,11 +380,12 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     for (const auto& partition : removed) changes.push_back({partition, kNoNode});
     co_await fetchers_->Follow(std::move(changes));
   }
-  std::vector<std::unique_ptr<storage::Log>> logs;
+  std::vector<FormerReplica> released, kept;
   std::map<const storage::Log*, bool> reassigned;  // The value is true if the other replicas may be unsynced.
   std::set<DirectoryId> directories;
   for (const auto& partition : removed) {
-    auto log = co_await partition->Release();
+    FormerReplica replica = co_await FormerReplicas::Release(*partition);
+    const storage::Log* log = replica.loaded.log.get();
     // The future log is removed first, because the next start would promote a future log that has no current
     // log.
     co_await mover_.Abandon(*partition);
@@ -374,8 +394,8 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
     if (update.after->topics.Find(partition->topic_id()) != nullptr)
-      reassigned[log.get()] = RemainingReplicasMayBeUnsynced(update, *partition);
-    logs.push_back(std::move(log));
+      reassigned[log] = RemainingReplicasMayBeUnsynced(update, *partition);
+    released.push_back(std::move(replica));
   }
   for (const DirectoryId& directory : directories)
     co_await directories_.DropCheckpointsOfRemovedLogs(directory);
@@ -385,18 +405,22 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     const bool may_predate_crash = !own_registration_.begun() && FollowsCrash(directories_.registry());
     std::set<std::string> marked;
     std::set<std::string> parents;
-    for (auto& log : logs) {
-      const bool needs_sync = reassigned.contains(log.get()) && log->size_bytes() > 0;
-      auto path = directories_.registry().Remove(*log);
-      if (path.ok()) {
-        if (needs_sync) parents.insert(env::ParentPath(*path));
-        if (reassigned.contains(log.get()) &&
-            KeepReassignedLog(*log, reassigned.at(log.get()), may_predate_crash))
-          continue;
-        if (needs_sync) marked.insert(*path);
-        directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
+    for (FormerReplica& replica : released) {
+      storage::Log& log = *replica.loaded.log;
+      const bool may_be_needed = reassigned.contains(&log) && log.size_bytes() > 0;
+      auto path = directories_.registry().Remove(log);
+      if (!path.ok()) {
+        log::Error("replica", "Cannot remove {}: {}", log.directory(), Message(path.status()));
+        continue;
+      }
+      if (may_be_needed) parents.insert(env::ParentPath(*path));
+      if (reassigned.contains(&log) && KeepReassignedLog(log, reassigned.at(&log), may_predate_crash))
+        continue;
+      if (may_be_needed) {
+        marked.insert(*path);
+        kept.push_back(std::move(replica));
       } else {
-        log::Error("replica", "Cannot remove {}: {}", log->directory(), Message(path.status()));
+        directories_.RemoveLater(std::move(*path), now_ms + log.config().file_delete_delay_ms);
       }
     }
     // The start after a power failure deletes a copy that has lost its mark, and takes one that has lost its new
@@ -405,6 +429,8 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     SyncAfterReassignment(env_.file_system, parents);
   };
   co_await OnIoThread(env_.blocking_pool, remove);
+  in_lane.Leave();
+  for (FormerReplica& replica : kept) co_await former_.Add(std::move(replica));
 }
 
 env::Task<void> ReplicaSet::SetKeyOrder(const metadata::MetadataImage& image,

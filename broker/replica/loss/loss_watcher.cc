@@ -218,6 +218,14 @@ env::Task<void> LossWatcher::Publish(const metadata::MetadataUpdate& update) {
   if (!std::exchange(started_, true)) co_await ExamineStart(update.after);
   const std::vector<AssignedPartition> changed =
       ChangedPartitions(update, node_id_, update.changes.everything);
+  // A replica that returns after a reassignment has missed records, even if its log is as it was at the start.
+  for (const AssignedPartition& each : changed) {
+    const auto start = starts_.find({each.topic->id, each.partition});
+    if (start == starts_.end() || update.changes.everything) continue;
+    const PartitionRegistration* before = FindState(*update.before, each.topic->id, each.partition);
+    if (before != nullptr && !before->HasReplica(node_id_))
+      start->second.in_sync = start->second.last_known = false;
+  }
   // A directory that the search finds only after a comparison would count as its result.
   const auto is_first_comparison = [this](const AssignedPartition& each) {
     const auto start = starts_.find({each.topic->id, each.partition});
@@ -457,6 +465,8 @@ void LossWatcher::Annotate(std::vector<LeaderlessLogs::Description>& logs) const
     const auto start = starts_.find({log.topic_id, PartitionIndex(log.partition_index)});
     log.emptied =
         suspicions_.contains(PartitionKey(SuspicionKind::kEmptied, log.topic_id, log.partition_index));
+    log.damaged = log.damaged || suspicions_.contains(PartitionKey(SuspicionKind::kShortened, log.topic_id,
+                                                                   log.partition_index));
     log.lost_power = lost_power_ && start != starts_.end();
     log.flushed = flushed_topics_.Contains(log.topic_id);
     log.was_in_sync = !log.emptied && !quorum_was_recovered_ && start != starts_.end() &&

@@ -209,6 +209,8 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
   for (DescribeLogDirsResponse::DescribeLogDirsResult& result : response.results) {
     if (!result.is_cordoned) continue;
     result.unreported_losses = co_await losses.CountUnreported();
+    // The deletion of such a copy would be a loss that nothing reports.
+    result.unreported_losses += co_await replicas.former().CountLeaderless();
     break;
   }
   co_return response;

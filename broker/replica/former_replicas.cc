@@ -1,0 +1,170 @@
+#include "broker/replica/former_replicas.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/metadata/losses.h"
+#include "broker/storage/files/own_files.h"
+#include "broker/storage/files/partition_directory.h"
+#include "broker/storage/set_aside.h"
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+// Returns a null registration unless the partition exists and has no leader.
+AssignedPartition FindLeaderless(const metadata::MetadataImage& image, const TopicIdPartition& key) {
+  const metadata::TopicImage* topic = image.topics.Find(key.topic_id);
+  const auto* state = topic == nullptr ? nullptr : topic->Partition(key.partition);
+  return {topic, key.partition, state != nullptr && state->leader == kNoNode ? state : nullptr};
+}
+
+// Closes the log, and removes its directory or sets it aside. Blocks.
+void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog loaded, int64_t removed_ms) {
+  // Another node may have dated the loss, and this broker may have learned of the reassignment late.
+  constexpr int64_t kClockToleranceMs = 60'000;
+  env::FileSystem& file_system = loaded.log->file_system();
+  const std::string path = loaded.log->directory();
+  DOHLE_CHECK(path.ends_with("-delete"));
+  const bool may_have_lost_records = std::ranges::any_of(
+      metadata::LossesOf(image, loaded.topic_id, loaded.partition.partition),
+      [&](const kafka::Loss& loss) { return loss.time_ms >= removed_ms - kClockToleranceMs; });
+  loaded.log.reset();
+  if (may_have_lost_records && storage::KeepIfMarked(file_system, path)) return;
+  const Status removed = storage::RemoveOwnFiles(file_system, path);
+  if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
+}
+
+}  // namespace
+
+bool MayBeLastCopy(const metadata::MetadataImage& image, std::string_view path) {
+  const auto name = storage::ParsePartitionDirectoryName(path.substr(path.rfind('/') + 1));
+  const metadata::TopicImage* topic = name ? image.topics.Find(name->partition.topic) : nullptr;
+  if (topic == nullptr) return false;
+  const PartitionIndex index = name->partition.partition;
+  return FindLeaderless(image, {topic->id, index}).registration != nullptr ||
+         !std::ranges::all_of(metadata::LossesOf(image, topic->id, index), &kafka::Loss::acknowledged);
+}
+
+env::Task<FormerReplica> FormerReplicas::Release(Partition& partition) {
+  FormerReplica replica{{partition.name(), partition.topic_id()}};
+  LocalLog& local = partition.local_log();
+  env::LaneGuard in_lane = co_await local.EnterLane();
+  if (local.usable()) {
+    const storage::LoadFindings* findings = local.log().load_findings();
+    replica.loaded.cleaned_to = local.cleaned_to();
+    replica.high_watermark = local.high_watermark();
+    replica.intact = !local.damaged() && (findings == nullptr || findings->missing.empty());
+  }
+  in_lane.Leave();
+  replica.loaded.log = co_await partition.Release();
+  replica.loaded.directory_id = partition.directory_id();
+  co_return replica;
+}
+
+env::Task<void> FormerReplicas::Add(FormerReplica replica) {
+  DOHLE_CHECK(replica.loaded.log != nullptr && image_.load() != nullptr);
+  const TopicIdPartition key{replica.loaded.topic_id, replica.loaded.partition.partition};
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  logs_.emplace(key, Kept{std::move(replica), env_.clock.WallTimeMs(), env_.clock.Now()});
+}
+
+FormerReplicas::Logs::iterator FormerReplicas::FindUsable(const TopicIdPartition& key) {
+  const auto rank = [](Logs::iterator entry) {
+    const storage::Log& log = *entry->second.replica.loaded.log;
+    return std::pair(log.EpochForOffset(log.log_end_offset() - 1), log.log_end_offset());
+  };
+  auto best = logs_.end();
+  for (auto [each, last] = logs_.equal_range(key); each != last; ++each) {
+    const FormerReplica& replica = each->second.replica;
+    if (!replica.intact || directories_.IsOffline(replica.loaded.directory_id)) continue;
+    if (best == logs_.end() || rank(each) >= rank(best)) best = each;
+  }
+  return best;
+}
+
+env::Task<void> FormerReplicas::VisitLeaderless(const metadata::MetadataUpdate& update, Visitor visit) {
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  if (logs_.empty()) co_return;
+  std::vector<std::pair<AssignedPartition, const storage::Log*>> found;
+  const auto examine = [&](const TopicIdPartition& key) {
+    const auto kept = FindUsable(key);
+    if (kept == logs_.end()) return;
+    const AssignedPartition partition = FindLeaderless(*update.after, key);
+    if (partition.registration != nullptr && !partition.registration->HasReplica(node_id_))
+      found.emplace_back(partition, kept->second.replica.loaded.log.get());
+  };
+  if (update.changes.everything) {
+    for (const auto& entry : logs_) examine(entry.first);
+  }
+  for (const auto& [id, indexes] : update.changes.partitions) {
+    for (const PartitionIndex index : indexes) examine({id, index});
+  }
+  if (found.empty()) co_return;
+  auto visit_all = [&] {
+    for (const auto& [partition, log] : found) visit(partition, *log);
+  };
+  co_await OnIoThread(env_.blocking_pool, visit_all);
+}
+
+env::Task<FormerReplica> FormerReplicas::Reinstate(const AssignedPartition& assigned) {
+  if (assigned.registration->leader != kNoNode) co_return FormerReplica();
+  env::LaneGuard in_own_lane = co_await lane_.Enter();
+  const auto kept = FindUsable({assigned.topic->id, assigned.partition});
+  if (kept == logs_.end()) co_return FormerReplica();
+  FormerReplica replica = std::move(logs_.extract(kept).mapped().replica);
+  in_own_lane.Leave();
+  const env::LaneGuard in_lane = co_await directories_.EnterLane();
+  auto reinstate = [&] {
+    const Status reinstated = directories_.registry().Reinstate(replica.loaded);
+    const std::string path = replica.loaded.log->directory();
+    if (reinstated.ok()) {
+      // A remaining mark would only keep the directory for longer after its next deletion.
+      (void)env_.file_system.Remove(env::JoinPath(path, storage::kSetAsideFile));
+      log::Warning("replica", "Using the former replica in {} again, because its partition has no leader.",
+                   path);
+      return;
+    }
+    log::Error("replica", "Cannot use the former replica in {} again: {}", path, Message(reinstated));
+    replica.loaded.log.reset();
+    storage::KeepIfMarked(env_.file_system, path);
+  };
+  co_await OnIoThread(env_.blocking_pool, reinstate);
+  co_return replica;
+}
+
+env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  const metadata::ImagePtr image = image_.load();
+  const bool outdated = replication_ != nullptr && replication_->may_be_outdated();
+  std::vector<Kept> due;
+  for (auto each = logs_.begin(); each != logs_.end();) {
+    auto& [replica, removed_ms, since] = each->second;
+    if (outdated || FindLeaderless(*image, each->first).registration != nullptr) since = now;
+    const absl::Duration delay = absl::Milliseconds(replica.loaded.log->config().file_delete_delay_ms);
+    if (now - since < std::max(delay, kMinDelay) &&
+        !directories_.reserve(replica.loaded.directory_id).low()) {
+      ++each;
+      continue;
+    }
+    due.push_back(std::move(each->second));
+    each = logs_.erase(each);
+  }
+  in_lane.Leave();
+  if (due.empty()) co_return;
+  auto dispose = [&] {
+    for (Kept& kept : due) DisposeOfFormerLog(*image, std::move(kept.replica.loaded), kept.removed_ms);
+  };
+  co_await OnIoThread(env_.blocking_pool, dispose);
+}
+
+env::Task<int32_t> FormerReplicas::CountLeaderless() {
+  const env::LaneGuard in_lane = co_await lane_.Enter();
+  const metadata::ImagePtr image = image_.load();
+  int32_t count = 0;
+  for (const auto& entry : logs_)
+    count += FindLeaderless(*image, entry.first).registration != nullptr ? 1 : 0;
+  co_return count;
+}
+
+}  // namespace dohle::replica
