@@ -188,7 +188,7 @@ containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; 
 	@$(SCENARIOS) tests/containers -- --times $(ARGS)
 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
-	@$(SCENARIOS) tests/e2e -- --times -m 'not alone' -n $$(($(JOBS) < 4 ? $(JOBS) + 1 : 4)) $(ARGS)
+	@$(SCENARIOS) tests/e2e -- --times $(if $(ARGS),,-m 'not alone') -n $$(($(JOBS) < 4 ? $(JOBS) + 1 : 4)) $(ARGS)
 	@$(if $(ARGS),,$(SCENARIOS) tests/e2e -- --times -m alone)
 
 upgrade-tests:  ## Builds an earlier version, upgrades its Cluster on a real Kubernetes and rolls it back; needs root
