@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/metadata/endpoint_of.h"
+#include "broker/metadata/losses.h"
 #include "broker/metadata/replica_sync.h"
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/config/broker_config.h"
@@ -23,6 +24,12 @@ DataPlane::DataPlane(env::Env& env, Components components, const Uuid& incarnati
   };
   replication_.may_be_outdated = [&progress = components_.progress] {
     return progress.metadata_stale() || progress.isolated();
+  };
+  replication_.has_loss_since = [&cache = components_.metadata](const TopicId& topic, PartitionIndex index,
+                                                                LeaderEpoch epoch) {
+    return std::ranges::any_of(
+        metadata::LossesOf(*cache.Current(), topic, index),
+        [epoch](const kafka::Loss& loss) { return loss.leader_epoch >= std::max(epoch.value(), 0); });
   };
   MakeReplicas(incarnation_id);
   losses_ = std::make_unique<replica::LossWatcher>(config_.node_id, incarnation_id, env_,

@@ -158,8 +158,11 @@ class Log {
     return producers_.HasOngoingTransaction(producer_id, epoch);
   }
   std::vector<ProducerDescription> DescribeProducers() const { return producers_.Describe(); }
-  // See ProducerStates::EvictIdleProducers().
+  // See ProducerStates::EvictIdleProducers() and ProducerStates::AllowGap().
   void EvictIdleProducers(size_t keep) { producers_.EvictIdleProducers(keep); }
+  void AllowSequenceGap(ProducerId producer_id, int32_t sequence) {
+    producers_.AllowGap(producer_id, sequence);
+  }
   // Forgets producers without an open transaction that have been idle for producer.id.expiration.ms.
   void ExpireProducers(int64_t now_ms) {
     producers_.RemoveExpired(now_ms, config_->producer_id_expiration_ms);

@@ -24,6 +24,10 @@ struct ReplicationContext {
   std::function<bool(bool acks_all)> may_be_deposed = [](bool) { return false; };
   // Returns true if this broker may have left an ISR without learning of it. It is called like `may_be_deposed`.
   std::function<bool()> may_be_outdated = [] { return false; };
+  // Returns true if the metadata lists a loss of the partition that can include records of `epoch` or of
+  // a later leader epoch. It is called like `may_be_deposed`.
+  std::function<bool(const TopicId&, PartitionIndex, LeaderEpoch epoch)> has_loss_since =
+      [](const TopicId&, PartitionIndex, LeaderEpoch) { return false; };
   int64_t max_lag_ms = 30'000;  // replica.lag.time.max.ms
   ReplicationRules rules;
   metrics::Counter isr_expands;

@@ -174,8 +174,7 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
   }
   if (verdict.late && (appended->bytes > 0 || appended->rejection == kafka::ErrorCode::kInvalidRecord))
     key_gate_->CountLateRecords(*options.keys);
-  if (appended->rejection != kafka::ErrorCode::kNone)
-    co_return Refusal(appended->rejection, appended->rejection_reason);
+  if (appended->rejection != kafka::ErrorCode::kNone) co_return Reject(batches, *appended);
   Appended result{*appended, epoch};
   result.stale_producer = verdict.refresh;
   Notifications notifications;
@@ -302,6 +301,17 @@ env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
       batch, Refusal(kafka::ErrorCode::kNotEnoughReplicas, "an earlier batch could not be verified"));
 }
 
+Status Partition::Reject(std::span<const char> batches, const storage::AppendResult& result) {
+  const auto has_loss_since = [this](LeaderEpoch epoch) {
+    return role_.context().has_loss_since(topic_id_, name().partition, epoch);
+  };
+  // The producer retries from its first unacknowledged batch on, which may precede this one.
+  if (result.rejection == kafka::ErrorCode::kOutOfOrderSequenceNumber &&
+      AllowGapAfterLoss(local_.log(), batches, has_loss_since))
+    return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
+  return Refusal(result.rejection, result.rejection_reason);
+}
+
 Status Partition::CheckOrder(std::span<const char> batches) {
   if (rejected_producers_.empty() && !role_.took_over()) return OkStatus();
   const auto sequence = SequenceOf(batches);
@@ -313,9 +323,8 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   if (known != producers.end()) {
     // The previous leader may have lost the batches in a gap. OUT_OF_ORDER_SEQUENCE_NUMBER would make
     // librdkafka start a new epoch, and write its unacknowledged records of other partitions twice.
-    const bool gap = sequence->epoch == known->second.epoch && sequence->base_sequence > 0 &&
-                     storage::SequencePrecedes(known->second.last_sequence(), sequence->base_sequence - 1);
-    if (!gap || known->second.leader_epoch == role_.leadership().leader_epoch) return OkStatus();
+    if (!LeavesGap(known->second, *sequence) || known->second.leader_epoch == role_.leadership().leader_epoch)
+      return OkStatus();
   }
   if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
   if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();

@@ -301,6 +301,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Returns an error if the batch comes from an unknown producer whose earlier batch may still arrive. The
   // log itself would accept such a batch. It runs in the lane.
   Status CheckOrder(std::span<const char> batches);
+  // Returns the error for `batches`, which the log has rejected with `result`. After a loss, it lets the log accept
+  // their retry (see AllowGapAfterLoss()). The caller is in the lane.
+  Status Reject(std::span<const char> batches, const storage::AppendResult& result);
   // Updates the other parts after the log has returned `result` for an append. It runs in the lane.
   void OnAppend(Appended& result, int64_t now_ms, Notifications& notifications);
   // Returns the proposal that hands over the leadership after an append has failed, if another replica may be

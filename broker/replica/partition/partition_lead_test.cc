@@ -392,6 +392,29 @@ TEST_F(PartitionLeadTest, NewLeaderWaitsForFirstBatchOfUnknownProducer) {
   EXPECT_TRUE(produce(9, 5).ok()) << "the leader change was long ago";
 }
 
+TEST_F(PartitionLeadTest, AProducerContinuesAfterAReportedLossOfItsBatches) {
+  auto partition = Open(1);
+  const auto produce = [&](int32_t sequence) {
+    std::string bytes = storage::testing::ProducerBatchOf(7, 0, sequence, 5);
+    return ErrorCodeOf(Run(partition->Append({bytes.data(), bytes.size()}, AppendOptions())).status());
+  };
+  Lead(*partition, {1}, 1, 0);
+  EXPECT_EQ(produce(0), kafka::ErrorCode::kNone);
+  Lead(*partition, {1}, 1, 2);
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kNotLeaderOrFollower) << "the missing batch may still arrive";
+  world_.RunFor(absl::Milliseconds(FirstBatchTracker::kMaxWaitMs));
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kOutOfOrderSequenceNumber) << "no loss explains the gap";
+  context_.has_loss_since = [](const TopicId&, PartitionIndex, LeaderEpoch epoch) {
+    return epoch.value() <= 1;
+  };
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kNotLeaderOrFollower);
+  for (int attempt = 0; attempt < 10; ++attempt)
+    EXPECT_EQ(produce(15), kafka::ErrorCode::kNotLeaderOrFollower) << "the later batch must not overtake";
+  EXPECT_EQ(produce(0), kafka::ErrorCode::kNone) << "this is still a duplicate, which changes nothing";
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kNone);
+  EXPECT_EQ(produce(20), kafka::ErrorCode::kOutOfOrderSequenceNumber) << "this gap is newer than the loss";
+}
+
 TEST_F(PartitionLeadTest, NewLeaderWaitsForTheBatchesInAGap) {
   auto partition = Open(1);
   const auto produce = [&](int32_t sequence) {

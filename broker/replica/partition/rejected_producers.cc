@@ -23,6 +23,26 @@ std::optional<ProducerSequence> SequenceOf(std::span<const char> batches) {
   return ProducerSequence{batch->producer_id(), batch->producer_epoch(), batch->base_sequence()};
 }
 
+bool LeavesGap(const storage::ProducerEntry& known, const ProducerSequence& batch) {
+  return batch.epoch == known.epoch && batch.base_sequence > 0 &&
+         storage::SequencePrecedes(known.last_sequence(), batch.base_sequence - 1);
+}
+
+bool AllowGapAfterLoss(storage::Log& log, std::span<const char> batches,
+                       absl::FunctionRef<bool(LeaderEpoch)> has_loss_since) {
+  const std::optional<ProducerSequence> batch = SequenceOf(batches);
+  if (!batch || !log.KnowsProducer(batch->producer)) return false;
+  const storage::ProducerEntry& known = log.producers().producers().at(batch->producer);
+  if (known.transactional || known.in_transaction() || known.batch_count == 0 || !LeavesGap(known, *batch))
+    return false;
+  // If retention has removed the last batch, its epoch is at most that of the log's start.
+  const LeaderEpoch epoch =
+      log.EpochForOffset(std::max(known.last_batch()->last_offset, log.log_start_offset()));
+  if (!has_loss_since(known.leader_epoch == kNoLeaderEpoch ? epoch : known.leader_epoch)) return false;
+  log.AllowSequenceGap(batch->producer, batch->base_sequence);
+  return true;
+}
+
 StatusOr<storage::AppendResult> RejectedProducers::OnAppend(std::span<const char> batches,
                                                             StatusOr<storage::AppendResult> appended) {
   if (appended.ok() && empty()) return appended;

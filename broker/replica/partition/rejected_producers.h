@@ -15,6 +15,7 @@
 #include <span>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/storage/log.h"
 
 namespace dohle::replica {
@@ -28,6 +29,16 @@ struct ProducerSequence {
 // Returns the producer and sequence number of the first batch if it comes from an idempotent producer. A
 // client sends only one batch for each partition in a request.
 std::optional<ProducerSequence> SequenceOf(std::span<const char> batches);
+
+// Returns true if sequence numbers are missing between the last batch in `known` and `batch`, in one producer epoch.
+bool LeavesGap(const storage::ProducerEntry& known, const ProducerSequence& batch);
+
+// Lets `log` accept a retry of `batches`, and returns true, if a reported loss explains the gap before them. The
+// producer cannot repeat acknowledged batches, and OUT_OF_ORDER_SEQUENCE_NUMBER is then fatal for librdkafka. This does
+// not apply to a transactional producer, whose transaction must not commit without the lost records. `has_loss_since`
+// receives the leader epoch of the producer's last batch.
+bool AllowGapAfterLoss(storage::Log& log, std::span<const char> batches,
+                       absl::FunctionRef<bool(LeaderEpoch)> has_loss_since);
 
 // This class is not thread-safe. It belongs to the lane of its partition.
 class RejectedProducers {

@@ -31,6 +31,7 @@ void AddBatch(ProducerEntry& entry, const ProducerBatch& batch) {
   }
   DOHLE_CHECK(entry.batch_count < ProducerEntry::kRetainedBatches);
   entry.batches[entry.batch_count++] = batch;
+  entry.sequence_after_gap = -1;
 }
 
 // Stops accepting retries of the batches before the retained ones.
@@ -122,6 +123,7 @@ std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const Batc
         batch.producer_id.value(), batch.producer_epoch.value(), batch.base_sequence, entry.epoch.value());
   }
   if (InSequence(entry.last_sequence(), batch.base_sequence)) return std::nullopt;
+  if (entry.sequence_after_gap >= 0 && batch.base_sequence == entry.sequence_after_gap) return std::nullopt;
   // If the log starts between a batch and its marker, a replay learns the epoch but no sequence number.
   if (MayHaveEndedTransaction(entry, origin) && entry.batch_count == 0) return std::nullopt;
   if (MayHaveEndedTransaction(entry, origin) &&
@@ -220,6 +222,12 @@ ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id, bool transaction
   }
   if (is_new) entry.known_since = end_offset_;
   return entry;
+}
+
+void ProducerStates::AllowGap(ProducerId producer_id, int32_t sequence) {
+  DOHLE_CHECK(producers_.contains(producer_id) && sequence >= 0);
+  int32_t& allowed = producers_[producer_id].sequence_after_gap;
+  if (allowed < 0 || SequencePrecedes(sequence, allowed)) allowed = sequence;
 }
 
 void ProducerStates::EvictIdleProducers(size_t keep) {

@@ -67,6 +67,7 @@ struct ProducerEntry {
   // delivery timeout.
   int32_t first_inherited_sequence = -1;
   int32_t last_inherited_sequence = -1;
+  int32_t sequence_after_gap = -1;  // See ProducerStates::AllowGap(). It is -1 if no gap is allowed.
   // The offset at which the log has created this entry, or -1 if the entry comes from a snapshot.
   Offset known_since{-1};
 
@@ -132,6 +133,9 @@ class ProducerStates {
   void RemoveExpired(int64_t now_ms, int64_t expiration_ms);
   // Forgets the producers without an open transaction, except for `keep` of them (see ProducersToForget()).
   void EvictIdleProducers(size_t keep);
+  // Lets a known producer continue at `sequence` despite a gap, unless an earlier sequence has that permission. The
+  // producer's next batch ends the permission.
+  void AllowGap(ProducerId producer_id, int32_t sequence);
 
   // Adds an entry that was loaded from a snapshot.
   void Insert(ProducerId producer_id, const ProducerEntry& entry);
