@@ -193,9 +193,14 @@ env::Task<bool> LogDirectories::TryWriteCheckpoints() {
   co_return written.ok();
 }
 
-env::Task<void> LogDirectories::CheckpointFirstRecords() {
+env::Task<void> LogDirectories::WriteRequestedCheckpoints() {
+  // Retention raises some start all the time, and a write visits every log, so the pause grows with their number.
+  constexpr absl::Duration kPauseForEachLog = absl::Milliseconds(4);
+  const env::MonotonicTime now = env_.clock.Now();
+  const bool new_starts = now >= next_write_of_starts_ && has_new_starts_.exchange(false);
+  if (new_starts) next_write_of_starts_ = now + kPauseForEachLog * partitions_.size();
   // The periodic checkpoint repeats a write that fails.
-  if (has_first_records_.exchange(false)) co_await TryWriteCheckpoints();
+  if (has_first_records_.exchange(false) || new_starts) co_await TryWriteCheckpoints();
 }
 
 env::Task<void> LogDirectories::DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only) {

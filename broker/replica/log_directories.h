@@ -82,9 +82,9 @@ class LogDirectories : public StorageListener {
   env::Task<Status> WriteCheckpoints(std::optional<DirectoryId> only = std::nullopt);
   // Writes the checkpoints of all directories. Logs a failure, and returns false in that case.
   env::Task<bool> TryWriteCheckpoints();
-  // Writes the checkpoints if a log has committed its first records since the last call. Until then, a start cannot
-  // distinguish a lost log from one that has never had a record. It must be called about once a second.
-  env::Task<void> CheckpointFirstRecords();
+  // Writes the checkpoints if a log has committed its first records or raised its start. Until then, a start cannot
+  // distinguish a lost log from an empty one, and serves deleted records again. It must be called about once a second.
+  env::Task<void> WriteRequestedCheckpoints();
   // Rewrites the checkpoints without the entries of removed logs, which would otherwise apply to the next
   // logs with the same names. A failure is logged.
   env::Task<void> DropCheckpointsOfRemovedLogs(std::optional<DirectoryId> only = std::nullopt);
@@ -103,8 +103,9 @@ class LogDirectories : public StorageListener {
   bool IsFilling() const;
   // Returns the estimate of the free space in the directory of a partition. It is thread-safe.
   const storage::DiskReserve& reserve(const DirectoryId& directory) const { return reserves_.at(directory); }
-  // These three methods implement StorageListener.
+  // These four methods implement StorageListener.
   void FirstRecordsCommitted() override { has_first_records_ = true; }
+  void LogStartAdvanced() override { has_new_starts_ = true; }
   Status ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) override;
   std::shared_ptr<DiskPacer> PacerOf(const DirectoryId& directory) override;
 
@@ -134,6 +135,8 @@ class LogDirectories : public StorageListener {
   std::multimap<int64_t, std::string> removals_;
   std::atomic<uint64_t> checkpoint_turns_{0};
   std::atomic<bool> has_first_records_{false};
+  std::atomic<bool> has_new_starts_{false};
+  env::MonotonicTime next_write_of_starts_;  // Only WriteRequestedCheckpoints() uses it.
   std::atomic<uint64_t> storage_errors_{0};
   AtomicSharedPtr<const OfflineDirectories> offline_{std::make_shared<const OfflineDirectories>()};
 };

@@ -44,7 +44,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Seconds(1), [&logs] { return logs.LimitProducers(kMaxProducersPerBroker); });
   after(initial_delay, absl::Milliseconds(settings_.log_flush_offset_checkpoint_interval_ms),
         [this] { return WriteAllCheckpoints(replicas_.directories()); });
-  every(absl::Seconds(1), [this] { return replicas_.directories().CheckpointFirstRecords(); });
+  every(absl::Seconds(1), [this] { return replicas_.directories().WriteRequestedCheckpoints(); });
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });
   every(absl::Seconds(1), [this] { return replicas_.directories().RemoveDueFiles(); });
   every(absl::Seconds(1), [this] { return replicas_.former().RemoveDue(); });

@@ -68,8 +68,10 @@ env::Task<StatusOr<storage::AppendResult>> LocalLog::AppendOnIoThread(
 
 env::Task<Status> LocalLog::AdvanceLogStartOffset(Offset offset) {
   Status advanced;
-  if (offset > log().log_start_offset())
+  if (offset > log().log_start_offset()) {
     advanced = co_await OnIoThread(append_pool(), [&] { return log_->AdvanceLogStartOffset(offset); });
+    if (listener_ != nullptr) listener_->LogStartAdvanced();
+  }
   MarkChanged();
   co_return advanced;
 }

@@ -39,8 +39,10 @@ class StorageListener {
   // Reports any other storage failure. `what` names the operation that failed, such as "append".
   virtual void RequestFailed(const TopicPartition& partition, std::string_view what,
                              const Status& failure) = 0;
-  // Reports that the high watermark of a log has risen from 0.
+  // These two report changes that a start can learn only from a checkpoint. The high watermark of a log has risen from
+  // 0, or its log start offset has risen.
   virtual void FirstRecordsCommitted() {}
+  virtual void LogStartAdvanced() {}
   // Requests space for a write to `directory`, as storage::DiskReserve::Claim() does. Unlike the other methods,
   // it is also called outside the lane.
   virtual Status ClaimSpace(const DirectoryId& /*directory*/, storage::SpaceUse, uint64_t /*bytes*/) {
