@@ -35,6 +35,19 @@ void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog
   if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
 }
 
+// Only a whole log has the file kPartitionMetadataFile. A directory that cannot be listed counts as one copy. Blocks.
+int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::MetadataImage& image,
+                                const std::string& log_directory) {
+  const auto entries = file_system.List(log_directory);
+  if (!entries.ok()) return 1;
+  return static_cast<int32_t>(std::ranges::count_if(*entries, [&](const env::DirectoryEntry& entry) {
+    const std::string path = env::JoinPath(log_directory, entry.name);
+    return path.ends_with("-stray") && MayBeLastCopy(image, path) &&
+           file_system.Exists(env::JoinPath(path, storage::kSetAsideFile)) &&
+           file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile));
+  }));
+}
+
 }  // namespace
 
 bool MayBeLastCopy(const metadata::MetadataImage& image, std::string_view path) {
@@ -158,12 +171,22 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
   co_await OnIoThread(env_.blocking_pool, dispose);
 }
 
-env::Task<int32_t> FormerReplicas::CountLeaderless() {
-  const env::LaneGuard in_lane = co_await lane_.Enter();
+env::Task<int32_t> FormerReplicas::CountLastCopies() {
+  env::LaneGuard in_lane = co_await lane_.Enter();
   const metadata::ImagePtr image = image_.load();
   int32_t count = 0;
   for (const auto& entry : logs_)
     count += FindLeaderless(*image, entry.first).registration != nullptr ? 1 : 0;
+  in_lane.Leave();
+  if (image == nullptr) co_return count;
+  auto count_set_aside = [&] {
+    // The list of directories does not change after the start, so it needs no lane.
+    for (const auto& directory : directories_.registry().directories()) {
+      if (!directories_.IsOffline(directory->id()))
+        count += CountSetAsideLastCopies(env_.file_system, *image, directory->path());
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, count_set_aside);
   co_return count;
 }
 

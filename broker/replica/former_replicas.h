@@ -3,7 +3,7 @@
 // assigns the replica again (broker/controller/unclean_recovery.h).
 //
 // The directories already have the suffix "-delete", and a new process does not use them. Only the metadata publisher
-// calls the methods, except for RemoveDue() and CountLeaderless(), which may run on any executor. The caller must
+// calls the methods, except for RemoveDue() and CountLastCopies(), which may run on any executor. The caller must
 // not be in a lane.
 #pragma once
 
@@ -23,8 +23,8 @@ struct FormerReplica {
       false;  // False if the log has or had damage, of which a new Partition would get a wrong list.
 };
 
-// Returns true if the "-delete" directory `path`, which an earlier process has left, may be a last copy, because its
-// partition has no leader or an unacknowledged loss.
+// Returns true if the directory `path` of a former replica may be a last copy, because its partition has no leader or
+// an unacknowledged loss.
 bool MayBeLastCopy(const metadata::MetadataImage& image, std::string_view path);
 
 class FormerReplicas {
@@ -56,8 +56,9 @@ class FormerReplicas {
   // the log's disk is almost full. Call it about once a second.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
-  // Returns the number of logs that may be a last copy, because their partitions have no leader.
-  env::Task<int32_t> CountLeaderless();
+  // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It
+  // lists all log directories.
+  env::Task<int32_t> CountLastCopies();
 
  private:
   struct Kept {

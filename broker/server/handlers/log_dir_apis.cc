@@ -210,7 +210,7 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     if (!result.is_cordoned) continue;
     result.unreported_losses = co_await losses.CountUnreported();
     // The deletion of such a copy would be a loss that nothing reports.
-    result.unreported_losses += co_await replicas.former().CountLeaderless();
+    result.unreported_losses += co_await replicas.former().CountLastCopies();
     break;
   }
   co_return response;

@@ -19,8 +19,14 @@ namespace dohle::reconcile {
 inline constexpr int64_t kHungGraceSeconds = 5;
 
 inline constexpr char kCopiesNotVerified[] =
-    "the broker has yet to report a suspected loss of records (acknowledge the listed losses to make room), "
-    "or has not reported that the object store has intact copies of its tiered records";
+    "the broker may have the last copy of a partition that has no leader or has lost records, has yet to "
+    "report a "
+    "suspected loss of records (acknowledge the listed losses once you have saved their records), or has not "
+    "reported that the object store has intact copies of its tiered records";
+
+// Returns true if the drained broker `id` must keep running, because the election for a partition without a leader may
+// need its former replica (see docs/durability.md).
+bool MayBeNeededForElection(const Topology& topology, NodeId id);
 
 struct JudgeScope {
   std::span<const NodeId> stopping;  // The nodes that stop at the same time.

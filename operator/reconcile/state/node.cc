@@ -131,6 +131,13 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   return drained ? kPossible : kUnknown;
 }
 
+// A drained broker that is down cannot report whether a partition without a leader needs its former replica.
+bool MayHideLastCopy(const api::ClusterSpec& spec, const Topology& topology, const Node& node) {
+  return spec.storage.scale_down_policy == api::DeletionPolicy::kDelete && node.fenced && node.recorded &&
+         node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0 &&
+         std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader) > 0;
+}
+
 // A scheduled Pod proves where the node is. The claims remember that while the node has no such Pod.
 std::string ObservedZone(const api::ClusterSpec& spec, const Node& node, const BrokerInfo* broker) {
   if (!spec.rack_topology_key) return "";
@@ -216,7 +223,8 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     std::ranges::sort(node.claims, {},
                       [](const Claim& claim) { return std::pair(claim.index < 0, claim.index); });
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
-    if (broker != nullptr && broker->has_unreported_losses) {
+    if (broker != nullptr &&
+        (broker->has_unreported_losses || MayHideLastCopy(cluster.spec, *topology, node))) {
       node.copies = UnverifiedCopies::kPossible;
     } else if (!resources::IsDedicated(id)) {
       const Member recorded = node.recorded.value_or(Member{});
