@@ -61,6 +61,7 @@ class TransactionalProducer {
   // Forgets the transaction and the producer id, as a restarted process does.
   void Abandon();
 
+  bool version2() const { return options_.version2; }
   // Returns the index of the latest transaction in the history.
   int transaction_number() const { return number_; }
   // Returns the error of the latest request.

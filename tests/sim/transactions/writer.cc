@@ -46,7 +46,8 @@ env::Task<bool> TransactionWriter::WriteBatches() {
 env::Task<bool> TransactionWriter::Transact() {
   const bool begun = co_await producer_.Begin();
   if (!begun) co_return false;
-  if (context_.OneIn(5)) {
+  // Only the first protocol version depends on the verification guard, and few late batches meet that race.
+  if (context_.OneIn(producer_.version2() ? 5 : 2)) {
     // A producer does this if it gives up waiting for its first batch.
     const TopicPartition partition = context_.Pick(partitions_);
     co_await producer_.SendLate(partition);
