@@ -161,8 +161,8 @@ class Builder {
     return {};
   }
 
-  // As a new replica, it does not raise the effective min.insync.replicas. The new leader epoch makes its broker
-  // describe the log again, which shows whether the broker could still use it.
+  // Assigns a former replica again. It counts as being added, so it does not raise the effective min.insync.replicas.
+  // The new leader epoch makes the broker describe the log again, which shows whether that log still exists.
   void Reinstate(NodeId former) {
     DOHLE_CHECK(partition_.leader == kNoNode && !Contains(replicas_, former));
     for (Replicas* list : {&replicas_, &adding_, &removing_}) list->push_back(former);

@@ -209,7 +209,7 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
   for (DescribeLogDirsResponse::DescribeLogDirsResult& result : response.results) {
     if (!result.is_cordoned) continue;
     result.unreported_losses = co_await losses.CountUnreported();
-    // The deletion of such a copy would be a loss that nothing reports.
+    // The operator keeps the volumes while this count is positive, which also protects the former replicas.
     result.unreported_losses += co_await replicas.former().CountLastCopies();
     break;
   }
