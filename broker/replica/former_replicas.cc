@@ -1,6 +1,7 @@
 #include "broker/replica/former_replicas.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "broker/metadata/losses.h"
@@ -19,44 +20,55 @@ AssignedPartition FindLeaderless(const metadata::MetadataImage& image, const Top
   return {topic, key.partition, state != nullptr && state->leader == kNoNode ? state : nullptr};
 }
 
-// Closes the log, and removes its directory or sets it aside. Blocks.
-void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog loaded, int64_t removed_ms) {
+// Returns true if a former log of the partition may hold records that no replica has. `removed_ms` is the wall time at
+// which the replica was removed. If it is unknown, every unacknowledged loss may be the later event.
+bool MayBeMissed(const metadata::MetadataImage& image, const TopicIdPartition& key,
+                 std::optional<int64_t> removed_ms) {
   // Another node may have dated the loss, and this broker may have learned of the reassignment late.
   constexpr int64_t kClockToleranceMs = 60'000;
+  const auto may_be_later = [&](const kafka::Loss& loss) {
+    return removed_ms ? loss.time_ms >= *removed_ms - kClockToleranceMs : !loss.acknowledged();
+  };
+  return FindLeaderless(image, key).registration != nullptr ||
+         std::ranges::any_of(metadata::LossesOf(image, key.topic_id, key.partition), may_be_later);
+}
+
+// Closes the log, and removes its directory or sets it aside. Blocks.
+void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog loaded, int64_t removed_ms) {
   env::FileSystem& file_system = loaded.log->file_system();
   const std::string path = loaded.log->directory();
   DOHLE_CHECK(path.ends_with("-delete"));
-  const bool may_have_lost_records = std::ranges::any_of(
-      metadata::LossesOf(image, loaded.topic_id, loaded.partition.partition),
-      [&](const kafka::Loss& loss) { return loss.time_ms >= removed_ms - kClockToleranceMs; });
   loaded.log.reset();
-  if (may_have_lost_records && storage::KeepIfMarked(file_system, path)) return;
+  if (MayBeMissed(image, {loaded.topic_id, loaded.partition.partition}, removed_ms)) {
+    storage::KeepDeletedLog(file_system, path);
+    return;
+  }
   const Status removed = storage::RemoveOwnFiles(file_system, path);
   if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
 }
 
-// Only a whole log has the file kPartitionMetadataFile. A directory that cannot be listed counts as one copy. Blocks.
+// A directory that cannot be listed counts as one copy. Blocks.
 int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::MetadataImage& image,
                                 const std::string& log_directory) {
   const auto entries = file_system.List(log_directory);
   if (!entries.ok()) return 1;
   return static_cast<int32_t>(std::ranges::count_if(*entries, [&](const env::DirectoryEntry& entry) {
-    const std::string path = env::JoinPath(log_directory, entry.name);
-    return path.ends_with("-stray") && MayBeLastCopy(image, path) &&
-           file_system.Exists(env::JoinPath(path, storage::kSetAsideFile)) &&
-           file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile));
+    return entry.name.ends_with("-stray") &&
+           MayBeLastCopy(file_system, image, env::JoinPath(log_directory, entry.name));
   }));
 }
 
 }  // namespace
 
-bool MayBeLastCopy(const metadata::MetadataImage& image, std::string_view path) {
+bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
+                   const std::string& path) {
   const auto name = storage::ParsePartitionDirectoryName(path.substr(path.rfind('/') + 1));
-  const metadata::TopicImage* topic = name ? image.topics.Find(name->partition.topic) : nullptr;
-  if (topic == nullptr) return false;
-  const PartitionIndex index = name->partition.partition;
-  return FindLeaderless(image, {topic->id, index}).registration != nullptr ||
-         !std::ranges::all_of(metadata::LossesOf(image, topic->id, index), &kafka::Loss::acknowledged);
+  if (!name) return false;
+  // The name may be shortened, or may now belong to another topic. Only a whole log stores the id.
+  const StatusOr<TopicId> id = storage::ReadPartitionMetadata(file_system, path);
+  const metadata::TopicImage* topic =
+      id.ok() ? image.topics.Find(*id) : image.topics.Find(name->partition.topic);
+  return topic != nullptr && MayBeMissed(image, {topic->id, name->partition.partition}, std::nullopt);
 }
 
 env::Task<FormerReplica> FormerReplicas::Release(Partition& partition) {
@@ -140,7 +152,7 @@ env::Task<FormerReplica> FormerReplicas::Reinstate(const AssignedPartition& assi
     }
     log::Error("replica", "Cannot use the former replica in {} again: {}", path, Message(reinstated));
     replica.loaded.log.reset();
-    storage::KeepIfMarked(env_.file_system, path);
+    storage::KeepDeletedLog(env_.file_system, path);
   };
   co_await OnIoThread(env_.blocking_pool, reinstate);
   co_return replica;
@@ -153,10 +165,12 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
   std::vector<Kept> due;
   for (auto each = logs_.begin(); each != logs_.end();) {
     auto& [replica, removed_ms, since] = each->second;
-    if (outdated || FindLeaderless(*image, each->first).registration != nullptr) since = now;
+    const bool leaderless = FindLeaderless(*image, each->first).registration != nullptr;
+    if (outdated || leaderless) since = now;
+    // A full disk can be the reason for outdated metadata, so only a missing leader outweighs it.
+    const bool needs_space = !leaderless && directories_.reserve(replica.loaded.directory_id).low();
     const absl::Duration delay = absl::Milliseconds(replica.loaded.log->config().file_delete_delay_ms);
-    if (now - since < std::max(delay, kMinDelay) &&
-        !directories_.reserve(replica.loaded.directory_id).low()) {
+    if (now - since < std::max(delay, kMinDelay) && !needs_space) {
       ++each;
       continue;
     }
@@ -175,8 +189,7 @@ env::Task<int32_t> FormerReplicas::CountLastCopies() {
   env::LaneGuard in_lane = co_await lane_.Enter();
   const metadata::ImagePtr image = image_.load();
   int32_t count = 0;
-  for (const auto& entry : logs_)
-    count += FindLeaderless(*image, entry.first).registration != nullptr ? 1 : 0;
+  for (const auto& [key, kept] : logs_) count += MayBeMissed(*image, key, kept.removed_ms) ? 1 : 0;
   in_lane.Leave();
   if (image == nullptr) co_return count;
   auto count_set_aside = [&] {

@@ -19,13 +19,14 @@ namespace dohle::replica {
 struct FormerReplica {
   storage::LoadedLog loaded;
   Offset high_watermark{0};
-  bool intact =
-      false;  // False if the log has or had damage, of which a new Partition would get a wrong list.
+  // False if the log has or had damage, of which a new Partition would get a wrong list.
+  bool intact = false;
 };
 
 // Returns true if the directory `path` of a former replica may be a last copy, because its partition has no leader or
-// an unacknowledged loss.
-bool MayBeLastCopy(const metadata::MetadataImage& image, std::string_view path);
+// an unacknowledged loss. Blocks.
+bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
+                   const std::string& path);
 
 class FormerReplicas {
  public:
@@ -42,7 +43,7 @@ class FormerReplicas {
 
   // Passes on the newest metadata. Call it before the other methods.
   void set_image(metadata::ImagePtr image) { image_.store(std::move(image)); }
-  // Takes over a log that LogRegistry::Remove() has renamed, and that storage::MarkSetAside() has marked.
+  // Takes over a log that LogRegistry::Remove() has renamed.
   env::Task<void> Add(FormerReplica replica);
   // Calls `visit` on an I/O thread for each kept log whose partition `update` changes and leaves without a leader.
   using Visitor = absl::FunctionRef<void(const AssignedPartition&, const storage::Log&)>;
@@ -52,8 +53,8 @@ class FormerReplicas {
   env::Task<FormerReplica> Reinstate(const AssignedPartition& assigned);
 
   // Removes the logs whose delay has ended at `now`, or sets them aside if their partitions have since lost records.
-  // The delay starts again while a partition has no leader or the metadata may be outdated, and it ends at once while
-  // the log's disk is almost full. Call it about once a second.
+  // The delay starts again while a partition has no leader or the metadata may be outdated. It ends at once if the
+  // log's disk is almost full and the partition has a leader. Call it about once a second.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
   // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It

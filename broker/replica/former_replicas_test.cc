@@ -3,7 +3,9 @@
 #include <gmock/gmock.h>
 
 #include "broker/replica/testing/test_replica_set.h"
+#include "broker/storage/set_aside.h"
 #include "lib/kafka/loss.h"
+#include "lib/kafka/volume_reserve.h"
 
 namespace dohle::replica {
 namespace {
@@ -24,6 +26,25 @@ class FormerReplicasTest : public ReplicaSetTest {
   std::vector<std::string> DirectoriesAfter(int seconds) {
     Run(replicas_->former().RemoveDue(posix_.env().clock.Now() + absl::Seconds(seconds)));
     return Directories();
+  }
+  std::string PathOfLog() {
+    const std::vector<env::DirectoryEntry> entries = *log_file_system_.List(Path());
+    const auto log =
+        std::ranges::find_if(entries, [](const auto& entry) { return entry.name.starts_with("t-0"); });
+    DOHLE_CHECK(log != entries.end());
+    return env::JoinPath(Path(), log->name);
+  }
+  int32_t CountLastCopies() { return Run(replicas_->former().CountLastCopies()); }
+  void ListLoss() {
+    const kafka::Loss loss{.topic = "t",
+                           .topic_id = kTopic,
+                           .partition = 0,
+                           .cause = kafka::LossCause::kDisksLost,
+                           .time_ms = posix_.env().clock.WallTimeMs()};
+    image_->configs.by_resource.Set(
+        metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
+        {{LossIdOf(loss), FormatLoss(loss)}});
+    Publish();
   }
 };
 
@@ -65,16 +86,38 @@ TEST_F(FormerReplicasTest, AReplicaThatMovesBackIsCopiedFromItsLeader) {
 }
 
 TEST_F(FormerReplicasTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) {
-  const kafka::Loss loss{.topic = "t",
-                         .topic_id = kTopic,
-                         .partition = 0,
-                         .cause = kafka::LossCause::kDisksLost,
-                         .time_ms = posix_.env().clock.WallTimeMs()};
-  image_->configs.by_resource.Set(
-      metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
-      {{LossIdOf(loss), FormatLoss(loss)}});
-  Publish();
+  EXPECT_EQ(CountLastCopies(), 0);
+  ListLoss();
+  EXPECT_EQ(CountLastCopies(), 1);
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_EQ(CountLastCopies(), 1);
+}
+
+TEST_F(FormerReplicasTest, TheLogIsSetAsideEvenIfItHasNoMark) {
+  ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kSetAsideFile)).ok());
+  ListLoss();
+  EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
+}
+
+TEST_F(FormerReplicasTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {
+  Reassign({kTwo}, kNoNode);
+  const std::string path = PathOfLog();
+  const std::string renamed = Path() + "/short" + path.substr(path.rfind("-0."));
+  ASSERT_TRUE(log_file_system_.Rename(path, renamed).ok());
+  EXPECT_TRUE(MayBeLastCopy(log_file_system_, *image_, renamed));
+}
+
+TEST_F(FormerReplicasTest, AFullDiskEndsTheDelayOnlyIfThePartitionHasALeader) {
+  Reassign({kTwo}, kNoNode);
+  // A claim lowers the estimate of the free space without writing anything.
+  LogDirectories& directories = replicas_->directories();
+  const auto space = Run(directories.Describe()).at(0);
+  const auto bytes = static_cast<uint64_t>(
+      space.usable_bytes - kafka::VolumeReserveBytes(static_cast<uint64_t>(space.total_bytes)));
+  ASSERT_TRUE(directories.ClaimSpace(kFirstDirectory, storage::SpaceUse::kCompaction, bytes).ok());
+  EXPECT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-delete"));
+  Reassign({kTwo}, kTwo);
+  EXPECT_THAT(DirectoriesAfter(0), ::testing::IsEmpty());
 }
 
 }  // namespace

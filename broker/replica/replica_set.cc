@@ -244,7 +244,7 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   }
   directories_.ReportIfAllFailed(unlisted);
   for (std::string& path : report.to_be_removed) {
-    const bool may_be_needed = FollowsCrash(logs) || MayBeLastCopy(*update.after, path);
+    const bool may_be_needed = FollowsCrash(logs) || MayBeLastCopy(env_.file_system, *update.after, path);
     if (!may_be_needed || !storage::KeepIfMarked(env_.file_system, path))
       directories_.RemoveLater(std::move(path), now_ms);
   }

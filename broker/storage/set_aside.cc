@@ -174,8 +174,9 @@ Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
   return file_system.Open(env::JoinPath(path, kSetAsideFile), env::OpenMode::kCreate).status();
 }
 
-bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
-  if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) return false;
+void KeepDeletedLog(env::FileSystem& file_system, const std::string& path) {
+  // Without the mark, the directory only stays for longer.
+  if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) (void)MarkSetAside(file_system, path);
   // The copy is only a precaution, so it must not count as a loss.
   (void)SettleSetAside(file_system, path);
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
@@ -185,6 +186,11 @@ bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
   } else {
     log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));
   }
+}
+
+bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
+  if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) return false;
+  KeepDeletedLog(file_system, path);
   return true;
 }
 

@@ -62,8 +62,9 @@ class RecoverySetAside {
 // Starts the retention time of the stray partition directory `path`.
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 
-// Sets the "-delete" directory `path` aside if MarkSetAside() was called for it. Returns true in that case,
-// even if the rename fails, and the caller must then not remove the directory.
+// Sets the "-delete" directory `path` aside. A failure is only logged, and the caller must not remove the directory.
+void KeepDeletedLog(env::FileSystem& file_system, const std::string& path);
+// Calls KeepDeletedLog() and returns true if MarkSetAside() was called for `path`.
 bool KeepIfMarked(env::FileSystem& file_system, const std::string& path);
 
 // Durably records that the stray directory `path` holds no lost records, or that their loss is acknowledged.
