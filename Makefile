@@ -204,11 +204,11 @@ arm64: deps-cross  ## Cross-compiles and packages the programs, and produces and
 # their seeds, which `make unit-all sim-all` runs.
 MANY_SEEDS = '^broker_(storage|coordinator|share_delivery)_test$$'
 sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
-	@cmake --preset fuzz -Wno-dev --log-level=WARNING
-	@$(NINJA) -C build-fuzz
-	@DOHLE_TEST_SCALE=full $(CTEST) --test-dir build-fuzz --label-regex unit --exclude-regex $(MANY_SEEDS)
-	@$(CTEST) --test-dir build-fuzz --tests-regex $(MANY_SEEDS)
-	@$(CTEST) --test-dir build-fuzz --label-regex sim
+	@cmake --preset sanitizers -Wno-dev --log-level=WARNING
+	@$(NINJA) -C build-sanitizers
+	@DOHLE_TEST_SCALE=full $(CTEST) --test-dir build-sanitizers --label-regex unit --exclude-regex $(MANY_SEEDS)
+	@$(CTEST) --test-dir build-sanitizers --tests-regex $(MANY_SEEDS)
+	@$(CTEST) --test-dir build-sanitizers --label-regex sim
 	@tests/run --preset tsan lib/base lib/env/...
 
 races: deps-build deps-test deps-check  ## Runs three brokers with the thread sanitizer under load, and fails on any report
