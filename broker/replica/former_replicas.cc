@@ -20,6 +20,19 @@ AssignedPartition FindLeaderless(const metadata::MetadataImage& image, const Top
   return {topic, key.partition, state != nullptr && state->leader == kNoNode ? state : nullptr};
 }
 
+// Returns the partition of the directory `path`, or nothing if that partition no longer exists. Blocks.
+std::optional<TopicIdPartition> Identify(env::FileSystem& file_system, const metadata::MetadataImage& image,
+                                         const std::string& path) {
+  const auto name = storage::ParsePartitionDirectoryName(path.substr(path.rfind('/') + 1));
+  if (!name) return std::nullopt;
+  // The name is only the second choice, because it may be shortened, or may now belong to another topic.
+  const TopicId id = storage::ReadPartitionMetadata(file_system, path).value_or(TopicId());
+  const metadata::TopicImage* topic =
+      id.is_zero() ? image.topics.Find(name->partition.topic) : image.topics.Find(id);
+  if (topic == nullptr || topic->Partition(name->partition.partition) == nullptr) return std::nullopt;
+  return TopicIdPartition{topic->id, name->partition.partition};
+}
+
 // Returns true if a former log of the partition may hold records that no replica has. `removed_ms` is the wall time at
 // which the replica was removed. If it is unknown, every unacknowledged loss may be the later event.
 bool MayBeMissed(const metadata::MetadataImage& image, const TopicIdPartition& key,
@@ -47,14 +60,16 @@ void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog
   if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
 }
 
-// A directory that cannot be listed counts as one copy. Blocks.
+// Only a whole log has the file kPartitionMetadataFile. A directory that cannot be listed counts as one copy. Blocks.
 int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::MetadataImage& image,
                                 const std::string& log_directory) {
   const auto entries = file_system.List(log_directory);
   if (!entries.ok()) return 1;
   return static_cast<int32_t>(std::ranges::count_if(*entries, [&](const env::DirectoryEntry& entry) {
-    return entry.name.ends_with("-stray") &&
-           MayBeLastCopy(file_system, image, env::JoinPath(log_directory, entry.name));
+    const std::string path = env::JoinPath(log_directory, entry.name);
+    return path.ends_with("-stray") &&
+           file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile)) &&
+           MayBeLastCopy(file_system, image, path);
   }));
 }
 
@@ -62,13 +77,8 @@ int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::Me
 
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
                    const std::string& path) {
-  const auto name = storage::ParsePartitionDirectoryName(path.substr(path.rfind('/') + 1));
-  if (!name) return false;
-  // The name may be shortened, or may now belong to another topic. Only a whole log stores the id.
-  const StatusOr<TopicId> id = storage::ReadPartitionMetadata(file_system, path);
-  const metadata::TopicImage* topic =
-      id.ok() ? image.topics.Find(*id) : image.topics.Find(name->partition.topic);
-  return topic != nullptr && MayBeMissed(image, {topic->id, name->partition.partition}, std::nullopt);
+  const std::optional<TopicIdPartition> key = Identify(file_system, image, path);
+  return key && MayBeMissed(image, *key, std::nullopt);
 }
 
 env::Task<FormerReplica> FormerReplicas::Release(Partition& partition) {
@@ -164,11 +174,18 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
   const bool outdated = replication_ != nullptr && replication_->may_be_outdated();
   std::vector<Kept> due;
   for (auto each = logs_.begin(); each != logs_.end();) {
-    auto& [replica, removed_ms, since] = each->second;
+    auto& [replica, removed_ms, since, warned] = each->second;
     const bool leaderless = FindLeaderless(*image, each->first).registration != nullptr;
     if (outdated || leaderless) since = now;
+    const bool space_is_low = directories_.reserve(replica.loaded.directory_id).low();
+    if (space_is_low && leaderless && !std::exchange(warned, true)) {
+      log::Warning("replica",
+                   "Keeping the former replica in {} on an almost full disk, because its partition has no "
+                   "leader. Enlarge the volume, or bring a replica of that partition back.",
+                   replica.loaded.log->directory());
+    }
     // A full disk can be the reason for outdated metadata, so only a missing leader outweighs it.
-    const bool needs_space = !leaderless && directories_.reserve(replica.loaded.directory_id).low();
+    const bool needs_space = space_is_low && !leaderless;
     const absl::Duration delay = absl::Milliseconds(replica.loaded.log->config().file_delete_delay_ms);
     if (now - since < std::max(delay, kMinDelay) && !needs_space) {
       ++each;
@@ -183,6 +200,21 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
     for (Kept& kept : due) DisposeOfFormerLog(*image, std::move(kept.replica.loaded), kept.removed_ms);
   };
   co_await OnIoThread(env_.blocking_pool, dispose);
+}
+
+env::Task<void> FormerReplicas::RemoveExpiredSetAside() {
+  const metadata::ImagePtr image = image_.load();
+  if (image == nullptr) co_return;
+  const auto is_needed = [&](const std::string& path, bool space_is_low) {
+    const std::optional<TopicIdPartition> key = Identify(env_.file_system, *image, path);
+    if (!key) return false;
+    const metadata::PartitionRegistration& state =
+        *image->topics.Find(key->topic_id)->Partition(key->partition);
+    // A current replica may need the space before it can lead.
+    if (state.HasReplica(node_id_)) return false;
+    return space_is_low ? state.leader == kNoNode : MayBeMissed(*image, *key, std::nullopt);
+  };
+  co_await directories_.RemoveExpiredSetAside(is_needed);
 }
 
 env::Task<int32_t> FormerReplicas::CountLastCopies() {

@@ -3,8 +3,7 @@
 // assigns the replica again (broker/controller/unclean_recovery.h).
 //
 // The directories already have the suffix "-delete", and a new process does not use them. Only the metadata publisher
-// calls the methods, except for RemoveDue() and CountLastCopies(), which may run on any executor. The caller must
-// not be in a lane.
+// calls the methods before RemoveDue(), and the others may run on any executor. The caller must not be in a lane.
 #pragma once
 
 #include <map>
@@ -57,6 +56,9 @@ class FormerReplicas {
   // log's disk is almost full and the partition has a leader. Call it about once a second.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
+  // Calls LogDirectories::RemoveExpiredSetAside(), and spares the former replicas that may be a last copy. On an almost
+  // full disk, it spares them only while their partitions have no leader.
+  env::Task<void> RemoveExpiredSetAside();
   // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It
   // lists all log directories.
   env::Task<int32_t> CountLastCopies();
@@ -66,6 +68,7 @@ class FormerReplicas {
     FormerReplica replica;
     int64_t removed_ms = 0;    // The wall time at which the replica was removed.
     env::MonotonicTime since;  // The start of the delay.
+    bool warned = false;       // True if the broker has logged that it keeps the log on a full disk.
   };
   // A partition has several entries if it has left this broker repeatedly.
   using Logs = std::multimap<TopicIdPartition, Kept>;

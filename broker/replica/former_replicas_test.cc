@@ -35,6 +35,14 @@ class FormerReplicasTest : public ReplicaSetTest {
     return env::JoinPath(Path(), log->name);
   }
   int32_t CountLastCopies() { return Run(replicas_->former().CountLastCopies()); }
+  void FillDisk() {
+    // A claim lowers the estimate of the free space without writing anything.
+    LogDirectories& directories = replicas_->directories();
+    const auto space = Run(directories.Describe()).at(0);
+    const auto bytes = static_cast<uint64_t>(
+        space.usable_bytes - kafka::VolumeReserveBytes(static_cast<uint64_t>(space.total_bytes)));
+    ASSERT_TRUE(directories.ClaimSpace(kFirstDirectory, storage::SpaceUse::kCompaction, bytes).ok());
+  }
   void ListLoss() {
     const kafka::Loss loss{.topic = "t",
                            .topic_id = kTopic,
@@ -79,6 +87,20 @@ TEST_F(FormerReplicasTest, ACleanRestartSetsTheLogAsideWhileThePartitionHasNoLea
   EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
 }
 
+TEST_F(FormerReplicasTest, ALogWithoutATopicIdSurvivesARestartAndAFullDiskUntilThereIsALeader) {
+  ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kPartitionMetadataFile)).ok());
+  Reassign({kTwo}, kNoNode);
+  Stop();
+  Start();
+  Publish(true);
+  FillDisk();
+  Run(replicas_->former().RemoveExpiredSetAside());
+  EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
+  Reassign({kTwo}, kTwo);
+  Run(replicas_->former().RemoveExpiredSetAside());
+  EXPECT_THAT(Directories(), ::testing::IsEmpty());
+}
+
 TEST_F(FormerReplicasTest, AReplicaThatMovesBackIsCopiedFromItsLeader) {
   Reassign({kTwo, kSelf}, kTwo);
   Reassign({kTwo, kSelf}, kNoNode);
@@ -109,12 +131,7 @@ TEST_F(FormerReplicasTest, TheTopicIdIdentifiesALogWhoseNameIsShortened) {
 
 TEST_F(FormerReplicasTest, AFullDiskEndsTheDelayOnlyIfThePartitionHasALeader) {
   Reassign({kTwo}, kNoNode);
-  // A claim lowers the estimate of the free space without writing anything.
-  LogDirectories& directories = replicas_->directories();
-  const auto space = Run(directories.Describe()).at(0);
-  const auto bytes = static_cast<uint64_t>(
-      space.usable_bytes - kafka::VolumeReserveBytes(static_cast<uint64_t>(space.total_bytes)));
-  ASSERT_TRUE(directories.ClaimSpace(kFirstDirectory, storage::SpaceUse::kCompaction, bytes).ok());
+  FillDisk();
   EXPECT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-delete"));
   Reassign({kTwo}, kTwo);
   EXPECT_THAT(DirectoriesAfter(0), ::testing::IsEmpty());

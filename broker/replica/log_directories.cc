@@ -226,23 +226,26 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
   co_await OnIoThread(env_.blocking_pool, remove);
 }
 
-env::Task<void> LogDirectories::RemoveExpiredSetAside() {
+env::Task<void> LogDirectories::RemoveExpiredSetAside(IsNeeded is_needed) {
   std::vector<std::pair<std::string, bool>> paths;  // The flag is true if the directory is almost full.
   env::LaneGuard in_lane = co_await lane_.Enter();
   for (const auto& directory : logs_.directories()) {
     if (!directory->offline()) paths.emplace_back(directory->path(), reserve(directory->id()).low());
   }
   in_lane.Leave();
-  const auto retention_ms = [this, low = IsSpaceLow()](const TopicPartition& name) -> int64_t {
-    if (!low) return -1;
+  const auto topic_retention_ms = [this](const TopicPartition& name) -> int64_t {
     const std::shared_ptr<Partition> partition = partitions_.Find(name.topic, name.partition);
     if (partition == nullptr) return 0;
     return partition->config()->cleanup_delete ? partition->config()->retention_ms : -1;
   };
   auto remove = [&] {
     for (const auto& [path, low] : paths) {
-      const Status removed =
-          storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(), low, retention_ms);
+      const auto retention_ms = [&](const TopicPartition& name) {
+        return low ? topic_retention_ms(name) : -1;
+      };
+      const auto stays = [&](const std::string& expired) { return is_needed(expired, low); };
+      const Status removed = storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(),
+                                                            low, retention_ms, stays);
       if (!removed.ok())
         log::Error("replica", "Cannot remove old stray logs from {}: {}", path, Message(removed));
     }

@@ -9,6 +9,7 @@
 #include <map>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/base/atomic_shared_ptr.h"
 #include "lib/env/env.h"
@@ -93,7 +94,9 @@ class LogDirectories : public StorageListener {
   env::Task<void> RemoveDueFiles();
   // Removes the records that have been set aside for long enough (see storage/set_aside.h). While space is
   // low, the retention.ms and the deletion of their topic also apply to them.
-  env::Task<void> RemoveExpiredSetAside();
+  // It calls `is_needed` on an I/O thread before each removal, and keeps the directory if the result is true.
+  using IsNeeded = absl::FunctionRef<bool(const std::string& path, bool space_is_low)>;
+  env::Task<void> RemoveExpiredSetAside(IsNeeded is_needed);
   // Measures the free space of the online directories. It must be called about once a second.
   env::Task<void> MeasureSpace();
   // Returns true if an online directory refuses new records for lack of space, or will do so soon. It is

@@ -48,7 +48,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });
   every(absl::Seconds(1), [this] { return replicas_.directories().RemoveDueFiles(); });
   every(absl::Seconds(1), [this] { return replicas_.former().RemoveDue(); });
-  start([this] { return replicas_.directories().RemoveExpiredSetAside(); }, unless_urgent(absl::Minutes(10)),
+  start([this] { return replicas_.former().RemoveExpiredSetAside(); }, unless_urgent(absl::Minutes(10)),
         unless_urgent(absl::Minutes(10)));
   // An unused file is closed, and a new log without records gets its files, after one to two intervals.
   every(absl::Seconds(30), [&logs] { return logs.CloseIdleFiles(); });

@@ -201,7 +201,8 @@ Status SettleSetAside(env::FileSystem& file_system, const std::string& path) {
 
 Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
                              bool space_is_low,
-                             absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms) {
+                             absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms,
+                             absl::FunctionRef<bool(const std::string&)> is_needed) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
   for (const env::DirectoryEntry& entry : entries) {
     const std::optional<PartitionDirectoryName> name = ParsePartitionDirectoryName(entry.name);
@@ -213,6 +214,7 @@ Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& lo
     if (file_system.Exists(env::JoinPath(path, kUnverifiedFile))) continue;
     if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
     if (!space_is_low && !file_system.Exists(env::JoinPath(path, kSettledFile))) continue;
+    if (is_needed(path)) continue;
     log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);
     DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
   }
