@@ -26,7 +26,7 @@ PART = re.compile(r"(<!-- bench: (?!end )(.+?) -->\n).*?(<!-- bench: end -->)", 
 SUMMARY = [
     ("three-cpu", "mb_per_s", "Peak throughput with `acks=all`"),
     ("light-java", "p99_ms", f"Producer to consumer (p99) at {LIGHT_RECORDS_PER_S} records/s"),
-    ("everyday-java", "cores", "CPU at 5,000 records/s"),
+    ("everyday-java", "cores", "CPU at 5,000 records/s from Java clients"),
     ("everyday-java", "mib", "Memory at that load"),
     ("frozen-leader", "led_s", "Time to replace a frozen leader"),
 ]
