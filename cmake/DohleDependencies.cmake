@@ -33,6 +33,11 @@ pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 # RE2 asks for -pthread, which glibc no longer needs and which would not match the precompiled headers.
 set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 pkg_check_modules(KRB5 REQUIRED IMPORTED_TARGET krb5-gssapi krb5)
+# CMake moves the option -isystem between these variables, but does not cache the result. Its second run would therefore
+# generate other commands, and compile everything that depends on Kerberos again.
+foreach(name KRB5_CFLAGS_OTHER KRB5_INCLUDE_DIRS)
+  set(${name} "${${name}}" CACHE INTERNAL "")
+endforeach()
 # On Debian, pkg-config names a private directory. It would become the programs' RUNPATH, which lintian refuses.
 find_library(GSSAPI_KRB5_LIBRARY gssapi_krb5 PATHS ${KRB5_LIBRARY_DIRS} REQUIRED)
 find_library(KRB5_CORE_LIBRARY krb5 PATHS ${KRB5_LIBRARY_DIRS} REQUIRED)
