@@ -3,7 +3,8 @@
 // assigns the replica again (broker/controller/unclean_recovery.h).
 //
 // The directories already have the suffix "-delete", and a new process does not use them. Only the metadata publisher
-// calls the methods before RemoveDue(), and the others may run on any executor. The caller must not be in a lane.
+// calls the methods, except for RemoveDue(), RemoveExpiredSetAside() and CountLastCopies(), which may run on any
+// executor. The caller must not be in a lane.
 #pragma once
 
 #include <map>
