@@ -8,7 +8,7 @@
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/set_aside.h"
-#include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::replica {
 namespace {
@@ -25,10 +25,10 @@ std::optional<TopicIdPartition> Identify(env::FileSystem& file_system, const met
                                          const std::string& path) {
   const auto name = storage::ParsePartitionDirectoryName(path.substr(path.rfind('/') + 1));
   if (!name) return std::nullopt;
-  // The name is only the second choice, because it may be shortened, or may now belong to another topic.
-  const TopicId id = storage::ReadPartitionMetadata(file_system, path).value_or(TopicId());
   const metadata::TopicImage* topic =
-      id.is_zero() ? image.topics.Find(name->partition.topic) : image.topics.Find(id);
+      image.topics.Find(storage::ReadPartitionMetadata(file_system, path).value_or(TopicId()));
+  // The id has no checksum, so an unknown one does not prove that the topic was deleted.
+  if (topic == nullptr) topic = FindTopicByDirectoryName(image, name->partition.topic);
   if (topic == nullptr || topic->Partition(name->partition.partition) == nullptr) return std::nullopt;
   return TopicIdPartition{topic->id, name->partition.partition};
 }
@@ -46,6 +46,14 @@ bool MayBeMissed(const metadata::MetadataImage& image, const TopicIdPartition& k
          std::ranges::any_of(metadata::LossesOf(image, key.topic_id, key.partition), may_be_later);
 }
 
+void WarnAboutFullDisk(const std::string& path) {
+  log::LimitedWarning(
+      "replica",
+      "Keeping {} on an almost full disk, because it may be a last copy. Enlarge the volume. The "
+      "broker removes the directory once its partition has a leader and no unacknowledged loss.",
+      path);
+}
+
 // Closes the log, and removes its directory or sets it aside. Blocks.
 void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog loaded, int64_t removed_ms) {
   env::FileSystem& file_system = loaded.log->file_system();
@@ -60,20 +68,37 @@ void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog
   if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
 }
 
-// Only a whole log has the file kPartitionMetadataFile. A directory that cannot be listed counts as one copy. Blocks.
+// Returns false for the batches that a replica has set aside because of a loss, which names their place itself. A former
+// log is settled from the start, so it is recognised even if it has lost its topic id. Blocks.
+bool MayBeFormerLog(env::FileSystem& file_system, const std::string& path) {
+  return file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile)) ||
+         file_system.Exists(env::JoinPath(path, storage::kSettledFile));
+}
+
+// A directory that cannot be listed counts as one copy. Blocks.
 int32_t CountSetAsideLastCopies(env::FileSystem& file_system, const metadata::MetadataImage& image,
                                 const std::string& log_directory) {
   const auto entries = file_system.List(log_directory);
   if (!entries.ok()) return 1;
   return static_cast<int32_t>(std::ranges::count_if(*entries, [&](const env::DirectoryEntry& entry) {
     const std::string path = env::JoinPath(log_directory, entry.name);
-    return path.ends_with("-stray") &&
-           file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile)) &&
+    return path.ends_with("-stray") && MayBeFormerLog(file_system, path) &&
            MayBeLastCopy(file_system, image, path);
   }));
 }
 
 }  // namespace
+
+const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
+                                                     const std::string& name) {
+  constexpr size_t kMinShortenedBytes = 200;
+  const metadata::TopicImage* found = image.topics.Find(name);
+  if (found != nullptr || name.size() < kMinShortenedBytes) return found;
+  for (const auto& [id, topic] : image.topics.by_id) {
+    if (topic.name.starts_with(name)) return &topic;
+  }
+  return nullptr;
+}
 
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
                    const std::string& path) {
@@ -178,12 +203,8 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
     const bool leaderless = FindLeaderless(*image, each->first).registration != nullptr;
     if (outdated || leaderless) since = now;
     const bool space_is_low = directories_.reserve(replica.loaded.directory_id).low();
-    if (space_is_low && leaderless && !std::exchange(warned, true)) {
-      log::Warning("replica",
-                   "Keeping the former replica in {} on an almost full disk, because its partition has no "
-                   "leader. Enlarge the volume, or bring a replica of that partition back.",
-                   replica.loaded.log->directory());
-    }
+    if (space_is_low && leaderless && !std::exchange(warned, true))
+      WarnAboutFullDisk(replica.loaded.log->directory());
     // A full disk can be the reason for outdated metadata, so only a missing leader outweighs it.
     const bool needs_space = space_is_low && !leaderless;
     const absl::Duration delay = absl::Milliseconds(replica.loaded.log->config().file_delete_delay_ms);
@@ -205,16 +226,20 @@ env::Task<void> FormerReplicas::RemoveDue(env::MonotonicTime now) {
 env::Task<void> FormerReplicas::RemoveExpiredSetAside() {
   const metadata::ImagePtr image = image_.load();
   if (image == nullptr) co_return;
+  const bool outdated = replication_ != nullptr && replication_->may_be_outdated();
+  std::string kept_on_full_disk;
   const auto is_needed = [&](const std::string& path, bool space_is_low) {
+    if (outdated && !space_is_low) return true;
     const std::optional<TopicIdPartition> key = Identify(env_.file_system, *image, path);
-    if (!key) return false;
-    const metadata::PartitionRegistration& state =
-        *image->topics.Find(key->topic_id)->Partition(key->partition);
+    if (!key || !MayBeMissed(*image, *key, std::nullopt)) return false;
+    if (!space_is_low) return true;
     // A current replica may need the space before it can lead.
-    if (state.HasReplica(node_id_)) return false;
-    return space_is_low ? state.leader == kNoNode : MayBeMissed(*image, *key, std::nullopt);
+    if (image->topics.Find(key->topic_id)->Partition(key->partition)->HasReplica(node_id_)) return false;
+    kept_on_full_disk = path;
+    return true;
   };
   co_await directories_.RemoveExpiredSetAside(is_needed);
+  if (!kept_on_full_disk.empty()) WarnAboutFullDisk(kept_on_full_disk);
 }
 
 env::Task<int32_t> FormerReplicas::CountLastCopies() {

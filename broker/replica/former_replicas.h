@@ -23,6 +23,10 @@ struct FormerReplica {
   bool intact = false;
 };
 
+// Returns the topic whose name appears as `name` in a renamed partition directory, which shortens long names, or null.
+const metadata::TopicImage* FindTopicByDirectoryName(const metadata::MetadataImage& image,
+                                                     const std::string& name);
+
 // Returns true if the directory `path` of a former replica may be a last copy, because its partition has no leader or
 // an unacknowledged loss. Blocks.
 bool MayBeLastCopy(env::FileSystem& file_system, const metadata::MetadataImage& image,
@@ -57,8 +61,9 @@ class FormerReplicas {
   // log's disk is almost full and the partition has a leader. Call it about once a second.
   env::Task<void> RemoveDue(env::MonotonicTime now);
   env::Task<void> RemoveDue() { return RemoveDue(env_.clock.Now()); }
-  // Calls LogDirectories::RemoveExpiredSetAside(), and spares the former replicas that may be a last copy. On an almost
-  // full disk, it spares them only while their partitions have no leader.
+  // Calls LogDirectories::RemoveExpiredSetAside(), and spares every directory that may be a last copy, or all of them if
+  // the metadata may be outdated. On an almost full disk, it spares only the possible last copies of partitions that
+  // this broker does not host.
   env::Task<void> RemoveExpiredSetAside();
   // Returns the number of logs that may be a last copy, including those that were set aside (see MayBeLastCopy()). It
   // lists all log directories.

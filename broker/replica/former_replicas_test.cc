@@ -1,6 +1,7 @@
 #include "broker/replica/former_replicas.h"
 
 #include <gmock/gmock.h>
+#include <utime.h>
 
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/set_aside.h"
@@ -30,7 +31,7 @@ class FormerReplicasTest : public ReplicaSetTest {
   std::string PathOfLog() {
     const std::vector<env::DirectoryEntry> entries = *log_file_system_.List(Path());
     const auto log =
-        std::ranges::find_if(entries, [](const auto& entry) { return entry.name.starts_with("t-0"); });
+        std::ranges::find_if(entries, [](const auto& entry) { return entry.name.starts_with("t-0."); });
     DOHLE_CHECK(log != entries.end());
     return env::JoinPath(Path(), log->name);
   }
@@ -43,12 +44,25 @@ class FormerReplicasTest : public ReplicaSetTest {
         space.usable_bytes - kafka::VolumeReserveBytes(static_cast<uint64_t>(space.total_bytes)));
     ASSERT_TRUE(directories.ClaimSpace(kFirstDirectory, storage::SpaceUse::kCompaction, bytes).ok());
   }
-  void ListLoss() {
+  std::vector<std::string> DirectoriesAfterAWeek() {
+    const std::string mark = env::JoinPath(PathOfLog(), storage::kSetAsideFile);
+    const utimbuf long_ago{1, 1};
+    EXPECT_EQ(utime(mark.c_str(), &long_ago), 0);
+    Run(replicas_->former().RemoveExpiredSetAside());
+    return Directories();
+  }
+  void Restart() {
+    Stop();
+    Start();
+    Publish(true);
+  }
+  void ListLoss(bool acknowledged = false) {
     const kafka::Loss loss{.topic = "t",
                            .topic_id = kTopic,
                            .partition = 0,
                            .cause = kafka::LossCause::kDisksLost,
-                           .time_ms = posix_.env().clock.WallTimeMs()};
+                           .time_ms = posix_.env().clock.WallTimeMs(),
+                           .acknowledged_ms = acknowledged ? 1 : 0};
     image_->configs.by_resource.Set(
         metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
         {{LossIdOf(loss), FormatLoss(loss)}});
@@ -81,18 +95,26 @@ TEST_F(FormerReplicasTest, TheLogIsDescribedAndServesAgain) {
 
 TEST_F(FormerReplicasTest, ACleanRestartSetsTheLogAsideWhileThePartitionHasNoLeader) {
   Reassign({kTwo}, kNoNode);
-  Stop();
-  Start();
-  Publish(true);
+  Restart();
   EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
+}
+
+TEST_F(FormerReplicasTest, ALogWithADamagedTopicIdSurvivesARestart) {
+  ASSERT_TRUE(log_file_system_
+                  .WriteFileAtomically(env::JoinPath(PathOfLog(), storage::kPartitionMetadataFile),
+                                       storage::EncodePartitionMetadata(TopicId(4, 4)))
+                  .ok());
+  Reassign({kTwo}, kNoNode);
+  Restart();
+  EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_EQ(CountLastCopies(), 1);
 }
 
 TEST_F(FormerReplicasTest, ALogWithoutATopicIdSurvivesARestartAndAFullDiskUntilThereIsALeader) {
   ASSERT_TRUE(log_file_system_.Remove(env::JoinPath(PathOfLog(), storage::kPartitionMetadataFile)).ok());
   Reassign({kTwo}, kNoNode);
-  Stop();
-  Start();
-  Publish(true);
+  Restart();
+  EXPECT_EQ(CountLastCopies(), 1);
   FillDisk();
   Run(replicas_->former().RemoveExpiredSetAside());
   EXPECT_THAT(Directories(), ::testing::ElementsAre("t-0-stray"));
@@ -113,6 +135,40 @@ TEST_F(FormerReplicasTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) 
   EXPECT_EQ(CountLastCopies(), 1);
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
   EXPECT_EQ(CountLastCopies(), 1);
+}
+
+TEST_F(FormerReplicasTest, AFullDiskKeepsTheLogUntilTheLossIsAcknowledged) {
+  ListLoss();
+  FillDisk();
+  ASSERT_THAT(DirectoriesAfter(0), ::testing::ElementsAre("t-0-stray"));
+  ASSERT_THAT(DirectoriesAfterAWeek(), ::testing::ElementsAre("t-0-stray"));
+  ListLoss(/*acknowledged=*/true);
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::IsEmpty());
+}
+
+TEST_F(FormerReplicasTest, TheLogDoesNotExpireBecauseTheReplicaHasMovedBack) {
+  ListLoss();
+  ASSERT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
+  Reassign({kTwo, kSelf}, kTwo);
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::Contains("t-0-stray"));
+}
+
+TEST_F(FormerReplicasTest, TheLogDoesNotExpireWhileTheMetadataMayBeOutdated) {
+  Reassign({kTwo}, kNoNode);
+  bool outdated = true;
+  ReplicationContext context;
+  context.may_be_outdated = [&outdated] { return outdated; };
+  context.executor = posix_.env().executors.front();
+  context.clock = &posix_.env().clock;
+  replication_ = &context;
+  Restart();
+  Reassign({kTwo}, kTwo);
+  EXPECT_THAT(DirectoriesAfterAWeek(), ::testing::ElementsAre("t-0-stray"));
+  outdated = false;
+  Run(replicas_->former().RemoveExpiredSetAside());
+  EXPECT_THAT(Directories(), ::testing::IsEmpty());
+  replication_ = nullptr;
+  Restart();
 }
 
 TEST_F(FormerReplicasTest, TheLogIsSetAsideEvenIfItHasNoMark) {

@@ -6,6 +6,7 @@
 #include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/losses.h"
 #include "broker/metadata/recovered_image.h"
+#include "broker/replica/former_replicas.h"
 #include "broker/storage/set_aside.h"
 #include "lib/base/text_list.h"
 #include "lib/env/limited_log.h"
@@ -60,15 +61,6 @@ std::string KeyOf(const Suspicion& suspicion) {
 const PartitionRegistration* FindState(const MetadataImage& image, const TopicId& id, PartitionIndex index) {
   const metadata::TopicImage* topic = image.topics.Find(id);
   return topic == nullptr ? nullptr : topic->Partition(index);
-}
-
-const metadata::TopicImage* TopicOfDirectory(const MetadataImage& image, const std::string& name) {
-  const metadata::TopicImage* found = image.topics.Find(name);
-  if (found != nullptr || name.size() < kShortenedTopicBytes) return found;
-  for (const auto& [id, topic] : image.topics.by_id) {
-    if (topic.name.starts_with(name)) return &topic;
-  }
-  return nullptr;
 }
 
 // A leader that awaits a refill may still get its records back from the bucket.
@@ -365,7 +357,7 @@ bool LossWatcher::IsUnexplained(const MetadataImage& image, const storage::Stray
 Suspicion LossWatcher::SuspectDirectory(const MetadataImage& image, const storage::StrayDirectory& directory,
                                         bool at_start) const {
   const metadata::TopicImage* topic = directory.topic_id.is_zero()
-                                          ? TopicOfDirectory(image, directory.partition.topic)
+                                          ? FindTopicByDirectoryName(image, directory.partition.topic)
                                           : image.topics.Find(directory.topic_id);
   const PartitionIndex index = directory.partition.partition;
   const PartitionRegistration* state = topic == nullptr ? nullptr : topic->Partition(index);
