@@ -5,6 +5,7 @@
 #include "broker/archive/chunk/object_check.h"
 #include "broker/archive/tiering/chunk_comparison.h"
 #include "broker/archive/tiering/partition_worker.h"
+#include "broker/replica/former_replicas.h"
 #include "broker/storage/files/own_files.h"
 #include "lib/base/backoff.h"
 #include "lib/base/check.h"
@@ -22,7 +23,7 @@ PartitionId PartitionOfCopy(const UnverifiedCopy& copy) { return {copy.topic_id,
 
 }  // namespace
 
-env::Task<void> CopyVerifier::VerifyAll(metadata::ImagePtr image) {
+env::Task<void> CopyVerifier::VerifyAll() {
   const std::vector<std::string> directories = context_.options.log_directories();
   std::vector<UnverifiedCopy> copies;
   auto list = [&] {
@@ -39,7 +40,7 @@ env::Task<void> CopyVerifier::VerifyAll(metadata::ImagePtr image) {
     Retry& retry = retries_[copy.directory];
     if (context_.stop.stopped() || context_.env.clock.Now() < retry.at) continue;
     Status status;
-    if (image->topics.Find(copy.topic_id) == nullptr) {
+    if (metadata_.Current()->topics.Find(copy.topic_id) == nullptr) {
       status = co_await Remove(env::JoinPath(copy.directory, storage::kUnverifiedFile));
     } else if (context_.accepts_uploads) {
       status = co_await Verify(copy);
@@ -58,15 +59,26 @@ env::Task<Status> CopyVerifier::Verify(const UnverifiedCopy& copy) {
   if (FindOrEmpty(catalog->get(), PartitionOfCopy(copy))->end_offset() < copy.uploaded_end)
     co_return co_await Remove(env::JoinPath(copy.directory, storage::kUnverifiedFile));
   Status result;
+  bool keeps_segments = false;
   for (const UnverifiedCopy::Part& segment : copy.segments) {
     Status status;
     if (context_.options.rules.verify_before_move) status = co_await VerifySegment(copy, segment);
-    if (status.ok()) status = co_await Remove(copy.PathOf(segment));
+    const bool keep = co_await MayBeLastCopy(copy, segment);
+    keeps_segments |= keep;
+    if (status.ok() && !keep) status = co_await Remove(copy.PathOf(segment));
     result.Update(status);
     // One unusable chunk must not prevent the repair of the later ones, but a failing store ends the attempt.
     if (!status.ok() && !IndicatesUnusableObject(status)) break;
   }
   if (!result.ok()) co_return result;
+  if (keeps_segments) {
+    // FormerReplicas protects the directory from now on.
+    log::LimitedWarning("tiering",
+                        "Keeping the records in {} that may not be uploaded, because their partition has no "
+                        "leader or has lost records.",
+                        copy.directory);
+    co_return co_await Remove(env::JoinPath(copy.directory, storage::kUnverifiedFile));
+  }
   log::LimitedInfo("tiering", "Removing {}, because the objects of its records are intact.", copy.directory);
   co_return co_await Remove(copy.directory, /*is_directory=*/true);
 }
@@ -80,7 +92,6 @@ env::Task<Status> CopyVerifier::VerifySegment(const UnverifiedCopy& copy,
     if (!context_.accepts_uploads || archived->end_offset() < copy.uploaded_end)
       co_return absl::AbortedError("the archive has changed");
     next = std::max(next, archived->start_offset);
-    // The replicas have the records behind the archive.
     const Chunk* chunk = next < segment.end_offset ? archived->Find(next) : nullptr;
     if (chunk == nullptr) co_return OkStatus();
     if (catalog->IsUnusable(*chunk)) {
@@ -105,6 +116,13 @@ env::Task<Status> CopyVerifier::VerifySegment(const UnverifiedCopy& copy,
     DOHLE_CHECK(chunk->end_offset > next);
     next = chunk->end_offset;
   }
+}
+
+env::Task<bool> CopyVerifier::MayBeLastCopy(const UnverifiedCopy& copy, const UnverifiedCopy::Part& segment) {
+  if (segment.end_offset <= copy.uploaded_end) co_return false;
+  const metadata::ImagePtr image = metadata_.Current();
+  auto check = [&] { return replica::MayBeLastCopy(context_.env.file_system, *image, copy.directory); };
+  co_return co_await replica::OnIoThread(context_.env.blocking_pool, check);
 }
 
 env::Task<Status> CopyVerifier::Replace(const UnverifiedCopy& copy, const ArchivedLog& archived,

@@ -28,10 +28,10 @@ struct Tiering::Driver {
   }
 
   env::Task<void> VerifyCopies(env::RunningTasks::Hold) {
-    CopyVerifier verifier(context);
+    CopyVerifier verifier(context, latest_metadata);
     while (!context.stop.stopped()) {
       const bool stopped = co_await context.stop.SleepFor(kCopySearchInterval);
-      if (!stopped && has_metadata) co_await verifier.VerifyAll(latest_metadata.Current());
+      if (!stopped && has_metadata) co_await verifier.VerifyAll();
     }
   }
 

@@ -96,9 +96,10 @@ class TieringTest : public replica::LeadTest {
     Publish();
   }
   // Applies `config_`, and publishes metadata with this leader epoch.
-  void Publish(int32_t leader_epoch = 0) {
+  void Publish(int32_t leader_epoch = 0, NodeId leader = kNoNode) {
     metadata::TopicImage topic{"t", topic_id_};
     metadata::PartitionRegistration registration;
+    registration.leader = leader;
     registration.leader_epoch = LeaderEpoch(leader_epoch);
     for (const auto& each : partitions_.All()) {
       Await(each->SetConfig(std::make_shared<storage::LogConfig>(config_)));
@@ -415,6 +416,19 @@ class UnverifiedCopyTest : public TieringTest {
     ASSERT_EQ(log().TruncateTo(Offset(records)), OkStatus());
     partition().local_log().OnTruncation();
   }
+  // Sets a copy of the whole log aside, as a reassignment does, and returns its directory.
+  std::string CopyAsFormerReplica(char digit) {
+    const std::string path = fmt::format("/data-0/t-0.{}-stray", std::string(32, digit));
+    EXPECT_EQ(files_.CreateDirectories(path), OkStatus());
+    const auto entries = files_.List("/data-0/t-0");
+    for (const env::DirectoryEntry& entry : *entries) {
+      const auto content = files_.ReadFileToString("/data-0/t-0/" + entry.name);
+      EXPECT_EQ(files_.WriteFileAtomically(env::JoinPath(path, entry.name), *content), OkStatus());
+    }
+    EXPECT_EQ(storage::MarkUnverified(log(), path, log().archived_end()), OkStatus());
+    EXPECT_EQ(storage::SettleSetAside(files_, path), OkStatus());
+    return path;
+  }
   // Returns the base offsets of the segments that are still set aside, after a full disk has tried to remove them.
   std::vector<int64_t> KeptSegments() {
     const auto no_retention = [](const TopicPartition&) { return int64_t{0}; };
@@ -442,6 +456,20 @@ TEST_F(UnverifiedCopyTest, StaysUntilItHasReplacedADamagedChunk) {
   Wait(60);
   EXPECT_TRUE(IsIntact(1));
   EXPECT_EQ(files_.List("/data-0")->size(), 1u);
+}
+
+TEST_F(UnverifiedCopyTest, KeepsRecordsThatAreNotUploadedOnlyIfTheReplicasMayHaveLostThem) {
+  UploadAndKeep(3);
+  Publish(0, NodeId(1));
+  const std::string redundant = CopyAsFormerReplica('1');
+  Wait(20);
+  EXPECT_FALSE(files_.Exists(redundant));
+  Publish(0, kNoNode);
+  const std::string last = CopyAsFormerReplica('2');
+  Wait(20);
+  EXPECT_FALSE(files_.Exists(last + "/00000000000000000001.log"));
+  EXPECT_TRUE(files_.Exists(last + "/00000000000000000002.log"));
+  EXPECT_TRUE(storage::ListUnverifiedCopies(files_, "/data-0")->empty());
 }
 
 TEST_F(UnverifiedCopyTest, KeepsTheOutcomeOfTransactions) {
