@@ -121,6 +121,21 @@ TEST_F(UnverifiedCopiesTest, ABrokerThatNeverReportsIsRemovedButKeepsItsVolume) 
   EXPECT_FALSE(lost_volume_);
 }
 
+TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTheRemoval) {
+  cluster_.spec.object_storage.reset();
+  live_ = ConvergedObjects(cluster_);
+  cluster_.spec.brokers = 3;
+  cluster_.status.conditions = {{.type = "RecordsLost", .status = "True"}};
+  topology_.Broker(3).failed_directories = {"/second"};
+  Settle();
+  EXPECT_FALSE(FindPod(cluster_, live_, 3) != nullptr);
+  GoDown();
+  topology_->brokers.pop_back();
+  EXPECT_THAT(Settle(), testing::HasSubstr("delete its claims if their data is not needed"));
+  EXPECT_TRUE(ComputeMembership(cluster_, live_, &*topology_).leaving.empty());
+  EXPECT_FALSE(lost_volume_);
+}
+
 TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
   RequestNewVolumes();
   topology_.Topic("late", {{3}});
