@@ -42,15 +42,20 @@ bool MayBeMissed(const metadata::MetadataImage& image, const TopicIdPartition& k
   const auto may_be_later = [&](const kafka::Loss& loss) {
     return removed_ms ? loss.time_ms >= *removed_ms - kClockToleranceMs : !loss.acknowledged();
   };
+  // The entry that counts the losses beyond kafka::kMaxLosses names no partition, so it stands for all.
+  const auto may_count_it = [&](const kafka::Loss& loss) {
+    return loss.cause == kafka::LossCause::kNotListed && may_be_later(loss);
+  };
   return FindLeaderless(image, key).registration != nullptr ||
+         std::ranges::any_of(metadata::LossesOf(image, TopicId(), PartitionIndex(-1)), may_count_it) ||
          std::ranges::any_of(metadata::LossesOf(image, key.topic_id, key.partition), may_be_later);
 }
 
 void WarnAboutFullDisk(const std::string& path) {
   log::LimitedWarning(
       "replica",
-      "Keeping {} on an almost full disk, because it may be a last copy. Enlarge the volume. The "
-      "broker removes the directory once its partition has a leader and no unacknowledged loss.",
+      "Keeping {} on an almost full disk, because it may be a last copy. Enlarge the volume, or "
+      "save its records and then acknowledge the partition's losses once it has a leader.",
       path);
 }
 

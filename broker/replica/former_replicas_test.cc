@@ -1,7 +1,8 @@
 #include "broker/replica/former_replicas.h"
 
 #include <gmock/gmock.h>
-#include <utime.h>
+
+#include <filesystem>
 
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/set_aside.h"
@@ -46,8 +47,7 @@ class FormerReplicasTest : public ReplicaSetTest {
   }
   std::vector<std::string> DirectoriesAfterAWeek() {
     const std::string mark = env::JoinPath(PathOfLog(), storage::kSetAsideFile);
-    const utimbuf long_ago{1, 1};
-    EXPECT_EQ(utime(mark.c_str(), &long_ago), 0);
+    std::filesystem::last_write_time(mark, std::filesystem::last_write_time(mark) - std::chrono::days(8));
     Run(replicas_->former().RemoveExpiredSetAside());
     return Directories();
   }
@@ -63,6 +63,9 @@ class FormerReplicasTest : public ReplicaSetTest {
                            .cause = kafka::LossCause::kDisksLost,
                            .time_ms = posix_.env().clock.WallTimeMs(),
                            .acknowledged_ms = acknowledged ? 1 : 0};
+    Store(loss);
+  }
+  void Store(const kafka::Loss& loss) {
     image_->configs.by_resource.Set(
         metadata::ConfigsImage::Key(metadata::ConfigResourceType::kUserRegistry, kafka::kLossesResourceName),
         {{LossIdOf(loss), FormatLoss(loss)}});
@@ -133,6 +136,12 @@ TEST_F(FormerReplicasTest, TheLogIsSetAsideIfAnElectionHasLostRecordsWithoutIt) 
   EXPECT_EQ(CountLastCopies(), 0);
   ListLoss();
   EXPECT_EQ(CountLastCopies(), 1);
+  EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
+  EXPECT_EQ(CountLastCopies(), 1);
+}
+
+TEST_F(FormerReplicasTest, ALossThatIsOnlyCountedMayBelongToAnyPartition) {
+  Store({.cause = kafka::LossCause::kNotListed, .time_ms = posix_.env().clock.WallTimeMs(), .count = 1});
   EXPECT_THAT(DirectoriesAfter(61), ::testing::ElementsAre("t-0-stray"));
   EXPECT_EQ(CountLastCopies(), 1);
 }

@@ -128,7 +128,8 @@ class Assessor {
       if (bytes > largest.first) largest = {bytes, topic.name};
     }
     if (largest.first > 0) advice += fmt::format(" The largest topic on this broker is {}.", largest.second);
-    return advice;
+    return advice +
+           " A former replica keeps its space while its partition has no leader or an unacknowledged loss.";
   }
 
   void AddBroker(const Broker& broker) {
