@@ -112,7 +112,10 @@ def test_upgrade_from_the_previous_release(testbed):
             _replace_node(ground, node, testbed.kind, kill=False)
             ground.progress(f"with node {node.node_id} replaced", 90)
         equal((30, 1), levels(), "the levels before the upgrade")
-        ground.tools.ask(tools.FEATURES, "upgrade", "--release-version", "4.4")
+        upgrade = (tools.FEATURES, "upgrade", "--release-version", "4.4")
+        # As in Apache Kafka, a voter reports its directory id only one fetch timeout after its start.
+        eventually(lambda: ground.tools.ask(*upgrade, "--dry-run"), "all voters have reported", 15)
+        ground.tools.ask(*upgrade)
         eventually(lambda: levels() == (33, 2), "the levels have risen")
         last = ground.nodes[3]
         last.stop()
