@@ -168,7 +168,7 @@ class WordCountAndJoin(Instances):
             shutil.rmtree(task)
 
     def await_output(self, what):
-        await_committed_output(self._ground, self, self._joined, what)
+        await_committed_output(self._ground, self, self._joined, what, self._load.check_running)
 
     def finish(self):
         """Stops the input, and checks that the output is exact."""

@@ -6,11 +6,14 @@ import os
 import threading
 
 from harness import packages
+from harness.cluster import APACHE
 from harness.process import Child, Failure, run
 from harness.scenario import check, equal, eventually
+from interop import drivers
 
 MAX_TIMEOUT_MS = 900_000
 _STEP_TIMEOUT_S = 180
+_LOAD_TRANSACTION_TIMEOUT_S = 60
 
 
 class Hang(Exception):
@@ -48,21 +51,21 @@ class Producer:
     def kill(self):
         self._child.kill()
 
-    def _result(self):
+    def _result(self, timeout_s=_STEP_TIMEOUT_S):
         try:
-            line = self._child.next_line(_STEP_TIMEOUT_S)
+            line = self._child.next_line(timeout_s)
         except Failure as error:
             raise Hang(f"The producer {self.id} hangs: {error}") from None
         check(line is not None, f"the producer {self.id} exited\n{self._child.log_tail()}")
         return line
 
-    def attempt(self, step):
+    def attempt(self, step, timeout_s=_STEP_TIMEOUT_S):
         """Runs a step, and returns "ok" or the line that describes the error."""
         self._child.send(step)
-        return self._result()
+        return self._result(timeout_s)
 
-    def do(self, step):
-        equal("ok", self.attempt(step), f"the result of the step {step!r} of {self.id}")
+    def do(self, step, timeout_s=_STEP_TIMEOUT_S):
+        equal("ok", self.attempt(step, timeout_s), f"the result of the step {step!r} of {self.id}")
 
     def write(self, value, partitions, offset=None):
         """Begins a transaction, sends `value` to each (topic, partition), and adds the offset if one is
@@ -142,7 +145,11 @@ class _Writer:
             try:
                 # After an error, a new producer takes over the id, as in a restarted application.
                 with Producer(
-                    self._ground, self._client, self.name, self._partitions[0][0], timeout_ms=60_000
+                    self._ground,
+                    self._client,
+                    self.name,
+                    self._partitions[0][0],
+                    timeout_ms=1000 * _LOAD_TRANSACTION_TIMEOUT_S,
                 ) as producer:
                     while not stopping.is_set():
                         self._transact(producer, next(numbers))
@@ -150,8 +157,23 @@ class _Writer:
             except Failure as error:
                 self.errors.append(str(error))
 
+    def _send_offset(self, producer, number):
+        """Follows "Restart a librdkafka producer that hangs" in docs/how-to/transactions.md.
+
+        Apache Kafka's brokers trigger that bug of the client. Without them, a hang fails the test.
+        """
+        has_apache = any(node.kind == APACHE for node in self._ground.nodes.values())
+        if self._client is not drivers.CONFLUENT or not has_apache:
+            producer.do(f"offset {number}")
+            return
+        try:
+            producer.do(f"offset {number}", _LOAD_TRANSACTION_TIMEOUT_S)
+        except Hang as hang:
+            raise Failure(str(hang)) from None
+
     def _transact(self, producer, number):
-        producer.write(f"{self.name}.{number}", self._partitions, offset=number)
+        producer.write(f"{self.name}.{number}", self._partitions)
+        self._send_offset(producer, number)
         if number % 5 == 0:
             producer.do("abort")
             return
@@ -190,11 +212,18 @@ class Load:
     def errors(self):
         return [error for writer in self._writers for error in writer.errors]
 
+    def check_running(self):
+        """Raises the exception that has ended a producer's thread, such as Hang."""
+        for each in self._runs:
+            if each.done():
+                each.result()
+
     def await_progress(self, what):
         for writer in self._writers:
             goal = len(writer.committed) + 10
 
             def progressed(w=writer, goal=goal):
+                self.check_running()
                 check(len(w.committed) >= goal, f"the last errors are {w.errors[-2:]}")
                 return True
 
