@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/canary.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -307,6 +308,15 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
   return member.removal;
 }
 
+// The last report of a removed broker may have missed a last copy, because a directory was offline or the records were
+// lost later. That doubt keeps its claims, but does not delay its removal.
+bool MustKeepClaims(const ClusterResource& cluster, const Topology* topology) {
+  if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return false;
+  return topology == nullptr ||
+         std::ranges::count(topology->partitions, kNoNode, &PartitionInfo::leader) > 0 ||
+         api::FindCondition(cluster.status.conditions, kRecordsLost) != nullptr;
+}
+
 // Returns false if a Pod that was created now would wait for a claim that is being deleted.
 bool CanRun(const Node& node) { return node.pod.exists() || !node.has_terminating_claim(); }
 
@@ -359,6 +369,8 @@ void AddExistingBrokers(const ClusterResource& cluster, const Members& recorded,
     member.removal = replacing
                          ? NextReplacementState(member, *membership, topology)
                          : NextRemoval(cluster, member, membership->IsLeaving(member.id), node.pod, topology);
+    if (member.removal == Removal::kDone && MustKeepClaims(cluster, topology))
+      member.copies = resources::UnverifiedCopies::kPossible;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "lib/base/parse_number.h"
-#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
@@ -132,18 +131,11 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
   return drained ? kPossible : kUnknown;
 }
 
-// A drained broker that is down cannot report whether a partition needs its former replica.
-bool MayHideLastCopy(const ClusterResource& cluster, const Topology& topology, const Node& node) {
-  if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete || node.serving ||
-      !node.recorded || resources::IsDedicated(node.id.value()))
-    return false;
-  const bool leaderless = std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader) > 0;
-  if (node.fenced)
-    return leaderless && node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0;
-  // The broker's last report may have missed an offline directory or a later loss. Once the broker is unregistered, this
-  // doubt keeps its claims without delaying its removal.
-  return node.recorded->removal == Removal::kStopping &&
-         (leaderless || api::FindCondition(cluster.status.conditions, kRecordsLost) != nullptr);
+// A drained broker that is down cannot report whether a partition without a leader needs its former replica.
+bool MayHideLastCopy(const api::ClusterSpec& spec, const Topology& topology, const Node& node) {
+  return spec.storage.scale_down_policy == api::DeletionPolicy::kDelete && node.fenced && node.recorded &&
+         node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0 &&
+         std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader) > 0;
 }
 
 // A scheduled Pod proves where the node is. The claims remember that while the node has no such Pod.
@@ -231,8 +223,8 @@ Nodes ObserveNodes(const ClusterResource& cluster, const LiveObjects& live, cons
     std::ranges::sort(node.claims, {},
                       [](const Claim& claim) { return std::pair(claim.index < 0, claim.index); });
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, node.id);
-    if ((broker != nullptr && broker->has_unreported_losses) ||
-        (topology != nullptr && MayHideLastCopy(cluster, *topology, node))) {
+    if (broker != nullptr &&
+        (broker->has_unreported_losses || MayHideLastCopy(cluster.spec, *topology, node))) {
       node.copies = UnverifiedCopies::kPossible;
     } else if (!resources::IsDedicated(id)) {
       const Member recorded = node.recorded.value_or(Member{});
