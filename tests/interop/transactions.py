@@ -138,10 +138,12 @@ class _Writer:
         # The first two hold the numbers of transactions.
         self.committed, self.unknown, self.errors = [], [], []
         self._ground, self._client, self._partitions = ground, client, partitions
+        self._brokers = set()  # The processes that have run during the life of the current producer.
 
     def run(self, stopping):
         numbers = itertools.count(1)
         while not stopping.is_set():
+            self._brokers.clear()
             try:
                 # After an error, a new producer takes over the id, as in a restarted application.
                 with Producer(
@@ -160,15 +162,19 @@ class _Writer:
     def _send_offset(self, producer, number):
         """Follows "Restart a librdkafka producer that hangs" in docs/how-to/transactions.md.
 
-        Apache Kafka's brokers trigger that bug of the client. Without them, a hang fails the test.
+        Apache Kafka's brokers trigger that client's bug when a node stops. Any other hang fails the test.
         """
         has_apache = any(node.kind == APACHE for node in self._ground.nodes.values())
+        processes = [node.program.process for node in self._ground.nodes.values()]
+        self._brokers.update(process for process in processes if process and process.poll() is None)
         if self._client is not drivers.CONFLUENT or not has_apache:
             producer.do(f"offset {number}")
             return
         try:
             producer.do(f"offset {number}", _LOAD_TRANSACTION_TIMEOUT_S)
         except Hang as hang:
+            if all(process.poll() is None for process in self._brokers):
+                raise
             raise Failure(str(hang)) from None
 
     def _transact(self, producer, number):
@@ -200,7 +206,7 @@ class Load:
         self._runs = [self._threads.submit(writer.run, self._stopping) for writer in self._writers]
         try:
             self.await_progress("at first")
-        except Failure:
+        except BaseException:
             self.__exit__()
             raise
         return self
