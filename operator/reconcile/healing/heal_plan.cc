@@ -181,6 +181,13 @@ class HealPlanner {
       if (other.has_terminating_claim() && !other.has_claim_deleted_under_pod())
         return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
       if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
+      // This broker may get no restart permit while the other node is down, and its deleted claim would block the repair
+      // of that node. A serving broker therefore comes last even if its disk has failed earlier.
+      const bool is_due_later = other.wanted && !other.serving && other.unusable_ms < seconds * 1000 &&
+                                !FindDiskFailure(other).claims.empty();
+      if (is_due_later && broker.serving && !broker.has_terminating_claim())
+        return Obstacle::Brief(
+            fmt::format("the disk of {} must recover or be replaced first", NodeName(other)));
     }
     if (auto refusal = Judge(intent, broker, input_.topology, {.stopping = unprotected, .failed = failed})) {
       DOHLE_CHECK(!unprotected.empty());
