@@ -73,8 +73,8 @@ void DisposeOfFormerLog(const metadata::MetadataImage& image, storage::LoadedLog
   if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
 }
 
-// Returns false for the batches that a replica has set aside because of a loss, which names their place itself. A former
-// log is settled from the start, so it is recognised even if it has lost its topic id. Blocks.
+// Returns true if the set-aside directory `path` may hold the log of a former replica. KeepDeletedLog() gives such a log
+// the file kSettledFile, so it is recognised even if it has lost its topic id. Blocks.
 bool MayBeFormerLog(env::FileSystem& file_system, const std::string& path) {
   return file_system.Exists(env::JoinPath(path, storage::kPartitionMetadataFile)) ||
          file_system.Exists(env::JoinPath(path, storage::kSettledFile));

@@ -113,7 +113,7 @@ def test_upgrade_from_the_previous_release(testbed):
             ground.progress(f"with node {node.node_id} replaced", 90)
         equal((30, 1), levels(), "the levels before the upgrade")
         upgrade = (tools.FEATURES, "upgrade", "--release-version", "4.4")
-        # As in Apache Kafka, a voter reports its directory id only one fetch timeout after its start.
+        # A voter waits for one fetch timeout before it reports its directory id, as in Apache Kafka.
         eventually(lambda: ground.tools.ask(*upgrade, "--dry-run"), "all voters have reported", 15)
         ground.tools.ask(*upgrade)
         eventually(lambda: levels() == (33, 2), "the levels have risen")
