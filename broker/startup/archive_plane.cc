@@ -79,6 +79,7 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
     return metadata::LossesOf(*cache.Current(), topic, partition);
   };
   options.report_loss = components.losses.sink();
+  options.may_be_outdated = components.replication.may_be_outdated;
   options.log_directories = [this, &directories = components.directories] {
     std::vector<std::string> paths = config_.log_dirs;
     const auto offline = directories.offline();

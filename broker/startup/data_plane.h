@@ -43,6 +43,7 @@ class DataPlane {
             replica::ReplicationRules rules);
 
   const replica::PartitionRegistry& partitions() const { return partitions_; }
+  const replica::ReplicationContext& replication() const { return replication_; }
   replica::ReplicaSet& replicas() { return *replicas_; }
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
   replica::MaintenanceScheduler& maintenance() { return *maintenance_; }

@@ -6,7 +6,7 @@ dohle_library(broker_archive_tiering PROFILE broker_compact
   DEPS broker_archive_reader broker_metrics)
 
 dohle_test(broker_archive_tiering_test
-  SRCS planner_test.cc tiering_test.cc worker_state_test.cc
+  SRCS copy_verifier_test.cc planner_test.cc tiering_test.cc worker_state_test.cc
   DEPS broker_archive_tiering env_sim object_store_sim)
 
 dohle_test(broker_archive_set_aside_test

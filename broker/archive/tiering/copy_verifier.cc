@@ -41,6 +41,9 @@ env::Task<void> CopyVerifier::VerifyAll() {
     if (context_.stop.stopped() || context_.env.clock.Now() < retry.at) continue;
     Status status;
     if (metadata_.Current()->topics.Find(copy.topic_id) == nullptr) {
+      log::LimitedInfo("tiering",
+                       "{} expires without a verification, because its topic is deleted or unknown.",
+                       copy.directory);
       status = co_await Remove(env::JoinPath(copy.directory, storage::kUnverifiedFile));
     } else if (context_.accepts_uploads) {
       status = co_await Verify(copy);
@@ -63,6 +66,9 @@ env::Task<Status> CopyVerifier::Verify(const UnverifiedCopy& copy) {
   for (const UnverifiedCopy::Part& segment : copy.segments) {
     Status status;
     if (context_.options.rules.verify_before_move) status = co_await VerifySegment(copy, segment);
+    // Only current metadata can show that the replicas still have the records that the archive lacks.
+    if (segment.end_offset > copy.uploaded_end && context_.options.may_be_outdated())
+      status.Update(UnavailableError("the metadata of this broker may be outdated"));
     const bool keep = co_await MayBeLastCopy(copy, segment);
     keeps_segments |= keep;
     if (status.ok() && !keep) status = co_await Remove(copy.PathOf(segment));

@@ -30,6 +30,8 @@ struct TieringOptions {
   kafka::LossSink report_loss;
   // Returns the paths of the online log directories, in which replicas may have set segments aside. It may be null.
   std::function<std::vector<std::string>()> log_directories;
+  // Returns true if the broker's metadata may lack recent changes, such as a loss of records.
+  std::function<bool()> may_be_outdated = [] { return false; };
 };
 
 }  // namespace dohle::archive
