@@ -50,5 +50,15 @@ TEST(HealPlanTest, DeletedClaimIsACopyOnlyWithTheFinalizer) {
   EXPECT_TRUE(wipes("0,1,2/1,2", false));
 }
 
+TEST(HealPlanTest, DeletedClaimOfAFailedDirectoryDoesNotBlockAnotherRepair) {
+  const HealingInputText text(
+      "broker 0\nbroker 1\nbroker 2\nclaims 0 ok failed\nclaims 1 ok failed\ntopic t min=1: 0,1/1");
+  HealingInput input = text.input();
+  Claim& deleted = input.brokers[1].claims[1];
+  deleted.deleting = deleted.deleted_under_pod = true;
+  deleted.has_finalizer = false;
+  EXPECT_TRUE(PlanHealing(input).wipes.contains(input.brokers[0].claims[1].name));
+}
+
 }  // namespace
 }  // namespace dohle::reconcile
