@@ -95,27 +95,27 @@ env::Task<StatusOr<T>> RecordDelay(env::Task<StatusOr<T>> request, std::shared_p
 // Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
 struct QuorumSurvey {
   size_t pending = 0;
-  Status doubt;  // The first NoQuorumLeaderError().
+  Status doubt = UnavailableError("no broker responds");
+  // It is OK if a broker reaches a leader, and NoQuorumLeaderError() if some brokers respond but none reaches one.
   std::shared_ptr<env::OneShot<Status>> verdict = std::make_shared<env::OneShot<Status>>();
 };
 
 env::Task<void> AskAboutQuorum(KafkaControl* kafka, KafkaAddress broker,
                                std::shared_ptr<QuorumSurvey> survey) {
   const Status confirmed = co_await kafka->ConfirmQuorum(std::move(broker));
-  if (IsNoQuorumLeader(confirmed)) survey->doubt.Update(confirmed);
+  if (IsNoQuorumLeader(confirmed) && !IsNoQuorumLeader(survey->doubt)) survey->doubt = confirmed;
   if (confirmed.ok()) survey->verdict->Set(OkStatus());
   if (--survey->pending == 0) survey->verdict->Set(survey->doubt);
 }
 
-// Asks all `brokers` at once. Returns NoQuorumLeaderError() if some respond and none reaches a leader, and otherwise OK.
-env::Task<Status> FindLostQuorum(KafkaControl* kafka, std::vector<KafkaAddress> brokers) {
+// Asks all `brokers` at once, and does not wait for their responses.
+std::shared_ptr<QuorumSurvey> StartSurvey(KafkaControl* kafka, const std::vector<KafkaAddress>& brokers) {
   DOHLE_CHECK(!brokers.empty());
-  const auto survey = std::make_shared<QuorumSurvey>();
+  auto survey = std::make_shared<QuorumSurvey>();
   survey->pending = brokers.size();
-  for (KafkaAddress& broker : brokers)
-    env::Spawn(*env::Executor::Current(), AskAboutQuorum(kafka, std::move(broker), survey));
-  const std::optional<Status> verdict = co_await survey->verdict->WaitFor(absl::InfiniteDuration());
-  co_return *verdict;
+  for (const KafkaAddress& broker : brokers)
+    env::Spawn(*env::Executor::Current(), AskAboutQuorum(kafka, broker, survey));
+  return survey;
 }
 
 // Returns true if the Cluster has dedicated controllers, and at most half of them are ready.
@@ -305,6 +305,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
+  bool quorum_confirmed = false;
   for (size_t attempt = 0; attempt < attempts; ++attempt) {
     if (attempt < addresses.size() && abandoned >= kMaxAbandonedObservations) {
       if (abandoned > kMaxAbandonedObservations) continue;
@@ -327,6 +328,11 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     }
     if (canary_first && attempt == 0) co_await rolls_.RunCanaryIfDue(cluster, address);
     const env::MonotonicTime start = context_.env.clock.Now();
+    // Frozen voters still look ready. Without a survey, the timeouts of all attempts would add up. A leader resigns
+    // only a few seconds after it has lost its majority, so a confirmation is checked once more.
+    const bool may_survey = looks_healthy && (attempt == 0 || (attempt == 1 && quorum_confirmed));
+    // After a failed poll, the survey runs during the observation, which will probably time out too.
+    auto survey = may_survey && unresponsive ? StartSurvey(&dependencies_.kafka, addresses) : nullptr;
     env::Task<StatusOr<Topology>> observe_task =
         RecordDelay(dependencies_.kafka.Observe(address), history.observations, patience);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
@@ -335,11 +341,13 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
       observation->observe_status = topology.status();
     if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
-    // Frozen voters still look ready. Without this question, the timeouts of all attempts would add up.
-    if (looks_healthy && attempt == 0 && IsUnanswered(topology.status())) {
-      const Status lost = co_await FindLostQuorum(&dependencies_.kafka, addresses);
-      if (!lost.ok()) {
-        observation->observe_status = lost;
+    if (may_survey && IsUnanswered(topology.status())) {
+      if (survey == nullptr) survey = StartSurvey(&dependencies_.kafka, addresses);
+      const std::optional<Status> verdict = co_await survey->verdict->WaitFor(absl::InfiniteDuration());
+      quorum_confirmed = verdict->ok();
+      if (IsNoQuorumLeader(*verdict)) {
+        observation->observe_status = *verdict;
+        observation->election_overdue = absl::IsDeadlineExceeded(*verdict);
         break;
       }
     }
@@ -477,11 +485,11 @@ env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {
     if (history == histories_.end() || absl::IsUnimplemented(serving.status()) ||
         absl::IsCancelled(serving.status()))
       co_return false;
+    history->second.unresponsive = !serving.ok();
     if (!serving.ok()) continue;
     history->second.last_responder = address.bootstrap;
     co_return *serving != history->second.serving;
   }
-  history->second.unresponsive = true;
   co_return true;
 }
 

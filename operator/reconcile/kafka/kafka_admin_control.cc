@@ -22,8 +22,7 @@ namespace {
 namespace client = kafka::client;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
-// It exceeds the time in which a quorum replaces a frozen leader. A pass that waits this long after a failed
-// observation also outlasts the grace period of the status, so that no second pass is needed.
+// It exceeds the time in which a quorum replaces a frozen leader.
 constexpr absl::Duration kQuorumTimeout = absl::Seconds(7);
 
 // Returns true if fetching a setting of a topic failed and must be retried. A deleted topic needs

@@ -68,6 +68,8 @@ struct ClusterObservation {
   // kFailedPrecondition if no broker was ready.
   Status observe_status;
   Topology topology;
+  // True if no broker has reached a leader of the quorum for longer than an election takes.
+  bool election_overdue = false;
   // The losses in the metadata. Like `topology`, they need `observe_status`. They are unset if their request has failed.
   std::optional<std::vector<kafka::Loss>> losses = std::vector<kafka::Loss>();
   std::vector<kafka::health::HangingTransaction>

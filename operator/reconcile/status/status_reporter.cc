@@ -137,6 +137,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   std::optional<env::MonotonicTime>& since = history.transient_problem_since;
   if (!HasTransientProblem(*observed, clock_.WallTimeMs())) {
     since.reset();
+  } else if (observed->election_overdue) {
+    // The observation has already waited for the problem to clear, so the grace period ends.
+    since = clock_.Now() + absl::Milliseconds(-kTransientProblemGraceMs);
   } else if (!since) {
     since = observed_at;
   }
