@@ -90,7 +90,8 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
   v.EnumChoice({.name = "scaleDownPolicy",
                 .doc = "Selects what happens to the claims of a broker that was drained and removed. "
                        "`Retain` keeps them, and a later broker with the same id reuses them. `Delete` "
-                       "deletes them. If omitted, the policy is `Retain`, even if it was `Delete` before."},
+                       "deletes them, unless they may hold the last copy of records. "
+                       "If omitted, the policy is `Retain`, even if it was `Delete` before."},
                DeletionPolicyNames(), storage.scale_down_policy);
 }
 

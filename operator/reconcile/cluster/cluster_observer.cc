@@ -373,6 +373,8 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
     env::Task<StatusOr<std::vector<kafka::Loss>>> losses_task = dependencies_.kafka.DescribeLosses(address);
     auto losses = co_await env::WithTimeout(patience, std::move(losses_task));
+    observation->topology.may_have_losses =
+        !losses.ok() || !std::ranges::all_of(*losses, &kafka::Loss::acknowledged);
     if (losses.ok() && !dependencies_.options.rules.show_losses) losses->clear();
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;

@@ -31,6 +31,10 @@ const QuorumVoter* FindVoter(const Topology& topology, NodeId id) {
   return voter == topology.quorum.voters.end() ? nullptr : &*voter;
 }
 
+int64_t CountLeaderless(const Topology& topology) {
+  return std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader);
+}
+
 int64_t ReplicasOn(const Topology& topology, NodeId id) {
   return std::count_if(topology.partitions.begin(), topology.partitions.end(),
                        [&](const PartitionInfo& partition) { return Has(partition.replicas, id); });

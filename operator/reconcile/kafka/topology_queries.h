@@ -30,6 +30,8 @@ inline bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kC
 
 inline size_t Majority(size_t voters) { return voters / 2 + 1; }
 
+// Returns the number of partitions that have no leader.
+int64_t CountLeaderless(const Topology& topology);
 // Returns the number of the broker's replicas, including those that a reassignment is adding or removing.
 int64_t ReplicasOn(const Topology& topology, NodeId id);
 // Returns true if the broker can be removed: it holds no replicas, accepts no new ones and is not a voter.

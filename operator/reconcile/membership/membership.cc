@@ -312,9 +312,7 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
 // lost later. That doubt keeps its claims, but does not delay its removal.
 bool MustKeepClaims(const ClusterResource& cluster, const Topology* topology) {
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return false;
-  return topology == nullptr ||
-         std::ranges::count(topology->partitions, kNoNode, &PartitionInfo::leader) > 0 ||
-         api::FindCondition(cluster.status.conditions, kRecordsLost) != nullptr;
+  return topology == nullptr || CountLeaderless(*topology) > 0 || topology->may_have_losses;
 }
 
 // Returns false if a Pod that was created now would wait for a claim that is being deleted.

@@ -125,7 +125,7 @@ TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTh
   cluster_.spec.object_storage.reset();
   live_ = ConvergedObjects(cluster_);
   cluster_.spec.brokers = 3;
-  cluster_.status.conditions = {{.type = "RecordsLost", .status = "True"}};
+  topology_->may_have_losses = true;
   topology_.Broker(3).failed_directories = {"/second"};
   Settle();
   EXPECT_FALSE(FindPod(cluster_, live_, 3) != nullptr);

@@ -358,7 +358,7 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
 
 bool MayBeNeededForElection(const Topology& topology, NodeId id) {
   return IsServing(topology, id) && FindBroker(topology, id)->has_unreported_losses &&
-         std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader) > 0;
+         CountLeaderless(topology) > 0;
 }
 
 }  // namespace dohle::reconcile

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/rolling/roll_plan.h"
 
 namespace dohle::reconcile {
@@ -44,7 +45,7 @@ std::string RollMonitor::HoldReason(const k8s::ObjectName& cluster, bool in_prog
                     .in_progress = in_progress,
                     .all_ready = std::ranges::all_of(brokers, &PodState::ready)};
   if (topology != nullptr) {
-    health.leaderless = std::ranges::count(topology->partitions, kNoNode, &PartitionInfo::leader);
+    health.leaderless = CountLeaderless(*topology);
     health.under_replicated = CountUnderReplicated(*topology);
   }
   if (health.in_progress && !roll.in_progress) roll.max_round_trip = absl::ZeroDuration();

@@ -145,8 +145,7 @@ class RollPlanner {
     const std::vector<PartitionInfo>& all = topology_->partitions;
     if (const auto offline = std::ranges::find(all, kNoNode, &PartitionInfo::leader); offline != all.end()) {
       return fmt::format("the cluster has {} without a leader, such as {}",
-                         CountText(std::ranges::count(all, kNoNode, &PartitionInfo::leader), "partition"),
-                         NameOf(*topology_, *offline));
+                         CountText(CountLeaderless(*topology_), "partition"), NameOf(*topology_, *offline));
     }
     const auto lagging = std::ranges::find_if(all, IsUnderReplicated);
     if (lagging == all.end()) return "";

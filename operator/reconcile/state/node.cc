@@ -135,7 +135,7 @@ UnverifiedCopies CopiesOf(const Member& recorded, const BrokerInfo* broker) {
 bool MayHideLastCopy(const api::ClusterSpec& spec, const Topology& topology, const Node& node) {
   return spec.storage.scale_down_policy == api::DeletionPolicy::kDelete && node.fenced && node.recorded &&
          node.recorded->removal == Removal::kDraining && ReplicasOn(topology, node.id) == 0 &&
-         std::ranges::count(topology.partitions, kNoNode, &PartitionInfo::leader) > 0;
+         CountLeaderless(topology) > 0;
 }
 
 // A scheduled Pod proves where the node is. The claims remember that while the node has no such Pod.

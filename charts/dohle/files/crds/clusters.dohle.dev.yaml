@@ -5951,7 +5951,7 @@ spec:
                       type: string
                     scaleDownPolicy:
                       default: Retain
-                      description: Selects what happens to the claims of a broker that was drained and removed. `Retain` keeps them, and a later broker with the same id reuses them. `Delete` deletes them. If omitted, the policy is `Retain`, even if it was `Delete` before.
+                      description: Selects what happens to the claims of a broker that was drained and removed. `Retain` keeps them, and a later broker with the same id reuses them. `Delete` deletes them, unless they may hold the last copy of records. If omitted, the policy is `Retain`, even if it was `Delete` before.
                       enum:
                         - Delete
                         - Retain
