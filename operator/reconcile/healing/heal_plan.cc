@@ -171,10 +171,10 @@ class HealPlanner {
     if (may_recover)
       return Obstacle::Brief(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
-    // Without the finalizer, Kubernetes may erase the volume of a deleted claim as soon as its Pod ends. That does not
-    // endanger the replicas that a broker serves if the claim is a failed one other than the first.
+    // Without the finalizer, Kubernetes may erase the unretained volume of a deleted claim as soon as its Pod ends. That
+    // does not endanger the replicas that a broker serves if the claim is a failed one other than the first.
     const auto is_unprotected = [](const Claim& claim) {
-      return claim.deleting && !claim.has_finalizer && (!claim.failed || claim.index == 0);
+      return claim.deleting && !claim.has_finalizer && !claim.retained && (!claim.failed || claim.index == 0);
     };
     std::vector<NodeId> unprotected;
     for (const HealNode& other : input_.brokers) {
