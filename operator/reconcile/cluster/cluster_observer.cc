@@ -92,6 +92,24 @@ env::Task<StatusOr<T>> RecordDelay(env::Task<StatusOr<T>> request, std::shared_p
   co_return result;
 }
 
+// Calls KafkaControl::ServingBrokers() with a short timeout.
+env::Task<StatusOr<std::vector<NodeId>>> PollBrokers(KafkaControl* kafka, KafkaAddress address,
+                                                     std::shared_ptr<Patience> patience) {
+  const absl::Duration timeout = Stretched(*patience, kBrokerListTimeout);
+  auto request = RecordDelay(kafka->ServingBrokers(std::move(address)), patience, timeout);
+  co_return co_await env::WithTimeout(timeout, std::move(request));
+}
+
+// Polls the first few `addresses`. Returns the index of one whose client now knows the serving brokers, or otherwise 0.
+env::Task<size_t> FindRefreshedClient(KafkaControl* kafka, std::vector<KafkaAddress> addresses,
+                                      std::shared_ptr<Patience> patience) {
+  for (size_t i = 0; i < std::min(addresses.size(), kMaxAbandonedObservations); ++i) {
+    const auto serving = co_await PollBrokers(kafka, addresses[i], patience);
+    if (serving.ok()) co_return i;
+  }
+  co_return 0;
+}
+
 // Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
 struct QuorumSurvey {
   size_t pending = 0;
@@ -187,6 +205,11 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
   if (dependencies_.fetch_reports)
     observed.quorum_reports = co_await dependencies_.fetch_reports(reporters, context_.AdmitPageOf(name));
+  // The requests to the brokers also time out if only the operator's network fails, or if the election has just ended.
+  const auto leader = std::ranges::find(observed.quorum_reports, true, &recovery::Report::leads);
+  if (IsNoQuorumLeader(observation.observe_status) && leader != observed.quorum_reports.end())
+    observation.observe_status = UnavailableError(
+        "node {} leads the metadata quorum, but no broker has confirmed that in time", leader->node);
   const Nodes for_nodes = ObserveNodes(*cluster, live_(name));
   if (cluster->spec.object_storage && observation.observe_status.ok())
     histories_[name].unreported_copies.Observe(WithRecordedCopies(for_nodes),
@@ -310,13 +333,14 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     if (attempt < addresses.size() && abandoned >= kMaxAbandonedObservations) {
       if (abandoned > kMaxAbandonedObservations) continue;
       // The first brokers may have failed together, so one further broker that answers a cheap request gets a try.
-      const absl::Duration wait = Stretched(*history.broker_lists, kBrokerListTimeout);
-      auto probe =
-          RecordDelay(dependencies_.kafka.ServingBrokers(addresses[attempt]), history.broker_lists, wait);
-      const StatusOr<std::vector<NodeId>> serving = co_await env::WithTimeout(wait, std::move(probe));
+      const auto serving =
+          co_await PollBrokers(&dependencies_.kafka, addresses[attempt], history.broker_lists);
       if (IsUnanswered(serving.status())) continue;
       last_resort = attempt;
     }
+    // A frozen broker has probably been fenced by now. A client that has learned that no longer waits for it.
+    if (attempt == addresses.size() && quorum_confirmed && last_resort == 0)
+      last_resort = co_await FindRefreshedClient(&dependencies_.kafka, addresses, history.broker_lists);
     const KafkaAddress& address = addresses[attempt < addresses.size() ? attempt : last_resort];
     absl::Duration timeout = kObserveTimeoutWithMissingNodes;
     if (looks_healthy && !unresponsive && attempt == 0) timeout += 2 * history.duration;
@@ -373,8 +397,9 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);
     env::Task<StatusOr<std::vector<kafka::Loss>>> losses_task = dependencies_.kafka.DescribeLosses(address);
     auto losses = co_await env::WithTimeout(patience, std::move(losses_task));
-    observation->topology.may_have_losses =
-        !losses.ok() || !std::ranges::all_of(*losses, &kafka::Loss::acknowledged);
+    observation->topology.has_losses = std::nullopt;
+    if (losses.ok())
+      observation->topology.has_losses = !std::ranges::all_of(*losses, &kafka::Loss::acknowledged);
     if (losses.ok() && !dependencies_.options.rules.show_losses) losses->clear();
     observation->losses = losses.ok() ? std::optional(*std::move(losses)) : std::nullopt;
     break;
@@ -479,10 +504,7 @@ env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {
   // Two brokers suffice to get past a frozen one.
   if (addresses.size() > 2) addresses.resize(2);
   for (const KafkaAddress& address : addresses) {
-    const std::shared_ptr<Patience> patience = history->second.broker_lists;
-    const absl::Duration timeout = Stretched(*patience, kBrokerListTimeout);
-    auto request = RecordDelay(dependencies_.kafka.ServingBrokers(address), patience, timeout);
-    const auto serving = co_await env::WithTimeout(timeout, std::move(request));
+    const auto serving = co_await PollBrokers(&dependencies_.kafka, address, history->second.broker_lists);
     history = histories_.find(cluster);
     if (history == histories_.end() || absl::IsUnimplemented(serving.status()) ||
         absl::IsCancelled(serving.status()))

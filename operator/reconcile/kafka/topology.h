@@ -176,8 +176,8 @@ struct Topology {
   bool droppable_unknown = false;  // True if that is so for some log directory. Sizes may then be too large.
   // True if the Cluster lists its zones. Not even a temporary move may then lower the number of a partition's racks.
   bool keeps_racks = false;
-  // True if a loss of records is unacknowledged, or if the list of losses could not be read.
-  bool may_have_losses = false;
+  // True if a loss of records is unacknowledged, or nullopt if the list of losses could not be read.
+  std::optional<bool> has_losses = false;
 };
 
 // Returns the name of a partition, such as "orders-7".

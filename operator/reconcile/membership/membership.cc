@@ -283,8 +283,8 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
   const bool restarts = member.removal == Removal::kDraining &&
                         member.copies == resources::UnverifiedCopies::kPossible &&
                         pod.problem_reason.empty() && !pod.kubelet_silent;
-  const bool verifies = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete &&
-                        MayExist(member.copies) && topology != nullptr &&
+  const bool deletes_claims = cluster.spec.storage.scale_down_policy == api::DeletionPolicy::kDelete;
+  const bool verifies = deletes_claims && MayExist(member.copies) && topology != nullptr &&
                         (IsServing(*topology, id) || restarts);
   const bool needed = verifies || (topology != nullptr && MayBeNeededForElection(*topology, id));
   switch (member.removal) {
@@ -299,9 +299,10 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
       // first.
       if (!leaves || needed || (topology != nullptr && !StaysRemovable(*topology, id)))
         return Removal::kDraining;
-      return topology != nullptr && !pod.exists() && FindBroker(*topology, id) == nullptr
-                 ? Removal::kDone
-                 : Removal::kStopping;
+      // MustKeepClaims() decides only once, so it must not be misled by a single failed request.
+      if (topology == nullptr || (deletes_claims && !topology->has_losses.has_value()))
+        return Removal::kStopping;
+      return !pod.exists() && FindBroker(*topology, id) == nullptr ? Removal::kDone : Removal::kStopping;
     case Removal::kDone:
       return Removal::kNone;  // The broker's ID is needed again.
   }
@@ -312,7 +313,7 @@ Removal NextRemoval(const ClusterResource& cluster, const Member& member, bool l
 // lost later. That doubt keeps its claims, but does not delay its removal.
 bool MustKeepClaims(const ClusterResource& cluster, const Topology* topology) {
   if (cluster.spec.storage.scale_down_policy != api::DeletionPolicy::kDelete) return false;
-  return topology == nullptr || CountLeaderless(*topology) > 0 || topology->may_have_losses;
+  return topology == nullptr || CountLeaderless(*topology) > 0 || topology->has_losses.value_or(true);
 }
 
 // Returns false if a Pod that was created now would wait for a claim that is being deleted.

@@ -125,7 +125,7 @@ TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTh
   cluster_.spec.object_storage.reset();
   live_ = ConvergedObjects(cluster_);
   cluster_.spec.brokers = 3;
-  topology_->may_have_losses = true;
+  topology_->has_losses = true;
   topology_.Broker(3).failed_directories = {"/second"};
   Settle();
   EXPECT_FALSE(FindPod(cluster_, live_, 3) != nullptr);
@@ -134,6 +134,19 @@ TEST_F(UnverifiedCopiesTest, AnUnacknowledgedLossKeepsTheVolumeButDoesNotDelayTh
   EXPECT_THAT(Settle(), testing::HasSubstr("delete its claims if their data is not needed"));
   EXPECT_TRUE(ComputeMembership(cluster_, live_, &*topology_).leaving.empty());
   EXPECT_FALSE(lost_volume_);
+}
+
+TEST_F(UnverifiedCopiesTest, ARemovalEndsOnlyWhenTheLossesCanBeRead) {
+  cluster_.spec.brokers = 3;
+  Report(0);
+  Settle();
+  topology_->brokers.pop_back();
+  topology_->has_losses = std::nullopt;
+  Settle();
+  EXPECT_FALSE(lost_volume_);
+  topology_->has_losses = false;
+  Settle();
+  EXPECT_TRUE(lost_volume_);
 }
 
 TEST_F(UnverifiedCopiesTest, AReplacementNeedsAReportFromAfterTheDrain) {
