@@ -249,13 +249,16 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
   if (!claim->bound || !(node.pod.ready || failed)) return;
   // The decision below is final, so it waits for a complete observation.
   const auto is_ready = [&](const resources::Member& member) { return input.nodes[member.id].pod.ready; };
-  if (!reattached && (input.topology == nullptr || !std::ranges::all_of(input.members, is_ready))) return;
+  const std::optional<bool> has_losses =
+      input.topology == nullptr ? std::nullopt : input.topology->has_losses;
+  if (!reattached && (!has_losses.has_value() || !std::ranges::all_of(input.members, is_ready))) return;
   // The previous policy erases a volume without a claim. The operator has checked nothing for a claim that a user has
-  // created, and the other copies may have been lost since it has created its own.
-  if (!reattached && (claim->adopted || !IsDispensable(input, claim->node))) {
+  // created, and the other copies may have been lost since it has created its own. After a loss, even replicas
+  // that are in sync may lack records of this volume.
+  const bool must_stay = claim->adopted || has_losses.value_or(true);
+  if (!reattached && (must_stay || !IsDispensable(input, claim->node))) {
     // A broker is ready before it is in sync again, and that delay must not retain the volume forever.
-    if (!claim->adopted && !AreSuspected(node.copies) && AwaitsOtherReplicas(*input.topology, node.id))
-      return;
+    if (!must_stay && !AreSuspected(node.copies) && AwaitsOtherReplicas(*input.topology, node.id)) return;
     steps->push_back(PatchVolume(
         volume, PolicyPatch("Retain", nullptr, nullptr), "RetainVolume",
         fmt::format("claim {} has another volume, but this one may hold a last copy, so it stays retained",
