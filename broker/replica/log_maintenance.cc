@@ -247,6 +247,8 @@ env::Task<void> LogMaintenance::FlushNow(Partitions partitions) {
 }
 
 env::Task<bool> LogMaintenance::FlushDueLogs() {
+  storage::FlushLimits limits;
+  if (flush_all_.exchange(false)) limits.total_bytes = 0;
   const Partitions all = partitions_.Filter(
       [](const Partition& partition) { return partition.local_log().unflushed_bytes() > 0; });
   std::vector<storage::UnflushedLog> unflushed;
@@ -257,7 +259,7 @@ env::Task<bool> LogMaintenance::FlushDueLogs() {
       unflushed.push_back({i, bytes, now_ms - local.unflushed_since_ms(), MaxUnflushedMs(*all[i]->config())});
   }
   std::map<DirectoryId, Partitions> due;
-  for (const size_t i : storage::PlanBackgroundFlush(unflushed, storage::FlushLimits()))
+  for (const size_t i : storage::PlanBackgroundFlush(unflushed, limits))
     due[all[i]->directory_id()].push_back(all[i]);
   bool many = false;
   for (const auto& [directory, partitions] : due) {

@@ -5,6 +5,8 @@
 // Each periodic task may run concurrently with the other tasks, but not with itself.
 #pragma once
 
+#include <atomic>
+
 #include "broker/replica/log_directories.h"
 
 namespace dohle::replica {
@@ -37,6 +39,8 @@ class LogMaintenance {
   env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
+  // Lets the next FlushTails() flush every log, regardless of its age. It may be called from any thread.
+  void FlushAllSoon() { flush_all_ = true; }
   // Flushes those of `partitions` that are so many in one log directory that one sync of the file system is
   // faster. The caller must flush each partition afterwards, which does nothing for the flushed ones.
   env::Task<void> FlushIfMany(std::vector<std::shared_ptr<Partition>> partitions);
@@ -65,6 +69,7 @@ class LogMaintenance {
   LogDirectories& directories_;
   const PartitionRegistry& partitions_;
   const storage::FlushTimes flush_times_;
+  std::atomic<bool> flush_all_ = false;
   Partitions new_partitions_;  // The lane of `directories_` guards this member.
   Partitions without_files_;   // The partitions whose files the next CreateFiles() creates.
 };

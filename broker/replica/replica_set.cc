@@ -476,6 +476,9 @@ env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
   for (const NodeId broker : update.changes.brokers) {
     const bool is_back = serves(update.after->cluster.Broker(broker));
     if (serves(update.before->cluster.Broker(broker)) == is_back) continue;
+    // The disk of a fenced broker may be replaced next, so it must not hold the only flushed copy of a record. Waiting
+    // for that flush here would delay the failover.
+    if (!is_back) maintenance_.FlushAllSoon();
     const auto concerned = [&](const Partition& partition) {
       // A rolling restart changes many brokers at once, and this check saves two of three lookups for each.
       if (!partition.has_followers()) return false;

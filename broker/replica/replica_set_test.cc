@@ -362,6 +362,25 @@ TEST_F(ReplicaSetTest, SyncsWhenAnotherReplicaIsRemovedWithoutAReplacement) {
   EXPECT_EQ(Find(0)->local_log().unflushed_bytes(), 0u);
 }
 
+TEST_F(ReplicaSetTest, FlushesOnceInTheBackgroundWhenABrokerIsFenced) {
+  Register(Uuid(), kTwo);
+  Assign(0, {kSelf, kTwo}, kSelf);
+  Publish(true);
+  const auto flushes_after = [this](bool fenced) {
+    std::string batch = storage::testing::SimpleBatch(3);
+    EXPECT_TRUE(
+        Run(Find(0)->Append({batch.data(), batch.size()}, {.now_ms = posix_.env().clock.WallTimeMs()})).ok());
+    Register(Uuid(), kTwo, fenced);
+    Publish();
+    EXPECT_GT(Find(0)->local_log().unflushed_bytes(), 0u) << "the metadata must not wait for the disk";
+    Run(replicas_->maintenance().FlushTails());
+    return Find(0)->local_log().unflushed_bytes() == 0;
+  };
+  EXPECT_FALSE(flushes_after(/*fenced=*/false));
+  EXPECT_TRUE(flushes_after(/*fenced=*/true));
+  EXPECT_FALSE(flushes_after(/*fenced=*/true));
+}
+
 TEST_F(ReplicaSetTest, AReplicaThatMovesToApacheKafkaIsSetAside) {
   Register(Uuid(), kTwo);
   Register(Uuid(), kThree);

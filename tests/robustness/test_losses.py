@@ -61,6 +61,19 @@ def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):
     equal([], dohle.json("cluster", "losses"), "the losses")
 
 
+def test_the_other_replicas_flush_when_a_broker_stops(cluster):
+    create_topic(cluster, [1, 2, 3])
+    fill(cluster, count=3)
+    *others, stopped = cluster.brokers()
+    stopped.stop()
+    files = [node.data / "recovery-point-offset-checkpoint" for node in others]
+    eventually(
+        lambda: all(file.exists() and "orders 0 3\n" in file.read_text() for file in files),
+        "the records are flushed",
+        timeout_s=30,  # The periodic flush would take at least 45 seconds.
+    )
+
+
 @pytest.mark.parametrize("rebooted", [False, True])
 def test_the_last_replica_is_in_doubt_only_if_its_page_cache_is_lost(cluster, dohle, rebooted):
     create_topic(cluster, [1, 2])
