@@ -110,6 +110,20 @@ env::Task<size_t> FindRefreshedClient(KafkaControl* kafka, std::vector<KafkaAddr
   co_return 0;
 }
 
+// Sets BrokerInfo::just_fenced, and updates `fenced_since`.
+void MarkJustFenced(env::MonotonicTime now, std::map<NodeId, env::MonotonicTime>* fenced_since,
+                    Topology* topology) {
+  // The other brokers normally begin to flush within a second, and each has at most a few hundred MiB to write.
+  constexpr absl::Duration kFlushTime = absl::Seconds(5);
+  auto previous = std::exchange(*fenced_since, {});
+  for (BrokerInfo& broker : topology->brokers) {
+    if (!broker.fenced) continue;
+    const env::MonotonicTime since = previous.try_emplace(broker.id, now).first->second;
+    fenced_since->emplace(broker.id, since);
+    broker.just_fenced = now - since < kFlushTime;
+  }
+}
+
 // Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
 struct QuorumSurvey {
   size_t pending = 0;
@@ -325,6 +339,8 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // The canary runs first, so that the observed state of the replicas is as fresh as possible. It needs the quorum to
   // create its topic, however, and that wait must not delay the repairs of a cluster that may have none.
   const bool canary_first = looks_healthy && !history.addresses.empty();
+  // A broker may have returned and stopped again while the observations failed.
+  if (history.addresses.empty()) history.fenced_since.clear();
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
@@ -338,7 +354,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       if (IsUnanswered(serving.status())) continue;
       last_resort = attempt;
     }
-    // A frozen broker has probably been fenced by now. A client that has learned that no longer waits for it.
+    // A frozen broker has probably been fenced by now. A client with fresh metadata then avoids that broker.
     if (attempt == addresses.size() && quorum_confirmed && last_resort == 0)
       last_resort = co_await FindRefreshedClient(&dependencies_.kafka, addresses, history.broker_lists);
     const KafkaAddress& address = addresses[attempt < addresses.size() ? attempt : last_resort];
@@ -353,7 +369,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     if (canary_first && attempt == 0) co_await rolls_.RunCanaryIfDue(cluster, address);
     const env::MonotonicTime start = context_.env.clock.Now();
     // Frozen voters still look ready. Without a survey, the timeouts of all attempts would add up. A leader resigns
-    // only a few seconds after it has lost its majority, so a confirmation is checked once more.
+    // only a few seconds after it has lost its majority, so the second attempt repeats a survey that found a leader.
     const bool may_survey = looks_healthy && (attempt == 0 || (attempt == 1 && quorum_confirmed));
     // After a failed poll, the survey runs during the observation, which will probably time out too.
     auto survey = may_survey && unresponsive ? StartSurvey(&dependencies_.kafka, addresses) : nullptr;
@@ -387,6 +403,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
+    MarkJustFenced(context_.env.clock.Now(), &history.fenced_since, &observation->topology);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
     history.addresses = addresses;

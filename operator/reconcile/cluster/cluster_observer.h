@@ -96,8 +96,10 @@ class ClusterObserver {
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;
     std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
-    absl::Duration duration;      // The time that the last successful observation took.
-    bool unresponsive = false;    // True if the last request of HaveBrokersChanged() has failed.
+    std::map<NodeId, env::MonotonicTime>
+        fenced_since;           // The times at which the others were first seen fenced.
+    absl::Duration duration;    // The time that the last successful observation took.
+    bool unresponsive = false;  // True if the last request of HaveBrokersChanged() has failed.
     // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
     std::shared_ptr<Patience> observations = std::make_shared<Patience>();
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();

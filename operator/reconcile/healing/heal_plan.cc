@@ -171,8 +171,8 @@ class HealPlanner {
     if (may_recover)
       return Obstacle::Brief(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
-    // Without the finalizer, Kubernetes may erase the unretained volume of a deleted claim as soon as its Pod ends. That
-    // does not endanger the replicas that a broker serves if the claim is a failed one other than the first.
+    // Kubernetes may erase the volume of a deleted claim as soon as its Pod ends, unless the claim has the finalizer or
+    // the volume is retained. A failed volume holds no served replica, so it only matters if it is the first one.
     const auto is_unprotected = [](const Claim& claim) {
       return claim.deleting && !claim.has_finalizer && !claim.retained && (!claim.failed || claim.index == 0);
     };
@@ -184,8 +184,8 @@ class HealPlanner {
       if (other.has_terminating_claim() && !other.has_claim_deleted_under_pod())
         return Obstacle::Brief(fmt::format("the disk of {} is being replaced", NodeName(other)));
       if (IsRestarting(other)) return Obstacle::Brief(NodeName(other) + " is being started");
-      // This broker may get no restart permit while the other node is down, so it keeps its claim until then, in
-      // case the disk recovers. A serving broker therefore comes last even if its disk has failed earlier.
+      // A serving broker is repaired last, even if its disk has failed first, because it may get no restart permit while
+      // the other node is down. It keeps its claim in the meantime, in case the disk recovers.
       const bool is_due_later = other.wanted && !other.serving && other.unusable_ms < seconds * 1000 &&
                                 !FindDiskFailure(other).claims.empty();
       if (is_due_later && broker.serving && !broker.has_terminating_claim())

@@ -64,6 +64,7 @@ struct BrokerInfo {
   bool kept_replicas = false;
   // True if the broker is cordoned, and suspects a loss of records that the metadata does not list yet.
   bool has_unreported_losses = false;
+  bool just_fenced = false;  // True for the first few seconds in which the operator sees the broker fenced.
 
   // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
   int64_t available_bytes() const { return disk_free_bytes + droppable_bytes; }

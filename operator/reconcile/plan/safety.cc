@@ -67,7 +67,7 @@ enum class PodRule {
   kPermitOrGraceful,  // A serving broker needs a permit.
   kPermitOrShort,     // The same, but another node only gets kHungGraceSeconds.
   kForced,  // Two processes must never write to one volume, so the machine must be confirmed to be off.
-  kGone,    // The Pod no longer exists, and the controller has fenced the broker.
+  kGone,    // The Pod no longer exists, the controller has fenced the broker, and FlushObstacle() has ended.
 };
 
 // Only a wish that discards the data may delete a node's claim, or a Pod that keeps a deleted claim alive.
@@ -295,6 +295,8 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
                                        kCopiesNotVerified, resources::kUnverifiedCopiesAnnotation));
   }
   if (auto refusal = check.CheckQuorum(rule.voters)) return Obstacle::Brief(*std::move(refusal));
+  if (auto obstacle = rule.pod == PodRule::kGone ? FlushObstacle(node, *topology) : std::nullopt)
+    return obstacle;
   if (rule.copies != CopyRule::kOnlyLost || !MayExist(node.copies)) return std::nullopt;
   for (const Claim& claim : node.claims) {
     if (claim.index > 0 && !claim.unbound && !node.HasLost(claim))
@@ -302,6 +304,14 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
                                              claim.name, kCopiesNotVerified));
   }
   return std::nullopt;
+}
+
+std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology) {
+  const BrokerInfo* broker = FindBroker(topology, node.id);
+  if (broker == nullptr || ReplicasOn(topology, node.id) == 0) return std::nullopt;
+  const bool just_stopped = broker->fenced ? broker->just_fenced : !node.pod.exists() || node.pod.deleting;
+  if (!just_stopped) return std::nullopt;
+  return Obstacle::Brief("the broker has just stopped, and the other replicas must flush their logs first");
 }
 
 bool HasEndangeredClaim(const Node& node) {

@@ -95,6 +95,20 @@ TEST_F(SafetyTest, OnlyAFailedOrGivenUpVolumeNeedsNoReportOfItsCopies) {
   EXPECT_TRUE(Allows(Intent::kWipe, 3));
 }
 
+TEST_F(SafetyTest, AnIntactVolumeStaysUntilTheOtherReplicasCouldFlush) {
+  EXPECT_FALSE(FlushObstacle(nodes_[3], *topology_));
+  EXPECT_TRUE(FlushObstacle({.id = NodeId(3)}, *topology_)) << "the Pod has ended before the fencing";
+  nodes_.by_id[3].pod.deleting = true;
+  EXPECT_TRUE(FlushObstacle(nodes_[3], *topology_)) << "the broker is shutting down";
+  TakeDown(3);
+  topology_.SetLag(3, 60'000)->partitions[0].in_sync = {NodeId(2), NodeId(4)};
+  EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3));
+  topology_->brokers[3].just_fenced = true;
+  EXPECT_FALSE(Allows(Intent::kDeleteDrained, 3) || Allows(Intent::kDeleteGivenUp, 3));
+  topology_->partitions.clear();
+  EXPECT_TRUE(Allows(Intent::kDeleteDrained, 3)) << "a broker without replicas does not wait";
+}
+
 TEST_F(SafetyTest, AFailedFirstVolumeDoesNotTakeIntactTieredCopiesWithIt) {
   TakeDown(3);
   topology_->partitions[0].in_sync = {NodeId(2), NodeId(4)};

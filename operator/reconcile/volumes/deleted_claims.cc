@@ -176,10 +176,17 @@ PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim,
                                   : RetainedVolumeOf(input.storage, claim);
   if (volume != nullptr && volume->meta.deleting())
     return release(Intent::kRelease, "its PersistentVolume was deleted too");
+  const auto keep = [&](Obstacle obstacle) {
+    return BlockedStep({"KeepClaim", ObjectText(ClaimKey(claim)), "the volume may hold a last copy"},
+                       std::move(obstacle));
+  };
+  // A dispensable volume is not reattached, so the release of its claim gives it up even if it is retained.
+  const bool dispensable = IsDispensable(input, claim.node);
+  if (auto obstacle = dispensable ? FlushObstacle(input.nodes[claim.node], *input.topology) : std::nullopt)
+    return keep(*std::move(obstacle));
   if (volume != nullptr && PolicyOf(*volume) == "Retain")
     return release(Intent::kRelease, "its volume is retained");
-  if (IsDispensable(input, claim.node))
-    return release(Intent::kDiscard, "the other nodes have all of its data");
+  if (dispensable) return release(Intent::kDiscard, "the other nodes have all of its data");
   const bool forbidden = input.storage.observed && !input.storage.reads_volumes;
   const std::string obstacle = fmt::format(
       "claim {} was deleted, so its node cannot start, and only the finalizer {} keeps its data. The "
@@ -189,8 +196,7 @@ PlannedStep FinishDeletion(const StorageInput& input, const Claim& claim,
           ? "may not retain its PersistentVolume. Set the chart's value rbac.retainVolumes, or reattach the "
             "volume by hand, as docs/how-to/recover.md describes"
           : "has yet to retain its PersistentVolume");
-  return BlockedStep({"KeepClaim", ObjectText(ClaimKey(claim)), "the volume may hold a last copy"},
-                     Obstacle::NeedsUser(obstacle, kReasonClaimDeleted));
+  return keep(Obstacle::NeedsUser(obstacle, kReasonClaimDeleted));
 }
 
 // Decides whether the missing `claim` gets a new volume or its retained one.
@@ -203,7 +209,12 @@ void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
       continue;
     if (latest == nullptr || volume.meta.creation_time_ms > latest->meta.creation_time_ms) latest = &volume;
   }
-  if (latest == nullptr || IsDispensable(input, NodeOf(*claim))) return;
+  if (latest == nullptr) return;
+  if (const int32_t id = NodeOf(*claim); IsDispensable(input, id)) {
+    if (const auto obstacle = FlushObstacle(input.nodes[id], *input.topology))
+      claim->blocked_by = obstacle->text;
+    return;
+  }
   Json& spec = claim->body["spec"];
   spec["volumeName"] = latest->meta.name.name;
   spec["storageClassName"] = FindString(*latest->body, "spec.storageClassName");
