@@ -110,20 +110,6 @@ env::Task<size_t> FindRefreshedClient(KafkaControl* kafka, std::vector<KafkaAddr
   co_return 0;
 }
 
-// Sets BrokerInfo::just_fenced, and updates `fenced_since`.
-void MarkJustFenced(env::MonotonicTime now, std::map<NodeId, env::MonotonicTime>* fenced_since,
-                    Topology* topology) {
-  // The other brokers normally begin to flush within a second, and each has at most a few hundred MiB to write.
-  constexpr absl::Duration kFlushTime = absl::Seconds(5);
-  auto previous = std::exchange(*fenced_since, {});
-  for (BrokerInfo& broker : topology->brokers) {
-    if (!broker.fenced) continue;
-    const env::MonotonicTime since = previous.try_emplace(broker.id, now).first->second;
-    fenced_since->emplace(broker.id, since);
-    broker.just_fenced = now - since < kFlushTime;
-  }
-}
-
 // Collects the responses of all brokers to KafkaControl::ConfirmQuorum().
 struct QuorumSurvey {
   size_t pending = 0;
@@ -339,8 +325,6 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // The canary runs first, so that the observed state of the replicas is as fresh as possible. It needs the quorum to
   // create its topic, however, and that wait must not delay the repairs of a cluster that may have none.
   const bool canary_first = looks_healthy && !history.addresses.empty();
-  // A broker may have returned and stopped again while the observations failed.
-  if (history.addresses.empty()) history.fenced_since.clear();
   history.addresses.clear();
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
@@ -403,7 +387,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
-    MarkJustFenced(context_.env.clock.Now(), &history.fenced_since, &observation->topology);
+    history.fencings.Observe(context_.env.clock.Now(), &observation->topology);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
     history.addresses = addresses;
@@ -422,6 +406,11 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     break;
   }
   if (IsNoQuorumLeader(observation->observe_status)) history.quorum_was_lost = true;
+  if (history.addresses.empty()) {
+    history.fencings.ObserveFailure(pods);
+    // A broker may also have started during the attempts.
+    history.fencings.ObserveFailure(LiveBrokerPods(*cluster, live_(cluster->meta.name)));
+  }
 }
 
 env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observation) {

@@ -15,6 +15,7 @@
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/load_monitor.h"
 #include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/cluster/fencing_tracker.h"
 #include "operator/reconcile/cluster/repair_tracker.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/healing/node_states.h"
@@ -88,6 +89,7 @@ class ClusterObserver {
  private:
   struct History {
     BrokerTraffic traffic;
+    FencingTracker fencings;
     RepairTracker repairs;
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
@@ -96,10 +98,8 @@ class ClusterObserver {
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;
     std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
-    std::map<NodeId, env::MonotonicTime>
-        fenced_since;           // The times at which the others were first seen fenced.
-    absl::Duration duration;    // The time that the last successful observation took.
-    bool unresponsive = false;  // True if the last request of HaveBrokersChanged() has failed.
+    absl::Duration duration;      // The time that the last successful observation took.
+    bool unresponsive = false;    // True if the last request of HaveBrokersChanged() has failed.
     // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
     std::shared_ptr<Patience> observations = std::make_shared<Patience>();
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
