@@ -158,8 +158,8 @@ spec:
                     type: integer
                   targetDiskPercent:
                     description: The target for the average disk use of the brokers,
-                      in percent of their volumes. If omitted, disk use does not affect
-                      the number of brokers.
+                      in percent of their volumes. If omitted, only a scale-in has
+                      a target, which is 85.
                     format: int32
                     maximum: 95
                     minimum: 1

@@ -146,7 +146,7 @@ void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
       a.target_cpu_percent);
   v.Scalar({.name = "targetDiskPercent",
             .doc = "The target for the average disk use of the brokers, in percent of their "
-                   "volumes. If omitted, disk use does not affect the number of brokers.",
+                   "volumes. If omitted, only a scale-in has a target, which is 85.",
             .minimum = 1,
             .maximum = 95},
            a.target_disk_percent);
