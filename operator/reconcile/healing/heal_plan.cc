@@ -171,6 +171,13 @@ class HealPlanner {
     if (may_recover)
       return Obstacle::Brief(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
+    // A disk that has failed before gets no time to recover, but the intact volumes are replaced with it.
+    const auto is_intact = [&](const Claim& claim) {
+      return claim.index > 0 && !claim.deleting && !broker.HasLost(claim);
+    };
+    if (intent == Intent::kWipe && std::ranges::any_of(broker.claims, is_intact)) {
+      if (auto flush = FlushObstacle(broker, *input_.topology)) return flush;
+    }
     // Kubernetes may erase the volume of a deleted claim as soon as its Pod ends, unless the claim has the finalizer or
     // the volume is retained. A failed volume holds no served replica, so it only matters if it is the first one.
     const auto is_unprotected = [](const Claim& claim) {

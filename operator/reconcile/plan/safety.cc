@@ -309,7 +309,9 @@ std::optional<Obstacle> Judge(Intent intent, const Node& node, const Topology* t
 std::optional<Obstacle> FlushObstacle(const Node& node, const Topology& topology) {
   const BrokerInfo* broker = FindBroker(topology, node.id);
   if (broker == nullptr || ReplicasOn(topology, node.id) == 0) return std::nullopt;
-  const bool just_stopped = broker->fenced ? broker->just_fenced : !node.pod.exists() || node.pod.deleting;
+  const PodState& pod = node.pod;
+  const bool exited = pod.ExitedWith(kDiskFailureExitCode) && !pod.container_running;
+  const bool just_stopped = broker->fenced ? broker->just_fenced : !pod.exists() || pod.deleting || exited;
   if (!just_stopped) return std::nullopt;
   return Obstacle::Brief("the broker has just stopped, and the other replicas must flush their logs first");
 }
