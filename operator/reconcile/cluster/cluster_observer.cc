@@ -162,10 +162,11 @@ std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation
 }  // namespace
 
 ClusterObserver::ClusterObserver(const ControllerContext& context, const ClusterDependencies& dependencies,
-                                 RollMonitor& rolls, LiveLookup live)
+                                 RollMonitor& rolls, const Expectations& expected, LiveLookup live)
     : context_(context),
       dependencies_(dependencies),
       rolls_(rolls),
+      expected_(expected),
       live_(std::move(live)),
       versions_(dependencies.fetch_version) {}
 
@@ -313,7 +314,8 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   }
   // Without a quorum, the brokers do not respond, and a missing broker may be the only controller. Use a
   // short timeout, so that the missing Pod is recreated soon.
-  const bool quorum_in_doubt = LacksControllerMajority(*cluster, live_(cluster->meta.name));
+  const bool quorum_in_doubt =
+      LacksControllerMajority(*cluster, live_(cluster->meta.name)) || IsQuorumStopping(*cluster);
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
   History& history = histories_[cluster->meta.name];
   const bool unresponsive = std::exchange(history.unresponsive, false);
@@ -326,6 +328,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // create its topic, however, and that wait must not delay the repairs of a cluster that may have none.
   const bool canary_first = looks_healthy && !history.addresses.empty();
   history.addresses.clear();
+  history.voters.clear();
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
   bool quorum_confirmed = false;
@@ -383,7 +386,9 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       history.observations = std::make_shared<Patience>();
       history.broker_lists = std::make_shared<Patience>();
     }
-    if (!canary_first || attempt > 0) co_await rolls_.RunCanaryIfDue(cluster, address);
+    history.voters = topology->quorum.voters;
+    if ((!canary_first || attempt > 0) && !IsQuorumStopping(*cluster))
+      co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
@@ -411,6 +416,22 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     // A broker may also have started during the attempts.
     history.fencings.ObserveFailure(LiveBrokerPods(*cluster, live_(cluster->meta.name)));
   }
+}
+
+bool ClusterObserver::IsQuorumStopping(const ClusterResource& cluster) const {
+  const auto history = histories_.find(cluster.meta.name);
+  if (history == histories_.end() || history->second.voters.empty()) return false;
+  const Nodes nodes = ObserveNodes(cluster, live_(cluster.meta.name));
+  const auto stays = [&](const QuorumVoter& voter) {
+    const Node& node = nodes[voter.id.value()];
+    // A voter without claims may run outside this Cluster.
+    if (!node.pod.exists()) return node.claims.empty();
+    // A Pod whose deletion is overdue may run forever, so it must not block the operator.
+    if (node.pod.deleting) return context_.env.clock.WallTimeMs() > node.pod.deletion_time_ms;
+    return !expected_.DeletionPending(k8s::kPods, {node.pod.ns, node.pod.name});
+  };
+  const std::vector<QuorumVoter>& voters = history->second.voters;
+  return std::cmp_less(std::ranges::count_if(voters, stays), Majority(voters.size()));
 }
 
 env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observation) {

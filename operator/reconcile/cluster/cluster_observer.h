@@ -15,6 +15,7 @@
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/load_monitor.h"
 #include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/cluster/fencing_tracker.h"
 #include "operator/reconcile/cluster/repair_tracker.h"
 #include "operator/reconcile/controller/resource_controller.h"
@@ -64,7 +65,7 @@ class ClusterObserver {
  public:
   // The referenced objects must outlive the observer.
   ClusterObserver(const ControllerContext& context, const ClusterDependencies& dependencies,
-                  RollMonitor& rolls, LiveLookup live);
+                  RollMonitor& rolls, const Expectations& expected, LiveLookup live);
 
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
   // answer is a valid observation. It also runs the canary when a probe is due, which writes to the Kafka
@@ -76,6 +77,11 @@ class ClusterObserver {
   // Returns true if other brokers serve than in the last observation, or if none responds any more. Kubernetes needs
   // half a minute to notice a frozen broker, so the controller calls this between passes. It may overlap Observe().
   env::Task<bool> HaveBrokersChanged(k8s::ObjectName cluster);
+
+  // Returns true if the voters of the last observation have no majority without those whose Pods are now deleted or
+  // terminating, as in the restart of the only voter. Returns false if that observation has failed. A request to such a
+  // quorum can wait for half a minute, during which the operator would not recreate the Pods.
+  bool IsQuorumStopping(const ClusterResource& cluster) const;
 
   // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
   // orderly stop. Any outage that began before this operator's first observation counts too, because its cause
@@ -97,9 +103,10 @@ class ClusterObserver {
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;
-    std::vector<NodeId> serving;  // The brokers that were not fenced in that observation.
-    absl::Duration duration;      // The time that the last successful observation took.
-    bool unresponsive = false;    // True if the last request of HaveBrokersChanged() has failed.
+    std::vector<NodeId> serving;      // The brokers that were not fenced in that observation.
+    std::vector<QuorumVoter> voters;  // The voters in that observation.
+    absl::Duration duration;          // The time that the last successful observation took.
+    bool unresponsive = false;        // True if the last request of HaveBrokersChanged() has failed.
     // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
     std::shared_ptr<Patience> observations = std::make_shared<Patience>();
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
@@ -143,6 +150,7 @@ class ClusterObserver {
   const ControllerContext& context_;
   const ClusterDependencies& dependencies_;
   RollMonitor& rolls_;
+  const Expectations& expected_;
   const LiveLookup live_;
   BrokerVersions versions_;
   std::map<k8s::ObjectName, History> histories_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -79,8 +80,9 @@ ClusterReconciler::ClusterReconciler(const ControllerContext& context, ClusterDe
 
       rolls_(dependencies_.kafka, context_.env.clock),
       reporter_(context_.events, context_.env.clock),
-      observer_(context_, dependencies_, rolls_, live_),
-      executor_({context_.client, dependencies_.kafka, expected_, reporter_, context_.is_leader}) {}
+      observer_(context_, dependencies_, rolls_, expected_, live_),
+      executor_({context_.client, dependencies_.kafka, expected_, reporter_, context_.is_leader,
+                 std::bind_front(&ClusterObserver::IsQuorumStopping, &observer_)}) {}
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
   Ref cluster = clusters_.Get(name);

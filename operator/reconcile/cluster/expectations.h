@@ -56,6 +56,10 @@ class Expectations {
     const auto it = pending_.find({std::string(resource.plural), name});
     return it != pending_.end() && clock_.Now() < it->second.until;
   }
+  // Returns true if that write is a deletion.
+  bool DeletionPending(const k8s::Resource& resource, const k8s::ObjectName& name) const {
+    return Pending(resource, name) && pending_.at({std::string(resource.plural), name}).version == kGone;
+  }
   // Returns the number of stored writes, including expired ones that have not been erased yet.
   size_t size() const { return pending_.size(); }
 

@@ -24,6 +24,16 @@ class ExpectationsTest : public testing::Test {
   Expectations expected_{world_.AddNode("operator").env().clock};
 };
 
+TEST_F(ExpectationsTest, DistinguishesADeletionFromAnUpdate) {
+  Deliver("5");
+  ExpectVersion("7");
+  EXPECT_FALSE(expected_.DeletionPending(k8s::kPods, kPod));
+  ExpectVersion(Expectations::kGone);
+  EXPECT_TRUE(expected_.DeletionPending(k8s::kPods, kPod));
+  Deliver("8", /*deleting=*/true);
+  EXPECT_FALSE(expected_.DeletionPending(k8s::kPods, kPod));
+}
+
 TEST_F(ExpectationsTest, WaitsForWrittenVersion) {
   Deliver("5");
   ExpectVersion("7");

@@ -23,6 +23,11 @@
 namespace dohle::reconcile {
 namespace {
 
+bool NeedsQuorum(const PlannedStep& step) {
+  return std::holds_alternative<KafkaAction>(step.action) ||
+         (step.deletion() != nullptr && step.deletion()->permit());
+}
+
 bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
   return step.deletion() != nullptr && step.deletion()->permit() &&
          kafka::client::KafkaError(result) == kafka::ErrorCode::kPolicyViolation;
@@ -106,6 +111,14 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
   for (;;) {
     const auto next = std::ranges::find_if(*steps, &PlannedStep::runnable);
     if (next == steps->end()) co_return refused;
+    // The planner cannot decide this, because an earlier step may or may not have deleted a voter's Pod.
+    if (NeedsQuorum(*next) && dependencies_.is_quorum_stopping(*cluster)) {
+      for (PlannedStep& step : *steps) {
+        if (step.apply() == nullptr) step.Postpone();
+      }
+      DOHLE_CHECK(!next->runnable());
+      continue;
+    }
     const Status result = co_await ExecuteStep(*cluster, bootstrap, *next);
     if (result.ok()) {
       dependencies_.reporter.StepDone(*cluster, *next);

@@ -26,6 +26,8 @@ class StepExecutor {
     StatusReporter& reporter;  // The executor reports each completed step to it.
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader;
+    // See ClusterObserver::IsQuorumStopping(). It must be set.
+    std::function<bool(const ClusterResource&)> is_quorum_stopping;
   };
   explicit StepExecutor(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 
@@ -33,7 +35,8 @@ class StepExecutor {
   // at `bootstrap`. A restart whose permit is refused becomes a waiting step, which is not an error. Any
   // other failure stops the execution and is returned, unless CanContinueAfter() tolerates it. A step with a
   // tolerated failure also becomes a waiting step, and the first such failure is returned if no other failure
-  // stops the execution. `steps` must outlive the task.
+  // stops the execution. A Kafka request waits while the quorum is stopping. The later requests and deletions then
+  // wait too, because they may depend on it. `steps` must outlive the task.
   env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, KafkaAddress bootstrap,
                             PlannedSteps* steps);
 
