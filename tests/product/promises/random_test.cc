@@ -1,5 +1,6 @@
 // Runs the scenarios that generator.h draws. By default, only a few seeds run. These variables change that:
 //  - DOHLE_SIM_SEEDS=n runs n seeds, and DOHLE_SIM_SECONDS=s runs as many as fit into s seconds.
+//    If a limit is then above its ceiling, the search continues up to kSeedsForCeilings.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SEED=n repeats one seed, and prints its scenario and its whole history.
 //  - DOHLE_SIM_FEATURE=name skips the seeds that have not drawn that feature.
@@ -24,6 +25,7 @@
 #include <sstream>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lib/base/text_list.h"
 #include "tests/product/promises/checker.h"
@@ -66,6 +68,17 @@ struct Coverage {
         if (first < second) ++pairs[{first, second}];
       }
     }
+  }
+
+  // Returns the names of the limits that have occurred too often. Two additional seeds allow for chance.
+  std::vector<std::string_view> LimitsAboveCeiling() const {
+    std::vector<std::string_view> names;
+    for (const Limit& limit : kLimits) {
+      const auto count = limits.find(std::string(limit.name));
+      if (count != limits.end() && count->second > 2 + seeds * limit.ceiling_percent / 100)
+        names.push_back(limit.name);
+    }
+    return names;
   }
 
   std::string Report() const {
@@ -124,12 +137,15 @@ void ReportFailedSeed(uint64_t seed, const std::string& scenario, const Outcome&
                 << "Repeat it with DOHLE_SEED=" << seed << " tests/run RandomScenarioTest";
 }
 
+// The few seeds of a short search often exceed a ceiling by chance, so this many seeds decide.
+constexpr uint64_t kSeedsForCeilings = 200;
+
 // The children inherit the handler that sets this flag, so the signal does not end them.
 volatile std::sig_atomic_t search_interrupted = 0;
 
 TEST(RandomScenarioTest, PromisesHold) {
   const auto only = NumberFromEnvironment("DOHLE_SEED");
-  const auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
+  auto seconds = only ? std::nullopt : NumberFromEnvironment("DOHLE_SIM_SECONDS");
   const uint64_t jobs = std::max<uint64_t>(NumberFromEnvironment("DOHLE_SIM_JOBS").value_or(1), 1);
   const std::vector<uint64_t> seeds = SimulationSeeds(1, 40);
   std::vector<Extension> extensions = AllExtensions();
@@ -139,8 +155,15 @@ TEST(RandomScenarioTest, PromisesHold) {
   ScenarioPool pool;
   const auto previous_handler = std::signal(SIGINT, [](int) { search_interrupted = 1; });
   const char* feature = only ? nullptr : std::getenv("DOHLE_SIM_FEATURE");
-  for (uint64_t started = 0, next = coverage.first_seed;;) {
-    const bool more = seconds ? coverage.cost < absl::Seconds(*seconds) : started < seeds.size();
+  for (uint64_t started = 0, wanted = seeds.size(), next = coverage.first_seed;;) {
+    const bool time_is_up = seconds && coverage.cost >= absl::Seconds(*seconds);
+    if (time_is_up && started < kSeedsForCeilings && !coverage.LimitsAboveCeiling().empty()) {
+      fmt::print("A limit is above its ceiling, so the search continues up to {} seeds.\n",
+                 kSeedsForCeilings);
+      seconds.reset();
+      wanted = kSeedsForCeilings;
+    }
+    const bool more = seconds ? !time_is_up : started < wanted;
     if (more && search_interrupted == 0 && pool.running() < jobs) {
       const DrawnScenario candidate = DrawScenario(next++);
       if (feature != nullptr && !candidate.features.contains(feature)) {
@@ -168,10 +191,8 @@ TEST(RandomScenarioTest, PromisesHold) {
   std::signal(SIGINT, previous_handler);
   fmt::print("{}", coverage.Report());
   EXPECT_FALSE(search_interrupted != 0) << "The search was interrupted.";
-  // The two additional seeds keep a short search from failing by chance.
-  for (const Limit& limit : kLimits)
-    EXPECT_LE(coverage.limits[std::string(limit.name)], 2 + coverage.seeds * limit.ceiling_percent / 100)
-        << limit.name;
+  for (const std::string_view name : coverage.LimitsAboveCeiling())
+    ADD_FAILURE() << "The limit " << name << " has occurred more often than checker.h allows.";
 }
 
 }  // namespace

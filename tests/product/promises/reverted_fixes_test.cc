@@ -78,8 +78,10 @@ void SearchRevertedFault(const Step& fix) {
     if (symptom.empty()) {
       fmt::print("{}: Seed {} fails differently: {:.400}\n", fix.name, seed,
                  NonEmptyParts(reverted.report, '\n').back());
-    } else if (!RunScenario(drawn.text, seed, AllExtensions()).passed) {
-      fmt::print("{}: Seed {} also fails with the rule.\n", fix.name, seed);
+    } else if (const Outcome intact = RunScenario(drawn.text, seed, AllExtensions()); !intact.passed) {
+      // RandomScenarioTest draws with all extras, so the seed alone does not repeat this scenario.
+      ADD_FAILURE() << fmt::format("Seed {} also fails with the rule {}, in this scenario:\n{}\n{}", seed,
+                                   fix.name, drawn.text, intact.report);
     } else {
       fmt::print("{}: Seed {} has found the fault, after {} runs from seed {}. {:.400}\n", fix.name, seed,
                  runs, first, symptom);
