@@ -20,6 +20,7 @@ RECORDS_PER_S = 5000
 # Apache Kafka saturates two cores at the everyday rate, so latencies are compared at this one.
 LIGHT_RECORDS_PER_S = 200
 MAX_LIGHT_UTILIZATION = 0.7
+QUEUE_RECORDS_PER_S = 100  # At the light rate, Apache Kafka's share groups nearly saturate two slow cores.
 QUEUE_PARTITIONS = 6
 WARMUP_WINDOW_S = 4
 JAVA_CLIENT_WARMUP_S = 8
@@ -132,16 +133,16 @@ def _with_java(trial):
     return _on_cluster(trial, trial.cluster, java(), {}, trial.sizes.cluster_warmup_s)
 
 
-def _light(trial, command, partitions=PARTITIONS):
+def _light(trial, command, records_per_s=LIGHT_RECORDS_PER_S, partitions=PARTITIONS):
     """Measures the light load, and fails if its latency would mostly show the wait for a core."""
     results = _on_cluster(
-        trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S, partitions
+        trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, records_per_s, partitions
     )
     cores = statistics.median(result["cores"] + result["client_cores"] for result in results)
     if cores > MAX_LIGHT_UTILIZATION * len(os.sched_getaffinity(0)) and not trial.sizes.quick:
         raise Failure(
             f"The brokers and the clients used {cores:.2f} cores, which is too close to saturation. "
-            "Use a larger machine, or lower LIGHT_RECORDS_PER_S."
+            f"Use a larger machine, or lower the rate of {records_per_s} records/s in {__file__}."
         )
     return results
 
@@ -183,10 +184,10 @@ def _light_rows(client):
 
 
 def _queue(consumers):
-    """Returns the benchmark of a share group (KIP-932) under the light load."""
+    """Returns the benchmark of a share group (KIP-932)."""
 
     def measure(trial):
-        results = _light(trial, java(f"-Dshare.consumers={consumers}"), QUEUE_PARTITIONS)
+        results = _light(trial, java(f"-Dshare.consumers={consumers}"), QUEUE_RECORDS_PER_S, QUEUE_PARTITIONS)
         return [{**r, "record_us": 1e6 * r["cores"] / r["records_per_s"]} for r in results]
 
     name = f"{consumers} share consumer{'s' if consumers > 1 else ''}"
