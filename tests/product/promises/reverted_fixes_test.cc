@@ -73,15 +73,15 @@ void SearchRevertedFault(const Step& fix) {
     ++runs;
     const Outcome reverted = RunScenario(drawn.text, seed, without_rule);
     if (reverted.passed) continue;
-    // A rule also changes the schedule, so a seed can fail for another reason only without it.
     const std::string_view symptom = FindAlternative(reverted.report, fix.words[1]);
-    if (symptom.empty()) {
-      fmt::print("{}: Seed {} fails differently: {:.400}\n", fix.name, seed,
-                 NonEmptyParts(reverted.report, '\n').back());
-    } else if (const Outcome intact = RunScenario(drawn.text, seed, AllExtensions()); !intact.passed) {
+    if (const Outcome intact = RunScenario(drawn.text, seed, AllExtensions()); !intact.passed) {
       // RandomScenarioTest draws with all extras, so the seed alone does not repeat this scenario.
       ADD_FAILURE() << fmt::format("Seed {} also fails with the rule {}, in this scenario:\n{}\n{}", seed,
                                    fix.name, drawn.text, intact.report);
+    } else if (symptom.empty()) {
+      // The rule may prevent this failure too, or it may only change the schedule.
+      fmt::print("{}: Seed {} passes with the rule, and fails differently without it: {:.400}\n", fix.name,
+                 seed, NonEmptyParts(reverted.report, '\n').back());
     } else {
       fmt::print("{}: Seed {} has found the fault, after {} runs from seed {}. {:.400}\n", fix.name, seed,
                  runs, first, symptom);
