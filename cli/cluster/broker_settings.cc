@@ -1,5 +1,7 @@
 #include "cli/cluster/broker_settings.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
