@@ -42,6 +42,13 @@ function(dohle_profile name)
   target_link_libraries(${target} PRIVATE ${name}_profile ${ARG_DEPS} absl::statusor fmt::fmt spdlog::spdlog)
   list(TRANSFORM ARG_HEADERS REPLACE ".+" "<cmake/precompiled/\\0.h>")
   target_precompile_headers(${target} PRIVATE ${ARG_HEADERS})
+  # Clang rejects a precompiled header after an upgrade of the system's headers. Ninja would not notice that upgrade,
+  # because dpkg preserves the times of the files. Its lists of those files have the time of the installation.
+  set(packages libc6-dev linux-libc-dev libabsl-dev)
+  list(TRANSFORM packages REPLACE ".+" "/var/lib/dpkg/info/\\0:*.list")
+  file(GLOB package_lists ${packages})
+  set_property(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.cxx
+               APPEND PROPERTY OBJECT_DEPENDS ${package_lists})
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
   endif()
