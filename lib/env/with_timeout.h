@@ -18,10 +18,12 @@ namespace dohle::env {
 
 // Returns the result of `work`, or kDeadlineExceeded if it does not finish within `timeout`. A timeout does
 // not cancel the task. It continues on the caller's executor and may still have its effects, so the objects
-// that it uses must stay alive until it finishes.
+// that it uses must stay alive until it finishes. If the caller passes `result`, other code can end the wait
+// early by setting it.
 template <typename T>
-Task<StatusOr<T>> WithTimeout(absl::Duration timeout, Task<StatusOr<T>> work) {
-  auto result = std::make_shared<OneShot<StatusOr<T>>>();
+Task<StatusOr<T>> WithTimeout(absl::Duration timeout, Task<StatusOr<T>> work,
+                              std::shared_ptr<OneShot<StatusOr<T>>> result = nullptr) {
+  if (result == nullptr) result = std::make_shared<OneShot<StatusOr<T>>>();
   Spawn(*Executor::Current(), Deliver(std::move(work), result));
   std::optional<StatusOr<T>> got = co_await result->WaitFor(timeout);
   if (got) co_return std::move(*got);

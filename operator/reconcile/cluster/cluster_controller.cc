@@ -79,7 +79,11 @@ void ClusterController::AddKind(const k8s::Resource& resource) {
     const OwnedObject& object = after != nullptr ? *after : *before;
     reconciler_.OnObjectChanged(resource, object.meta.name, after != nullptr ? &after->meta : nullptr);
     const std::string_view cluster = object.meta.Label(resources::kClusterLabel);
-    if (!cluster.empty()) controller_.queue().Add({object.meta.name.ns, std::string(cluster)});
+    if (cluster.empty()) return;
+    const k8s::ObjectName name{object.meta.name.ns, std::string(cluster)};
+    controller_.queue().Add(name);
+    if (after != nullptr || resource != k8s::kPods) return;
+    if (const auto owner = clusters_.Get(name)) reconciler_.OnPodDeleted(*owner);
   });
   kinds_.push_back({resource, std::move(informer)});
 }

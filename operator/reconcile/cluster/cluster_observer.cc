@@ -77,6 +77,10 @@ bool IsUnanswered(const Status& status) {
   return (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status)) && !IsNoQuorumLeader(status);
 }
 
+Status VotersDeletedError() {
+  return UnavailableError("Pods that the metadata quorum needs have been deleted");
+}
+
 absl::Duration Stretched(const Patience& patience, absl::Duration timeout) {
   return patience.Stretch(timeout, env::Executor::Current()->clock().Now().since_origin());
 }
@@ -144,15 +148,18 @@ bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& 
   return !controllers.empty() && 2 * ready <= std::ssize(controllers);
 }
 
+bool IsRecovering(const ClusterResource& cluster) {
+  return cluster.status.quorum_recovery && !cluster.status.quorum_recovery->request.empty();
+}
+
 // Returns the HTTP addresses of `pods` if their reports about the quorum are needed, and otherwise none.
 std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation,
                                            const std::vector<PodState>& pods) {
   const ClusterResource& cluster = *observation.cluster;
   const Topology* topology = observation.observed_topology();
-  const bool recovering = cluster.status.quorum_recovery && !cluster.status.quorum_recovery->request.empty();
   const bool has_leader = topology != nullptr && topology->quorum.leader != kNoNode;
   std::vector<env::Endpoint> endpoints;
-  if (cluster.spec.hibernated || (has_leader && !recovering)) return endpoints;
+  if (cluster.spec.hibernated || (has_leader && !IsRecovering(cluster))) return endpoints;
   for (const PodState& pod : pods) {
     if (!pod.pod_ip.empty()) endpoints.push_back({pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)});
   }
@@ -328,11 +335,12 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // create its topic, however, and that wait must not delay the repairs of a cluster that may have none.
   const bool canary_first = looks_healthy && !history.addresses.empty();
   history.addresses.clear();
-  history.voters.clear();
+  history.interrupted = false;
+  if (IsRecovering(*cluster)) history.voters.clear();  // A recovery replaces the voters.
   PreferResponder(history.last_responder, &addresses);
   size_t abandoned = 0, last_resort = 0;
   bool quorum_confirmed = false;
-  for (size_t attempt = 0; attempt < attempts; ++attempt) {
+  for (size_t attempt = 0; attempt < attempts && !history.interrupted; ++attempt) {
     if (attempt < addresses.size() && abandoned >= kMaxAbandonedObservations) {
       if (abandoned > kMaxAbandonedObservations) continue;
       // The first brokers may have failed together, so one further broker that answers a cheap request gets a try.
@@ -354,6 +362,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       timeout = absl::InfiniteDuration();
     }
     if (canary_first && attempt == 0) co_await rolls_.RunCanaryIfDue(cluster, address);
+    if (history.interrupted) break;
     const env::MonotonicTime start = context_.env.clock.Now();
     // Frozen voters still look ready. Without a survey, the timeouts of all attempts would add up. A leader resigns
     // only a few seconds after it has lost its majority, so the second attempt repeats a survey that found a leader.
@@ -362,14 +371,18 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     auto survey = may_survey && unresponsive ? StartSurvey(&dependencies_.kafka, addresses) : nullptr;
     env::Task<StatusOr<Topology>> observe_task =
         RecordDelay(dependencies_.kafka.Observe(address), history.observations, patience);
-    StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
+    const auto response = std::make_shared<env::OneShot<StatusOr<Topology>>>();
+    history.awaited_topology = response;
+    StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task), response);
     if (absl::IsDeadlineExceeded(topology.status())) ++abandoned;
     // A broker that has no quorum leader explains more than another broker that does not respond.
     if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
       observation->observe_status = topology.status();
-    if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
+    // Every other broker would time out too.
+    if (!topology.ok() && (quorum_in_doubt || history.interrupted)) break;
     if (may_survey && IsUnanswered(topology.status())) {
       if (survey == nullptr) survey = StartSurvey(&dependencies_.kafka, addresses);
+      history.awaited_survey = survey->verdict;
       const std::optional<Status> verdict = co_await survey->verdict->WaitFor(absl::InfiniteDuration());
       quorum_confirmed = verdict->ok();
       if (IsNoQuorumLeader(*verdict)) {
@@ -387,7 +400,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
       history.broker_lists = std::make_shared<Patience>();
     }
     history.voters = topology->quorum.voters;
-    if ((!canary_first || attempt > 0) && !IsQuorumStopping(*cluster))
+    if ((!canary_first || attempt > 0) && !LosesMajority(*cluster, history.voters))
       co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
@@ -412,6 +425,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   }
   if (IsNoQuorumLeader(observation->observe_status)) history.quorum_was_lost = true;
   if (history.addresses.empty()) {
+    if (history.interrupted) observation->observe_status = VotersDeletedError();
     history.fencings.ObserveFailure(pods);
     // A broker may also have started during the attempts.
     history.fencings.ObserveFailure(LiveBrokerPods(*cluster, live_(cluster->meta.name)));
@@ -420,7 +434,22 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
 
 bool ClusterObserver::IsQuorumStopping(const ClusterResource& cluster) const {
   const auto history = histories_.find(cluster.meta.name);
-  if (history == histories_.end() || history->second.voters.empty()) return false;
+  return history != histories_.end() && !history->second.addresses.empty() &&
+         LosesMajority(cluster, history->second.voters);
+}
+
+void ClusterObserver::OnPodDeleted(const ClusterResource& cluster) {
+  const auto found = histories_.find(cluster.meta.name);
+  if (found == histories_.end() || !LosesMajority(cluster, found->second.voters)) return;
+  History& history = found->second;
+  history.interrupted = true;
+  if (const auto topology = history.awaited_topology.lock()) topology->Set(VotersDeletedError());
+  if (const auto survey = history.awaited_survey.lock()) survey->Set(VotersDeletedError());
+}
+
+bool ClusterObserver::LosesMajority(const ClusterResource& cluster,
+                                    const std::vector<QuorumVoter>& voters) const {
+  if (voters.empty()) return false;
   const Nodes nodes = ObserveNodes(cluster, live_(cluster.meta.name));
   const auto stays = [&](const QuorumVoter& voter) {
     const Node& node = nodes[voter.id.value()];
@@ -430,7 +459,6 @@ bool ClusterObserver::IsQuorumStopping(const ClusterResource& cluster) const {
     if (node.pod.deleting) return context_.env.clock.WallTimeMs() > node.pod.deletion_time_ms;
     return !expected_.DeletionPending(k8s::kPods, {node.pod.ns, node.pod.name});
   };
-  const std::vector<QuorumVoter>& voters = history->second.voters;
   return std::cmp_less(std::ranges::count_if(voters, stays), Majority(voters.size()));
 }
 

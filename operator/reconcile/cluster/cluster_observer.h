@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/base/patience.h"
+#include "lib/env/one_shot.h"
 #include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/load_monitor.h"
@@ -83,6 +84,10 @@ class ClusterObserver {
   // quorum can wait for half a minute, during which the operator would not recreate the Pods.
   bool IsQuorumStopping(const ClusterResource& cluster) const;
 
+  // Must be called when a Pod of `cluster` has disappeared from the cache. If the last known voters have no majority
+  // without it, a running Observe() stops waiting for the topology, so that the Pod can be recreated at once.
+  void OnPodDeleted(const ClusterResource& cluster);
+
   // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
   // orderly stop. Any outage that began before this operator's first observation counts too, because its cause
   // is unknown. The time is infinite if there was neither.
@@ -104,9 +109,13 @@ class ClusterObserver {
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;
     std::vector<NodeId> serving;      // The brokers that were not fenced in that observation.
-    std::vector<QuorumVoter> voters;  // The voters in that observation.
-    absl::Duration duration;          // The time that the last successful observation took.
+    std::vector<QuorumVoter> voters;  // The voters in the last successful observation.
+    absl::Duration duration;          // The time that this observation took.
     bool unresponsive = false;        // True if the last request of HaveBrokersChanged() has failed.
+    // The results that ObserveKafka() waits for. OnPodDeleted() sets them, and `interrupted` ends the attempts.
+    std::weak_ptr<env::OneShot<StatusOr<Topology>>> awaited_topology;
+    std::weak_ptr<env::OneShot<Status>> awaited_survey;
+    bool interrupted = false;
     // The delays of observations and of HaveBrokersChanged(). A request that has timed out still records its delay.
     std::shared_ptr<Patience> observations = std::make_shared<Patience>();
     std::shared_ptr<Patience> broker_lists = std::make_shared<Patience>();
@@ -127,6 +136,9 @@ class ClusterObserver {
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
+
+  // Returns true if `voters` have no majority without those whose Pods are deleted or terminating.
+  bool LosesMajority(const ClusterResource& cluster, const std::vector<QuorumVoter>& voters) const;
 
   // Sets `observation->hanging_transactions`, and searches for them again if that is due.
   env::Task<void> ObserveTransactions(ClusterObservation* observation);

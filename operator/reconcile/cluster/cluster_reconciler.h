@@ -53,6 +53,8 @@ class ClusterReconciler {
   env::Task<bool> HaveBrokersChanged(k8s::ObjectName name) {
     return observer_.HaveBrokersChanged(std::move(name));
   }
+  // See ClusterObserver::OnPodDeleted().
+  void OnPodDeleted(const ClusterResource& cluster) { observer_.OnPodDeleted(cluster); }
   // Records that an informer has delivered a change of an owned object. `meta` is null if it was deleted.
   void OnObjectChanged(const k8s::Resource& resource, const k8s::ObjectName& name,
                        const k8s::ObjectMeta* meta) {
