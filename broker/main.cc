@@ -18,9 +18,9 @@
 #include "broker/server/config/environment.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
-#include "lib/base/heap.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
+#include "lib/env/posix/free_memory.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/posix/resource_limits.h"
@@ -79,14 +79,11 @@ int RunAwaitFile(const std::string& file) {
   return 0;
 }
 
-// By default, glibc keeps up to 64 MiB of free memory at the end of each thread's heap, and all free memory
-// in between. A few large requests would therefore raise the resident memory permanently.
 env::Task<void> ReturnFreeMemoryPeriodically() {
-  // The fetch responses that a follower receives have up to 10 MiB by default. Their memory must be reused.
-  mallopt(M_MMAP_THRESHOLD, kMaxReusedHeapBytes);
-  mallopt(M_TRIM_THRESHOLD, kMaxReusedHeapBytes);
+  env::LimitFreeMemory();
   for (;;) {
-    co_await env::Sleep(absl::Seconds(10));
+    co_await env::Sleep(absl::FromChrono(env::kHeapTrimInterval));
+    env::TrimThreadHeap();
     malloc_trim(0);
   }
 }

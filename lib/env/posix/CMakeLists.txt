@@ -1,6 +1,6 @@
 dohle_library(env_posix
-  SRCS environment_variable.cc errno_status.cc event_loop.cc interrupts.cc loop_group.cc loop_thread.cc name_lookups.cc
-       posix_connection.cc posix_env.cc posix_file.cc posix_file_system.cc
+  SRCS environment_variable.cc errno_status.cc event_loop.cc free_memory.cc interrupts.cc loop_group.cc loop_thread.cc
+       name_lookups.cc posix_connection.cc posix_env.cc posix_file.cc posix_file_system.cc
        posix_listener.cc posix_process_launcher.cc posix_transport.cc private_files.cc resource_limits.cc socket.cc
        standard_streams.cc thread_pool.cc
   DEPS env Threads::Threads)

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/heap.h"
 #include "lib/env/one_shot.h"
+#include "lib/env/posix/free_memory.h"
 #include "lib/env/sleep.h"
 
 namespace dohle::env {
@@ -189,21 +189,38 @@ TEST(PosixEnv, LightWorkLeavesThreadsOfABurstIdle) {
   EXPECT_LT(std::ssize(used), kThreads);
 }
 
-TEST(PosixEnv, EndedThreadsKeepNoFreeMemory) {
+TEST(PosixEnv, IdleAndEndedThreadsReturnFreeMemory) {
   constexpr size_t kBufferBytes = 8 << 20;
-  mallopt(M_MMAP_THRESHOLD, kMaxReusedHeapBytes);
-  mallopt(M_TRIM_THRESHOLD, kMaxReusedHeapBytes);
-  const size_t before = mallinfo2().arena;
-  std::latch freed(1);
-  PosixEnv posix(Small(1));
-  posix.env().blocking_pool.Submit([&] {
-    void* volatile buffer = malloc(kBufferBytes);
-    free(buffer);
-    freed.count_down();
-  });
-  freed.wait();
+  if (mallinfo2().arena == 0) GTEST_SKIP() << "A sanitizer has replaced the allocator.";
+  LimitFreeMemory();
+  PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
+  void* volatile kept = nullptr;
+  // Frees a buffer at the end of the thread's heap, and two buffers before `kept`. Returns the size of all heaps.
+  const auto fragment_heap = [&] {
+    std::packaged_task<size_t()> work([&] {
+      // In the second call, small allocations may have taken a part of the gap.
+      const size_t bytes = kept == nullptr ? kBufferBytes : kBufferBytes - (1 << 20);
+      void* volatile first = malloc(bytes);
+      void* volatile second = malloc(bytes);
+      if (kept == nullptr) kept = malloc(kBufferBytes);
+      void* volatile last = malloc(kBufferBytes);
+      for (void* buffer : {first, second, last}) free(buffer);
+      return mallinfo2().arena;
+    });
+    std::future<size_t> heap_bytes = work.get_future();
+    posix.env().blocking_pool.Submit(std::move(work));
+    return heap_bytes.get();
+  };
+  size_t before = fragment_heap();
+  const auto has_shrunk = [&] { return mallinfo2().arena + kBufferBytes / 2 < before; };
+  const auto deadline = std::chrono::steady_clock::now() + kHeapTrimInterval;
+  while (!has_shrunk() && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  EXPECT_TRUE(has_shrunk());
+
+  before = fragment_heap();
   posix.Stop();
-  EXPECT_LT(mallinfo2().arena, before + kBufferBytes / 2);
+  EXPECT_TRUE(has_shrunk());
+  free(kept);
 }
 
 TEST(PosixEnv, ADedicatedPoolRunsWhileAnotherIsBlocked) {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "lib/base/heap.h"
 #include "lib/base/log.h"
+#include "lib/env/posix/free_memory.h"
 
 namespace dohle::env {
 namespace {
@@ -81,11 +81,21 @@ void* ThreadPool::ThreadMain(void* pool_state) {
 void ThreadPool::Work(PoolState& pool_state) {
   const auto wake = std::make_shared<std::condition_variable>();
   const auto is_wanted = [&] { return std::ranges::count(pool_state.idle, wake) == 0; };
+  std::chrono::steady_clock::time_point next_trim;
   std::unique_lock<std::mutex> lock(pool_state.mutex);
   while (!pool_state.stopping) {
     if (pool_state.queue.empty()) {
+      const auto now = std::chrono::steady_clock::now();
+      // A thread that gets small jobs never ends, and would keep the memory of one large job forever.
+      if (now >= next_trim) {
+        next_trim = now + kHeapTrimInterval;
+        lock.unlock();
+        TrimThreadHeap();
+        lock.lock();
+        continue;
+      }
       pool_state.idle.push_back(wake);
-      if (wake->wait_for(lock, kIdleThreadTimeout, is_wanted)) continue;
+      if (wake->wait_until(lock, now + kIdleThreadTimeout, is_wanted)) continue;
       std::erase(pool_state.idle, wake);
       break;
     }
