@@ -1,5 +1,8 @@
 #include "broker/controller/create_topics.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -203,18 +206,19 @@ class TopicCreation {
 
   ApiError Configs(const CreatableTopic& topic, RecordList* records) const {
     if (topic.configs.size() > kMaxRecordsPerRequest) return TooManyRecords();
-    std::string nulls;
+    std::vector<std::string_view> nulls;
     std::vector<ConfigOperation> operations;
     for (const auto& config : topic.configs) {
       if (!config.value.has_value()) {
-        nulls += (nulls.empty() ? "" : ",") + std::string(config.name.view());
+        nulls.push_back(config.name.view());
       } else {
         operations.push_back({std::string(config.name.view()), ConfigOperation::Type::kSet,
                               std::string(config.value->view())});
       }
     }
     if (!nulls.empty()) {
-      return ApiError(ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + nulls);
+      return ApiError(ErrorCode::kInvalidConfig,
+                      fmt::format("Null value not supported for topic configs: {}", fmt::join(nulls, ",")));
     }
     if (operations.empty()) return ApiError();
     const metadata::ConfigResource resource{metadata::ConfigResourceType::kTopic,

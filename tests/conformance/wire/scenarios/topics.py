@@ -88,17 +88,18 @@ def create_topics_configs(t):
             },
             validateOnly=True,
         )
-    _create(
-        t,
-        7,
-        {
-            "name": "configured",
-            "numPartitions": 1,
-            "replicationFactor": 1,
-            "configs": [{"name": "retention.ms", "value": None}],
-        },
-        validateOnly=True,
-    )
+    for name in ("retention.ms", ""):
+        _create(
+            t,
+            7,
+            {
+                "name": "configured",
+                "numPartitions": 1,
+                "replicationFactor": 1,
+                "configs": [{"name": name, "value": None}],
+            },
+            validateOnly=True,
+        )
     _create(
         t,
         7,
