@@ -144,6 +144,7 @@ env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const
   SampledRecords records{.to_decode = decoder != nullptr};
   std::string notes = "[";
   int sampled = 0, failed = 0;
+  bool leader_moved = false;
   for (size_t i = 0; i < partitions.size(); ++i) {
     Status status = starts[i].ok() ? stable[i].status() : starts[i].status();
     if (status.ok() && (offset || *starts[i] < *stable[i])) {
@@ -161,6 +162,7 @@ env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const
           co_await SamplePartition(client, partitions[i], range, offset ? 1 : kSampledRecords,
                                    /*read_committed=*/range.next < *stable[i], deadline, clock, &records);
     }
+    leader_moved |= kafka::client::KafkaError(status) == kafka::ErrorCode::kNotLeaderOrFollower;
     if (!status.ok() && ++failed == 1) {
       AppendElement(
           Quoted(fmt::format("Cannot read partition {}: {}", partitions[i].partition, Message(status))),
@@ -170,7 +172,8 @@ env::Task<std::string> SampleRecords(kafka::client::ClusterClient* client, const
   if (failed > 1)
     AppendElement(Quoted(fmt::format("In all, {} partitions could not be read.", failed)), notes);
   const std::string list = co_await ListRecords(&records, decoder, clock);
-  co_return fmt::format(R"({{"records":{}],"notes":{}]}})", list, notes);
+  co_return fmt::format(R"({{"records":{}],"notes":{}]{}}})", list, notes,
+                        leader_moved ? R"(,"leaderMoved":true)" : "");
 }
 
 }  // namespace dohle::ui

@@ -28,7 +28,8 @@ std::string RecordJson(int32_t partition, const kafka::Record& record);
 
 // Returns {"records": [...], "notes": [...]} with the newest committed records of `partitions`, or with the
 // record at `offset` of the only partition. The notes are sentences that name the omitted partitions. The
-// task must run on the executor of `client`. The pointers must outlive it.
+// task must run on the executor of `client`. The pointers must outlive it. The result also has
+// `"leaderMoved": true` if a partition no longer has the given leader.
 //
 // Unless `decoder` is null, a record may also have `keyJson` and `valueJson` in the form [SIZE, BASE64], or
 // `keyError` and `valueError` with the reason why that part cannot be decoded.

@@ -128,6 +128,16 @@ def test_the_browser_shows_hostile_input_as_text_and_a_lost_cluster_as_unknown(t
         browser.wait_for_text("#groups tbody", MARKUP)
         equal("", browser.evaluate("location.hash"), "the token in the address bar")
         equal(0, browser.count("#operator:not([hidden])"), "the operator's panels")
+        # The first read meets a former leader, so the page must repeat it.
+        browser.evaluate("""{
+          const real = window.fetch;
+          window.fetch = async (path, options) => {
+            if (!path.includes("/api/records")) return real(path, options);
+            window.fetch = real;
+            return Response.json({ records: [], notes: ["NOT_LEADER_OR_FOLLOWER"], leaderMoved: true });
+          };
+          true
+        }""")
         browser.click("#groups tbody tr")
         browser.wait_for_text("#records", "(binary) ff 00 22 7d 5d")
         browser.click("#records-close")

@@ -3,6 +3,7 @@
 import { get } from "./api.js";
 import { $, counted, element, fill, sentence, size } from "./view.js";
 
+const RETRY_MS = 2_000;
 const TIMEOUT_MS = 40_000;
 let reload = () => {};
 let requests = 0;
@@ -70,6 +71,9 @@ async function load(query, introduction) {
     records.map(articleOf),
     !records.length && !notes.length && element("p", "empty", "There are no records to show."),
   ]);
+  // The server learns the new leader with its next observation. Records that the user may be reading stay in place.
+  if (result.leaderMoved && !records.length)
+    setTimeout(() => request === requests && $("records").open && load(query, introduction), RETRY_MS);
 }
 
 function openDialog(title, withPartition, action) {
