@@ -224,7 +224,9 @@ def test_a_key_stays_deleted_on_a_replica_that_missed_its_tombstone(new_cluster)
     def tombstone_is_removed():
         produce(cluster, "orders", b"a value", next(times), key=b"filler")
         with contextlib.suppress(FileNotFoundError):
-            return all(b"deleted key" not in stored(cluster.nodes[node_id]) for node_id in (1, 2))
+            # While the cleaner replaces the segment of both keys, its file has another suffix.
+            logs = [stored(cluster.nodes[node_id]) for node_id in (1, 2)]
+            return all(b"kept key" in log and b"deleted key" not in log for log in logs)
 
     eventually(tombstone_is_removed, "the absent replica does not delay compaction", 60)
     cluster.nodes[3].start()
