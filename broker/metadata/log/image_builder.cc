@@ -59,7 +59,7 @@ Status ImageBuilder::ReplayTowards(Offset end, uint64_t max_bytes) {
     return replay_.Apply(batch);
   };
   DOHLE_ASSIGN_OR_RETURN(const Offset reached, log_.store().Read(from, end, max_bytes, apply));
-  DOHLE_CHECK(reached == replayed_end() && reached > from);
+  DOHLE_CHECK(reached == replayed_end() && (reached > from || end < log_.store().end_offset()));
   return OkStatus();
 }
 
@@ -106,7 +106,10 @@ StatusOr<std::optional<MetadataUpdate>> ImageBuilder::Next(Offset high_watermark
   if (sealed_.empty()) {
     const bool full_image = snapshot_.has_value();
     while (!is_leader && replayed_end() < high_watermark) {
+      const Offset before = replayed_end();
       DOHLE_RETURN_IF_ERROR(ReplayTowards(high_watermark, kUpdateBytes));
+      // A faulty voter can move the high watermark into a batch, which is then not committed yet.
+      if (replayed_end() == before) break;
       if (!in_transaction() && !full_image) break;
     }
     // Publishers treat the first image as complete, and the broker sets aside partitions that it does not

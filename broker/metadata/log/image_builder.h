@@ -62,7 +62,7 @@ class ImageBuilder {
 
  private:
   Offset replayed_end() const { return replay_.provenance().end_offset(); }
-  // Applies at least one batch, and further ones up to `end` or `max_bytes`.
+  // Applies the batches up to `end` or `max_bytes`. It applies at least one, unless that one extends beyond `end`.
   Status ReplayTowards(Offset end, uint64_t max_bytes);
 
   QuorumLog& log_;

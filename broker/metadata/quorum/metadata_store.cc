@@ -112,13 +112,15 @@ StatusOr<std::string> MetadataStore::ReadBytes(Offset from, Offset end, uint64_t
 
 StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink) {
   DOHLE_CHECK(from < end);
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadBytes(from, end, max_bytes));
+  // A read up to `end` could not distinguish a batch that contains `end` from a missing batch.
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadBytes(from, end_offset(), max_bytes));
   Offset next = from;
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     // The read can return a batch that ends before `from`.
     if (batch->last_offset() < next) continue;
     if (batch->base_offset() >= end) break;
+    if (batch->next_offset() > end) return next;
     DOHLE_RETURN_IF_ERROR(sink(*batch));
     next = batch->next_offset();
   }

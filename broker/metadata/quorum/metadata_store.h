@@ -51,9 +51,9 @@ class MetadataStore final : public raft::LogView {
   std::optional<raft::OffsetAndEpoch> EarliestSnapshot() const override;
   raft::OffsetAndEpoch EndOffsetForEpoch(LeaderEpoch epoch) const override;
 
-  // Passes each batch that overlaps the offsets [`from`, `end`) to `sink`. It reads at most `max_bytes`, but
+  // Passes each batch whose last offset is in [`from`, `end`) to `sink`. It reads at most `max_bytes`, but
   // always at least one batch, so the range must not be empty. Returns the offset after the last batch that
-  // it passed, or the error of `sink`.
+  // it passed, or `from` if the first batch extends beyond `end`. An error of `sink` ends the read.
   using Sink = std::function<Status(const kafka::RecordBatchView&)>;
   StatusOr<Offset> Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink);
   // Returns the stored bytes of the batches from offset `from` up to `end`. The last batch may be incomplete
