@@ -18,7 +18,9 @@ from interop import drivers
 from interop.admin_endpoint import Admin, Scrape
 
 MIB = 1 << 20
-SAMPLES = 360
+# A broker returns its free memory every ten seconds, so the resident memory is a sawtooth. With a similar
+# interval, all samples would show one phase of that cycle, and a drift of the phase would look like growth.
+SAMPLE_INTERVAL_S = 1
 # The largest allowed growth from the second quarter of the run to the last one, as a ratio and a number of
 # bytes. The allocated heap reveals leaks. The resident memory also reveals fragmentation.
 ALLOWED_GROWTH = {"allocated": (0.05, 2 * MIB), "resident": (0.05, 4 * MIB)}
@@ -32,17 +34,15 @@ def possible_faults(node):
 
 
 @contextlib.contextmanager
-def memory_samples(nodes, interval_s, path):
-    """Yields a dictionary from (node id, kind of memory) to a list, and appends a sample to each list at
-    every interval.
-    """
+def memory_samples(nodes, path):
+    """Yields a dictionary from (node id, kind of memory) to a list, and keeps adding samples to each list."""
     samples = {(node.node_id, kind): [] for node in nodes for kind in ALLOWED_GROWTH}
     endpoints = {node: Admin(node, node.host) for node in nodes}
     ending = threading.Event()
 
     def sample():
         with open(path, "w", buffering=1) as file:
-            while not ending.wait(interval_s):
+            while not ending.wait(SAMPLE_INTERVAL_S):
                 for node, endpoint in endpoints.items():
                     try:
                         page = Scrape(endpoint.ask("/metrics", timeout_s=3)[2])
@@ -98,7 +98,7 @@ def test_soak_keeps_memory_flat(testbed, pytestconfig):
         hostile.attack()
 
         watched = [node for node in ground.nodes.values() if node.node_id != KILLED_NODE_ID]
-        with memory_samples(watched, seconds / SAMPLES, ground.directory / "memory.txt") as samples:
+        with memory_samples(watched, ground.directory / "memory.txt") as samples:
             ground.inject_random_faults(seconds, possible_faults, rest_s=(1, 10))
 
         hostile.finish()

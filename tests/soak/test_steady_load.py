@@ -10,7 +10,7 @@ from harness.cluster import Cluster, combined
 from harness.process import Child
 from harness.scenario import check, equal
 from interop import drivers
-from soak.test_soak import MIB, SAMPLES, memory_samples, quarter_medians
+from soak.test_soak import MIB, memory_samples, quarter_medians
 
 PRODUCERS = 50
 RECORDS_PER_S = 5  # More would overload the one Python process of the producers.
@@ -52,9 +52,7 @@ def test_steady_load_keeps_latency_and_memory_flat(tmp_path, pytestconfig):
 
         try:
             await_reports(WARMUP_S)
-            with memory_samples(
-                cluster.brokers(), max(1, seconds / SAMPLES), tmp_path / "memory.txt"
-            ) as memory:
+            with memory_samples(cluster.brokers(), tmp_path / "memory.txt") as memory:
                 await_reports(WARMUP_S + seconds)
         finally:
             producers.kill()
