@@ -68,10 +68,15 @@ def test_recall_keeps_the_objects_while_the_local_copy_is_damaged(cluster):
     node = cluster.nodes[1]
     node.stop()
     topic.segments(node)[1].unlink()
+    cluster.store.stop()  # The broker would otherwise repair the replica from the objects at once.
     node.start()
     cluster.await_whole()
-    start_recall(topic, until="is damaged").kill()
+    command = start_recall(topic, until="is damaged")
     equal("true", topic.configs()["remote.storage.enable"], "the setting while the replica is damaged")
+    cluster.store.start()
+    equal(0, command.finish(), f"the exit code\n{command.log_tail()}")
+    equal({"remote.storage.enable": "false"}, topic.configs(), "the settings after the repair")
+    topic.check_records()
 
 
 def test_recall_waits_for_a_reassignment(cluster):
