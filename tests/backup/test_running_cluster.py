@@ -160,7 +160,7 @@ def test_offline_partition_affects_only_its_topic(cluster):
             "'fragile', 'stale_partitions': '1', 'cause': 'offline'",
             "the stale partitions",
         )
-        check(any(cluster.samples("dohle_backup_problem", "Offline")), "No metric names the cause.")
+        eventually(lambda: any(cluster.samples("dohle_backup_problem", "Offline")), "a metric has the cause")
         restore(cluster, "robust", "--to=robust-copy")
         equal(list(range(50)), cluster.numbers("robust-copy"), "the records from during the outage")
         words = ("fragile", "--to=fragile-copy", "--point", listed["point"])
