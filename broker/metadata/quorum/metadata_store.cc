@@ -119,7 +119,8 @@ StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     // The read can return a batch that ends before `from`.
     if (batch->last_offset() < next) continue;
-    if (batch->base_offset() >= end) break;
+    // Only a damaged batch extends beyond the log, and no caller may wait for that.
+    if (batch->base_offset() >= end || batch->next_offset() > end_offset()) break;
     if (batch->next_offset() > end) return next;
     DOHLE_RETURN_IF_ERROR(sink(*batch));
     next = batch->next_offset();
