@@ -105,6 +105,10 @@ def started(directory):
     with network.private_namespaces(), contextlib.ExitStack() as stack:
         for path in ("/run", "/dev/shm"):
             run(["mount", "-t", "tmpfs", "none", path])
+        # The bridge of Debian 12's Podman can take another MAC address when a container joins. Unless the
+        # bridge announces that, the earlier containers lose their name server. Later versions have a fix:
+        # https://github.com/containers/netavark/pull/833
+        pathlib.Path("/proc/sys/net/ipv4/conf/all/arp_notify").write_text("1")
         # All containers end with the PID namespace, even if the test is killed.
         command = [
             "unshare",
