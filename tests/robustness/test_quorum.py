@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shutil
 
 import pytest
@@ -120,6 +121,18 @@ def test_voter_catches_up_after_many_epochs(new_cluster):
     cluster.start()
     check(
         stored_election(cluster.nodes[3])["leaderEpoch"] > 1_000_000_000, "node 3 has not learned the epoch"
+    )
+
+
+def test_node_logs_why_it_cannot_fetch_the_metadata(new_cluster):
+    cluster = new_cluster()
+    node = cluster.nodes[1].launch()
+    address = cluster.nodes[2].controller_address
+    eventually(
+        lambda: re.search(
+            f"Cannot fetch the metadata log from {address}: .*refused", node.log_path.read_text()
+        ),
+        "the node names the controller that it cannot reach",
     )
 
 

@@ -21,6 +21,8 @@ constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxFetchedSnapshotBytes = int64_t{1} << 30;
 constexpr int64_t kAbstentionLogIntervalMs = 10'000;
+// An ordinary change of the leader ends sooner, so its failed requests are not logged.
+constexpr int64_t kFailureLogIntervalMs = 10'000;
 // A bootstrap connection that yields no leader is kept for this long, so that an ordinary election does not make every
 // node repeat its TLS handshakes.
 constexpr int64_t kLeaderlessReconnectMs = 5'000;
@@ -312,6 +314,7 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
   FetchedRecords fetched{RecordsOf(message), std::nullopt, false};
   const bool refused = response->error != raft::RaftError::kNone;
   env::LaneGuard in_lane = co_await member_.lane().Enter();
+  if (!refused) failing_since_ms_.clear();
   if (!IsStillValid(plan)) co_return true;
   new_quorum_.RecordResponse(plan.from, *response);
   const bool reconnect = ReviewBootstrapServer(plan, *response);
@@ -323,10 +326,23 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
   co_return performed.ok() && !fetched.append_failed && !refused;
 }
 
+void QuorumFollower::LogLastingFailure(const Plan& plan, const Status& status) {
+  const int64_t now_ms = member_.NowMs();
+  int64_t& since_ms = failing_since_ms_.try_emplace(env::ToString(plan.endpoint), now_ms).first->second;
+  if (now_ms - since_ms < kFailureLogIntervalMs) return;
+  since_ms = now_ms;
+  log::Warning(
+      kLogModule,
+      "Cannot fetch the metadata log from {}: {}. Check that the controller runs, and that this node "
+      "can resolve and reach its address.",
+      env::ToString(plan.endpoint), Message(status));
+}
+
 env::Task<void> QuorumFollower::ReportFailure(const Plan& plan, Status status) {
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (member_.ended()) co_return;
+    LogLastingFailure(plan, status);
     (void)co_await member_.Step(raft::RequestFailed{plan.from});
   }
   // A broken connection suggests that the peer's process has ended. A refused new connection confirms it, so

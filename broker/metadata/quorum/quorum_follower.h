@@ -74,6 +74,8 @@ class QuorumFollower {
   env::Task<bool> Fetch(const Plan& plan);
   env::Task<bool> HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message);
   env::Task<void> ReportFailure(const Plan& plan, Status status);
+  // Periodically logs `status` while the requests to the endpoint of `plan` fail. The caller must hold the lane.
+  void LogLastingFailure(const Plan& plan, const Status& status);
   // Requests `plan.change` from the leader. If that fails, the Raft state machine requests the change again.
   env::Task<void> RequestVoterChange(const Plan& plan);
   // Sends `request` and returns the error code of the response. Returns nullopt if there is no response or if
@@ -113,6 +115,8 @@ class QuorumFollower {
   size_t next_bootstrap_ = 0;
   // The time since which each bootstrap server has named no leader, by "host:port".
   std::map<std::string, int64_t> leaderless_since_ms_;
+  // The time of each endpoint's first or last logged failure, by "host:port". A successful fetch clears the map.
+  std::map<std::string, int64_t> failing_since_ms_;
   // The voters that were reported as silent, with the time until which they are not asked for the leader. The
   // member's lane guards the map.
   std::map<NodeId, int64_t> avoided_until_ms_;
