@@ -10,6 +10,16 @@ namespace {
 
 using QuorumLogTest = QuorumLogFixture;
 
+TEST_F(QuorumLogTest, BatchThatExtendsBeyondTheLogIsDamage) {
+  ASSERT_TRUE(quorum_log.AppendLeaderChange({LeaderEpoch(1)}, {}).ok());
+  constexpr uint64_t kLowByteOfLastOffsetDelta = 26;
+  ASSERT_TRUE(sim_node.disk().Corrupt("/data/__cluster_metadata-0/00000000000000000000.log",
+                                      kLowByteOfLastOffsetDelta));
+  const MetadataStore::Sink ignore = [](const kafka::RecordBatchView&) { return OkStatus(); };
+  EXPECT_EQ(quorum_log.store().Read(Offset(0), Offset(1), 1000, ignore).status().code(),
+            StatusCode::kDataLoss);
+}
+
 TEST_F(QuorumLogTest, VotersFollowAppendsAndTruncations) {
   raft::VoterSet voters;
   voters.voters.push_back({{NodeId(1), DirectoryId(7, 1)}, {{"CONTROLLER", "one", 9093}}});
