@@ -28,9 +28,7 @@ def world(module_world):
 
 
 def _running_broker(kind, directory):
-    # The harness shortens these timeouts for restarts. On a busy machine, Apache Kafka then fences itself.
-    default_timeouts = {"broker.session.timeout.ms": None, "broker.heartbeat.interval.ms": None}
-    broker = kind(directory, default_timeouts).start()
+    broker = kind(directory).start()
     yield broker
     broker.kill()
 

@@ -32,8 +32,6 @@ _BASE = {
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
-    # With the default, Apache Kafka rejects the registration of a restarted broker for 9 s after a kill.
-    "broker.session.timeout.ms": "2500",
     "broker.heartbeat.interval.ms": "500",
     "group.initial.rebalance.delay.ms": "0",
     "group.min.session.timeout.ms": "500",
@@ -115,8 +113,12 @@ class Broker:
         return f"localhost:{self.port}"
 
     def write_properties(self):
+        # After a kill, Apache Kafka rejects the new registration until the old session has ended. A short
+        # session saves that wait, but can expire on a busy machine, so only a restart gets one.
+        is_restart = (self.data / "__cluster_metadata-0/quorum-state").exists()
         properties = {
             **_BASE,
+            "broker.session.timeout.ms": "2500" if is_restart else "9000",
             "controller.quorum.bootstrap.servers": f"localhost:{self.controller_port}",
             "listeners": (
                 f"{self.listener}://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}"
