@@ -237,7 +237,7 @@ search: deps-build deps-test  ## Optimises the simulated product, and runs SEEDS
 bench: deps-test-all configure programs shipped-programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (PRESET, ARGS=--help)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench
 	@bin=$(CURDIR)/$(call BUILD_DIR,$(NATIVE_ARCH))/bin; \
-	  DOHLE_BROKER=$$bin/dohle-broker DOHLE_OPERATOR=$$bin/dohle-operator tests/bench/run $(ARGS)
+	  DOHLE_BROKER=$$bin/dohle-broker DOHLE_OPERATOR=$$bin/dohle-operator DOHLE_TOOL=$$bin/dohle tests/bench/run $(ARGS)
 
 instructions: deps-check configure  ## Checks the instructions for each Produce and Fetch request against their budgets
 	@$(NINJA) -C build dohle-broker dohle-load
