@@ -158,8 +158,10 @@ std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const 
     excuse = limit;
     *cause = &destruction;
   };
+  // A new Cluster does not know the archive of the previous one, so it cannot report any later damage there.
+  int64_t abandoned_ms = kNever;
   for (const Destruction& destruction : h_.destructions) {
-    if (destruction.at_ms > at_ms || destruction.at_ms < write.sent_ms()) continue;
+    if (destruction.at_ms > std::min(at_ms, abandoned_ms) || destruction.at_ms < write.sent_ms()) continue;
     if (write.committed_ms() <= destruction.point_ms - kRestorePointSlackMs)
       continue;  // The bucket has a copy.
     if (write.committed_ms() < destruction.durable_ms && write.transaction->transactional_id.empty())
@@ -180,8 +182,10 @@ std::optional<Limit> Checker::ExcuseOf(const Write& write, int64_t at_ms, const 
       accept(kOutcomeDestroyed, destruction);
     }
     for (const int64_t fresh_start_ms : h_.fresh_starts_ms) {
-      if (destruction.at_ms <= fresh_start_ms && fresh_start_ms <= at_ms && destruction.point_ms == 0)
+      if (destruction.at_ms <= fresh_start_ms && fresh_start_ms <= at_ms && destruction.point_ms == 0) {
         accept(kTieredWithoutBackup, destruction);
+        abandoned_ms = std::min(abandoned_ms, fresh_start_ms);
+      }
     }
   }
   return excuse;

@@ -200,6 +200,25 @@ TEST_F(PromiseCheckerTest, ADestroyedRecordMustBeReportedInTime) {
   EXPECT_EQ(Verdict(), kLastCopyDestroyed.name);
 }
 
+TEST_F(PromiseCheckerTest, AFaultAfterAFreshStartIsNotTheCauseOfAnEarlierLoss) {
+  // The first fault empties all volumes. The second one removes the record's chunk from the abandoned archive.
+  Destroy().at_ms = 90'000;
+  h_.destructions.insert(h_.destructions.begin(), {.at_ms = 50'000});
+  h_.fresh_starts_ms = {70'000};
+  h_.statuses.push_back({.at_ms = 60'000, .all_volumes_lost = true});
+  EXPECT_EQ(Verdict(), kTieredWithoutBackup.name);
+  h_.statuses.pop_back();
+  EXPECT_EQ(Verdict(), kUnreported);
+}
+
+TEST_F(PromiseCheckerTest, AReportBeforeAFreshStartDoesNotCoverALaterRecord) {
+  Destroy();
+  h_.destructions.insert(h_.destructions.begin(), {.at_ms = 12'000});
+  h_.statuses.push_back({.at_ms = 13'000, .all_volumes_lost = true});
+  h_.fresh_starts_ms = {15'000};
+  EXPECT_EQ(Verdict(), kUnreported);
+}
+
 TEST_F(PromiseCheckerTest, AReportDoesNotExcuseTheLossOfARecordThatHadACopy) {
   Destruction& destruction = Destroy();
   ReportLoss(60'000);
