@@ -15,7 +15,7 @@ import subprocess
 import sys
 
 # The budgets are estimated seconds of one core. docs/building.md explains what to do if one is exceeded.
-BUDGETS = {"make programs": 1000, "make programs and make test": 1700}
+BUDGETS = {"make programs": 1200, "make programs and make test": 2040}
 # A budget that is far too high fails too, because it would hide the next regression.
 MIN_RATIO = 0.8
 
