@@ -11,6 +11,7 @@
 #include "lib/base/xoshiro.h"
 #include "tests/product/promises/key_order_generator.h"
 #include "tests/product/promises/link_generator.h"
+#include "tests/product/promises/platform_generator.h"
 #include "tests/product/promises/zone_generator.h"
 
 namespace dohle::product::promises {
@@ -660,6 +661,7 @@ DrawnScenario DrawScenario(uint64_t seed, Extras extras) {
   if (extras.accidents) DrawAccidents(seed, drawn);
   if (extras.dead_letters) DrawDeadLetters(seed, drawn);
   if (extras.link) DrawLink(seed, drawn);
+  if (extras.platform) DrawPlatform(seed, drawn);
   return drawn;
 }
 

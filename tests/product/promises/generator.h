@@ -28,6 +28,7 @@ struct Extras {
   bool link = true;             // Its feature is "link".
   bool dead_letters = true;     // Its features are "dead-letters" and "dead-copies".
   bool paced_writes = true;     // Its features are "paced-writes" and "busy-partitions".
+  bool platform = true;         // It has one feature for each behaviour of Kubernetes that it draws.
   bool short_scenarios = true;  // Its feature is "short". Unlike the others, it replaces the whole scenario.
 };
 

@@ -63,6 +63,7 @@ void SearchRevertedFault(const Step& fix) {
                       .link = lists("link"),
                       .dead_letters = lists("dead-letters"),
                       .paced_writes = lists("paced-writes"),
+                      .platform = false,
                       .short_scenarios = lists("short")};
   const std::string written =
       fix.words.back().ends_with(".txt") ? TextOf("scenarios/" + fix.words.back()) : "";

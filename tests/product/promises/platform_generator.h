@@ -1,0 +1,14 @@
+// Adds the ordinary behaviour of a real Kubernetes to a drawn scenario, such as drains, quotas and clocks that differ.
+// None of it counts as a fault. The function is pure.
+#pragma once
+
+#include <cstdint>
+
+#include "tests/product/promises/generator.h"
+
+namespace dohle::product::promises {
+
+// Changes a part of the seeds, and adds the names of what it has drawn to their features. It only inserts lines.
+void DrawPlatform(uint64_t seed, DrawnScenario& drawn);
+
+}  // namespace dohle::product::promises
