@@ -1,9 +1,12 @@
-"""Provisions a directory on the selected node for each claim of the storage class `local`.
+"""Provisions a directory for each claim of the storage classes in manifests/storage.yaml.
 
     provisioner.py API-URL PKI-DIRECTORY VOLUME-DIRECTORY
 
 It follows the protocol of Kubernetes' external provisioners: it creates a PersistentVolume that is reserved
 for the claim, and it deletes the volume and its directory once Kubernetes has released the volume.
+
+All nodes share one file system, so only its node affinity ties a volume to the selected node. A volume of the
+class `movable` has no such affinity.
 """
 
 import http.client
@@ -18,6 +21,7 @@ import urllib.error
 import urllib.request
 
 NAME = "kubelab.local/hostpath"  # manifests/storage.yaml uses the same name.
+MOVABLE_CLASS = "movable"
 PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
 API, PKI, VOLUMES = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
 TLS = ssl.create_default_context(cafile=PKI / "ca.crt")
@@ -60,6 +64,7 @@ def provision(claim):
     directory.mkdir(exist_ok=True)
     directory.chmod(0o777)
     on_node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    affinity = {"nodeAffinity": {"required": {"nodeSelectorTerms": [on_node]}}}
     write(
         "POST",
         "persistentvolumes",
@@ -77,7 +82,7 @@ def provision(claim):
                 "capacity": {"storage": spec["resources"]["requests"]["storage"]},
                 "persistentVolumeReclaimPolicy": "Delete",
                 "hostPath": {"path": str(directory), "type": "Directory"},
-                "nodeAffinity": {"required": {"nodeSelectorTerms": [on_node]}},
+                **({} if spec["storageClassName"] == MOVABLE_CLASS else affinity),
             },
         },
     )
