@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Starts a small Kubernetes cluster. etcd, kube-apiserver, kube-controller-manager, kube-scheduler,
-# kube-proxy, the volume provisioner, and a containerd and a kubelet for each node run as processes. CoreDNS
-# runs as a Pod.
+# kube-proxy, CoreDNS, the volume provisioner, and a containerd and a kubelet for each node run as processes.
 #
 #   up.sh all      Starts everything.
 #   up.sh control  Starts only etcd, the API server and the controllers.
@@ -22,7 +21,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 mode=$1
 data=$STATE/data logs=$STATE/logs pki=$STATE/pki conf=$STATE/conf
 host_bridge=kubelab-n api_ip=10.245.0.254 # This bridge carries the node addresses, which start at 10.245.0.1.
-pods=10.244 services=10.96.0.0/16 balancers=10.97.0.0/24 service_api=10.96.0.1 service_dns=10.96.0.10
+pods=10.244 services=10.96.0.0/16 balancers=10.97.0.0/24 service_api=10.96.0.1
 api=https://127.0.0.1:6443
 mkdir -p "$data/volumes" "$RUN" "$logs" "$pki" "$conf"
 # The components are written in Go. Fewer garbage collections leave more processor time for the tests.
@@ -168,7 +167,7 @@ failCgroupV1: false
 failSwapOn: false
 oomScoreAdj: 0
 maxOpenFiles: 20000
-clusterDNS: [$service_dns]
+clusterDNS: [$api_ip]
 clusterDomain: cluster.local
 resolvConf: $conf/resolv.conf
 podLogsDir: $data/$n/pod-logs
@@ -202,6 +201,25 @@ conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeou
 iptables: {minSyncPeriod: 100ms, syncPeriod: 30s}
 YAML
   start kube-proxy "$BIN/kube-proxy" --config="$conf/kube-proxy.yaml" --v=1
+}
+
+# CoreDNS belongs to no node, so that it survives the drain and the loss of each. The times are those of the
+# Corefile in the Kubernetes documentation. The cache also holds the answer that a name does not exist.
+start_dns() {
+  cat >"$conf/Corefile" <<COREFILE
+.:53 {
+    bind $api_ip
+    errors
+    ready 127.0.0.1:8181
+    kubernetes cluster.local in-addr.arpa ip6.arpa {
+        kubeconfig $conf/admin.kubeconfig kubelab
+        pods insecure
+        ttl 30
+    }
+    cache 30
+}
+COREFILE
+  start coredns "$BIN/coredns" -conf "$conf/Corefile"
 }
 
 # --- Control plane
@@ -281,16 +299,16 @@ main() {
       start_kubelet "$i"
     done
     start_kube_proxy
+    start_dns
   fi
   wait_for 300 "kube-controller-manager is healthy" curl -fsSk https://127.0.0.1:10257/healthz
   wait_for 300 "kube-scheduler is healthy" curl -fsSk https://127.0.0.1:10259/healthz
   wait_for 300 "there is a default service account" kubectl -n default get serviceaccount default
   if [[ $mode == all ]]; then
     wait_for 300 "$NODES node(s) ready" nodes_ready
-    sed "s,@COREDNS@,$BIN/coredns," "$here/manifests/dns.yaml" |
-      kubectl apply -f - -f "$here/manifests/storage.yaml" >"$logs/apply.log"
+    kubectl apply -f "$here/manifests/storage.yaml" >"$logs/apply.log"
     start local-provisioner "$PYTHON" "$here/provisioner.py" "$api" "$pki" "$data/volumes"
-    wait_for 300 "DNS is ready" kubectl -n kube-system rollout status deploy/coredns --timeout=5s
+    wait_for 300 "DNS is ready" curl -fsS http://127.0.0.1:8181/ready
   fi
   all_alive
   say "up"
