@@ -44,7 +44,7 @@ def kubernetes(request, worker_id):
             if not keep:
                 lab.down()
             world = KubernetesWorld(lab, directory / "default")
-            with world.connected(config.getoption("lab_nodes"), IMAGES):
+            with world.connected(config.getoption("lab_nodes"), IMAGES, config.getoption("lab_kubernetes")):
                 yield world
             passed = request.session.testsfailed == earlier_failures
         finally:

@@ -37,6 +37,11 @@ def pytest_addoption(parser):
         help="the number of nodes; with fewer than three, the three_brokers tests are skipped (default: 3)",
     )
     group.addoption(
+        "--lab-kubernetes",
+        metavar="VERSION",
+        help="the release of Kubernetes, such as 1.29.4 (default: the one in tests/e2e/kube/packages.txt)",
+    )
+    group.addoption(
         "--keep-lab",
         action="store_true",
         help="leave the lab running at the end, and reuse a running lab after importing the present images",

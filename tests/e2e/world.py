@@ -74,26 +74,26 @@ class KubernetesWorld(World):
     # --- The lab and its namespaces
 
     @contextlib.contextmanager
-    def connected(self, nodes, archives):
-        """Starts the lab unless it is running, and imports the image archives.
+    def connected(self, nodes, archives, version=None):
+        """Starts the lab unless it is running that version of Kubernetes, and imports the image archives.
 
         Within the context, the calling thread and everything that it starts are in the lab's network. They
         can reach the addresses of nodes and Pods, but no package registry.
         """
         check(self.python, "the Kafka clients must be installed before the registries are out of reach")
         images = [*archives, labs.image_with(packages.command("kcat", "kcat"), CLIENT_IMAGE)]
-        if self.lab.is_up():
+        if self.lab.is_up() and self.lab.programs == labs.programs(version).resolve():
             for archive in images:
                 self.lab.import_image(archive)
         else:
-            self.lab.up(nodes, images=images)
+            self.lab.up(nodes, images=images, version=version)
         with (
             pytest.MonkeyPatch.context() as environment,
             _in_network(f"/proc/{self.lab.first_pid()}/ns/net") as self._outer_network,
         ):
             environment.setenv("KUBECONFIG", str(self.lab.kubeconfig))
             # kubectl finds its plugins on the PATH.
-            environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
+            environment.setenv("PATH", f"{self.lab.programs}:{PLUGIN.parent}", prepend=":")
             for name in ("KUBECACHEDIR", "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME"):
                 environment.setenv(name, str(self.scratch))
             self.api = Api(self.lab.state / "pki")

@@ -9,6 +9,7 @@ import contextlib
 import fcntl
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -53,24 +54,26 @@ for directory in /var/lib/cni /var/lib/kubelet; do
   mkdir -p "$directory" && mount -t tmpfs tmpfs "$directory"
 done
 mount --make-rshared /
-# Each kubelet mounts its own directory here. See start_kubelet in up.sh.
-mount --make-private /var/lib/kubelet
+# Each node mounts its own directories here. See start_on_node in up.sh.
+for directory in /var/lib/kubelet /var/log; do mount --make-private "$directory"; done
 exec "$pause"
 """
 
 
-def programs():
+def programs(version=None):
     """Returns the directory that holds the Kubernetes programs, helm, pause and the base images.
 
-    The first call installs them, and so does the first call after a change to packages.txt or images/."""
-    sources = [HERE / "packages.txt", *sorted((HERE / "images").glob("*.*"))]
-    return (
-        packages.made_once("kubelab", "".join(source.read_text() for source in sources), _install)
-        / "conda/bin"
-    )
+    `version` is a release of Kubernetes, such as "1.29.4", that replaces the one in packages.txt. The first
+    call for a version installs it, and so does the first call after a change to packages.txt or images/.
+    """
+    pins = (HERE / "packages.txt").read_text()
+    if version:
+        pins = re.sub(r"(?m)^(kubernetes-(?:server|client))=.*", rf"\1={version}", pins)
+    key = pins + "".join(source.read_text() for source in sorted((HERE / "images").glob("*.*")))
+    return packages.made_once("kubelab", key, lambda directory: _install(directory, pins)) / "conda/bin"
 
 
-def _install(directory):
+def _install(directory, pins):
     if not shutil.which("micromamba"):
         raise Failure(
             "Cannot install Kubernetes and Helm, because micromamba is missing: download that single "
@@ -78,6 +81,7 @@ def _install(directory):
             '"Micromamba Installation" of the Mamba documentation describes, and put it on the PATH.'
         )
     print("Installing Kubernetes and Helm from conda-forge.", file=sys.stderr, flush=True)
+    (directory / "packages.txt").write_text(pins)
     # The package cache is temporary, so that deleting Dohle's cache directory frees all the space.
     with tempfile.TemporaryDirectory(dir=directory) as cache:
         run(
@@ -94,7 +98,7 @@ def _install(directory):
                 "--channel",
                 "conda-forge",
                 "--file",
-                HERE / "packages.txt",
+                directory / "packages.txt",
             ],
             timeout_s=1800,
             env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"},
@@ -162,18 +166,24 @@ class Lab:
     def nodes(self):
         return [d.name for d in sorted((self.state / "data").glob("n[1-9]"))]
 
-    def up(self, nodes=1, mode="all", images=()):
+    @property
+    def programs(self):
+        """Returns the directory of the programs with which the lab was started."""
+        return (self.state / "bin").resolve()
+
+    def up(self, nodes=1, mode="all", images=(), version=None):
         """Starts a new cluster and imports `images` on every node.
 
-        Stops a running lab of the same name first.
+        Stops a running lab of the same name first. `version` is the argument of programs().
         """
         if os.geteuid() != 0:
             raise Failure("running Kubernetes with kubelets requires root")
-        binaries = programs()
+        binaries = programs(version)
         self.down()
         for part in ("images", "logs", "settings"):
             (self.state / part).mkdir(parents=True)
         self.state.chmod(0o700)  # The directory holds private keys.
+        (self.state / "bin").symlink_to(binaries)
         for i, archive in enumerate(images):
             _link_or_copy(archive, self.state / f"images/{i}.tar")
         self._enter_namespaces(binaries)
@@ -263,7 +273,7 @@ class Lab:
             *self._inside("n"),
             "env",
             f"KUBECONFIG={self.kubeconfig}",
-            f"PATH={programs()}:{os.environ['PATH']}",
+            f"PATH={self.programs}:{os.environ['PATH']}",
             *[str(c) for c in command],
         ]
 
@@ -306,6 +316,11 @@ class Lab:
             for chain, direction in (("FORWARD", "-i"), ("FORWARD", "-o"), ("INPUT", "-i"), ("OUTPUT", "-o"))
         )
 
+    def tag_image(self, reference, other):
+        """Gives an imported image a further name on every node."""
+        for node in self.nodes:
+            self.ctr(node, "images", "tag", "--force", reference, other)
+
     def import_image(self, archive):
         for node in self.nodes:
             self.ctr(node, "images", "import", archive)
@@ -329,6 +344,11 @@ class Lab:
         kubelet.
         """
         self.ctr(node, "tasks", "kill", "-s", name, container)
+
+    def network_of(self, node, container):
+        """Returns the path of a running container's network namespace, as seen from outside of the lab."""
+        pids = dict(line.split()[:2] for line in self.ctr(node, "tasks", "list").splitlines())
+        return f"/proc/{self.first_pid()}/root/proc/{pids[container]}/ns/net"
 
     def down(self):
         """Stops the lab and removes its state. Safe to call more than once."""

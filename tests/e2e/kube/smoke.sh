@@ -16,6 +16,8 @@ names=$(for i in 0 1 2; do kubectl exec brk-0 -c brk -- nc "brk-$i.brk-headless"
 say "a headless service names its pods"
 kubectl exec brk-0 -c brk -- wget -qO- http://web/ | grep -q web-
 say "a cluster address reaches a pod"
+[[ $(kubectl logs brk-0 -c init) == *uid=10001* ]]
+say "a container has a log"
 
 resolves() { kubectl exec brk-0 -c brk -- nslookup -type=a "$1.default.svc.cluster.local" >/dev/null 2>&1; }
 is_unknown() { ! resolves "$1"; }

@@ -95,6 +95,18 @@ make_control_group() { # The argument is CGROUP/NODE.
   done
 }
 
+# The programs of a node use two fixed paths, so each node gets its own directories there. A kubelet binds
+# /var/lib/kubelet/device-plugins/kubelet.sock whatever its --root-dir is, and exits if another kubelet binds it at
+# the same moment. It also deletes the logs of unknown Pods from /var/log/pods, which Kubernetes 1.29 cannot move.
+# All other mounts still propagate between the kubelet and containerd.
+start_on_node() { # The arguments are NODE NAME COMMAND...
+  local node_logs=$data/$1/log name=$2
+  shift 2
+  mkdir -p "$node_logs"
+  start "$name" unshare --mount --propagation unchanged \
+    sh -c 'mount -t tmpfs tmpfs /var/lib/kubelet && mount --bind "$0" /var/log && exec "$@"' "$node_logs" "$@"
+}
+
 start_containerd() { # The argument is the number of the node.
   local i=$1 n=n$1
   mkdir -p "$conf/$n/cni" "$RUN/$n"
@@ -131,7 +143,7 @@ disabled_plugins = ["io.containerd.snapshotter.v1.aufs", "io.containerd.snapshot
 [plugins."io.containerd.internal.v1.opt"]
   path = "$data/$n/containerd-opt"
 TOML
-  start "containerd-$n" containerd --config "$conf/$n/containerd.toml"
+  start_on_node "$n" "containerd-$n" containerd --config "$conf/$n/containerd.toml"
 }
 
 import_images() { # The argument is the number of the node.
@@ -144,7 +156,7 @@ import_images() { # The argument is the number of the node.
 
 start_kubelet() { # The argument is the number of the node.
   local i=$1 n=n$1
-  mkdir -p "$data/$n/kubelet" "$data/$n/manifests" "$data/$n/pod-logs"
+  mkdir -p "$data/$n/kubelet" "$data/$n/manifests"
   certificate "kubelet-$n" "/O=system:nodes/CN=system:node:$n" "" clientAuth
   certificate "kubelet-$n-server" "/O=system:nodes/CN=system:node:$n" "DNS:$n,IP:10.245.0.$i,IP:127.0.0.1" serverAuth
   kubeconfig "kubelet-$n"
@@ -170,7 +182,6 @@ maxOpenFiles: 20000
 clusterDNS: [$api_ip]
 clusterDomain: cluster.local
 resolvConf: $conf/resolv.conf
-podLogsDir: $data/$n/pod-logs
 staticPodPath: $data/$n/manifests
 volumePluginDir: $data/$n/volume-plugins
 serializeImagePulls: false
@@ -179,10 +190,7 @@ evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available:
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
 YAML
-  # A kubelet binds /var/lib/kubelet/device-plugins/kubelet.sock whatever its --root-dir is, and exits if another
-  # kubelet binds it at the same moment. Each kubelet therefore gets its own /var/lib/kubelet. The volumes that it
-  # mounts elsewhere still propagate to containerd.
-  start "kubelet-$n" unshare --mount --propagation unchanged sh -c 'mount -t tmpfs tmpfs /var/lib/kubelet && exec "$@"' sh \
+  start_on_node "$n" "kubelet-$n" \
     "$BIN/kubelet" --config="$conf/$n/kubelet.yaml" --kubeconfig="$conf/kubelet-$n.kubeconfig" \
     --hostname-override="$n" --node-ip="10.245.0.$i" --node-labels="topology.kubernetes.io/zone=zone-$n" --root-dir="$data/$n/kubelet" --cert-dir="$data/$n/kubelet-pki" --v=2
 }

@@ -20,6 +20,7 @@ _SCENARIO_OPTIONS = (
     "--chaos-seconds",
     "--kills",
     "--lab-nodes",
+    "--lab-kubernetes",
     "--accident-rounds",
 )
 _FAILED_STEPS = pytest.StashKey[dict]()
