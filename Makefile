@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and tests/run_suites decides which suites run at the same time.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push sign manifests clean help
-.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e upgrade-tests install-tests arm64 sanitizers races fuzz sim bench instructions profile
+.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e oldest-kubernetes upgrade-tests install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: kafka-diff cli-reference docs screenshots search
 
@@ -128,8 +128,8 @@ test-programs: deps-test-all $(call IF_SUITE,chaos%,deps-chaos) $(call IF_SUITE,
 test-tools: deps-test-all build
 	@$(NINJA) -C build tools
 
-# Each of these suites but `sim` compiles the tree again. .github/workflows/weekly.yml runs them in parallel.
-RELEASE_SUITES ?= sim shipped-tests upgrade-tests install-tests arm64 self-contained sanitizers races fuzz
+# Most of these suites compile the tree again. .github/workflows/weekly.yml runs them in parallel.
+RELEASE_SUITES ?= sim shipped-tests oldest-kubernetes upgrade-tests install-tests arm64 self-contained sanitizers races fuzz
 test-release:  ## Runs the RELEASE_SUITES, which test other builds than the everyday one, as test-all does; needs root
 	@tests/run_suites $(ARGS) $(RELEASE_SUITES)
 
@@ -190,6 +190,10 @@ containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
 	@$(SCENARIOS) tests/e2e -- --times $(if $(ARGS),,-m 'not alone') -n $$(($(JOBS) < 4 ? $(JOBS) + 1 : 4)) $(ARGS)
 	@$(if $(ARGS),,$(SCENARIOS) tests/e2e -- --times -m alone)
+
+# The version matches kubeVersion in the charts.
+oldest-kubernetes:  ## Plays the ordinary week of `make e2e` on the oldest supported Kubernetes; needs root
+	@tests/run e2e/test_ordinary_week -- --times --lab-kubernetes 1.29.4 $(ARGS)
 
 upgrade-tests:  ## Builds an earlier version, upgrades its Cluster on a real Kubernetes and rolls it back; needs root
 	@tests/run tests/upgrade -- --times $(ARGS)

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [sim, shipped-tests, upgrade-tests, install-tests, arm64, self-contained, sanitizers, races, fuzz]
+        suite: [sim, shipped-tests, oldest-kubernetes, upgrade-tests, install-tests, arm64, self-contained, sanitizers, races, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

@@ -60,9 +60,7 @@ class Traffic:
         for stream in self.streams:
             reported = stream.errors()
             errors += [
-                line
-                for line in reported[self._known[stream.name] :]
-                if not (line.startswith("uncommitted ") and _code(line) in passing)
+                line for line in reported[self._known[stream.name] :] if commit_error(line) not in passing
             ]
             self._known[stream.name] = len(reported)
         check(not errors, f"the clients received errors: {errors[:5]}")
@@ -77,9 +75,10 @@ class Traffic:
         self._judge(RETRIABLE)
 
 
-def _code(line):
-    match = re.search(r"code=(\w+)", line)
-    return match.group(1) if match else line
+def commit_error(line):
+    """Returns the code with which librdkafka reports a failed commit, or None for any other output line."""
+    match = re.match(r"uncommitted .*?code=(\w+)", line)
+    return match and match.group(1)
 
 
 def _now_us():

@@ -136,7 +136,11 @@ class Stream:
         return {int(p): int(o) for p, o in self._of("committed")}
 
     def positions_read(self):
-        return {(int(p), int(o)) for p, o, _ in self._of("read")}
+        return {(int(p), int(o)) for p, o, *_ in self._of("read")}
+
+    def reads(self):
+        """Returns the partition of each record that the consumer has read, and the time in microseconds."""
+        return [(int(p), int(read_us)) for p, _, _, read_us in self._of("read")]
 
 
 def longest_gap_ms(acks, from_us=0):
@@ -149,12 +153,15 @@ def longest_gap_ms(acks, from_us=0):
     return max(gaps, default=0) / 1000
 
 
-def read_logs(bootstrap, topic, partitions, properties=None, timeout_s=120):
-    """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
+def read_logs(bootstrap, topic, partitions, properties=None, timeout_s=120, launcher=()):
+    """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}.
+
+    `launcher` holds the words that precede kcat on the command line.
+    """
     settings = [f"-X{key}={value}" for key, value in {"check.crcs": "true", **(properties or {})}.items()]
     words = ["-b", bootstrap, "-m", 20, *settings, "-C", "-t", topic, "-e", "-q", "-f", "%p %o %s\n"]
     logs = {partition: [] for partition in range(partitions)}
-    for line in run([packages.command("kcat", "kcat"), *words], timeout_s)[1].splitlines():
+    for line in run([*launcher, packages.command("kcat", "kcat"), *words], timeout_s)[1].splitlines():
         partition, offset, value = line.split(" ")
         logs[int(partition)].append((int(offset), value))
     return logs

@@ -101,7 +101,7 @@ def consume():
             if message.error():
                 say("unread", message.error())
                 continue
-            say("read", message.partition(), message.offset(), message.value().decode())
+            say("read", message.partition(), message.offset(), message.value().decode(), now_us())
             offsets[message.partition()] = message.offset() + 1
         if offsets:
             commit(consumer, offsets)

@@ -120,7 +120,7 @@ public final class Stream {
         if (records.isEmpty()) continue;
         Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
         for (ConsumerRecord<String, String> record : records) {
-          say("read " + record.partition() + " " + record.offset() + " " + record.value());
+          say("read " + record.partition() + " " + record.offset() + " " + record.value() + " " + System.nanoTime() / 1000);
           offsets.put(new TopicPartition(record.topic(), record.partition()), new OffsetAndMetadata(record.offset() + 1));
         }
         commit(consumer, offsets);
