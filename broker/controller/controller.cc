@@ -77,10 +77,15 @@ env::Task<StatusOr<Response>> ServeNode(DecisionRunner& runner, const Request& r
 // Serves a client's change of configurations, and then runs elections if it has changed
 // unclean.leader.election.enable.
 template <typename Request, typename Response>
-env::Task<StatusOr<Response>> ServeConfigChange(DecisionRunner& runner, const Request& request,
+env::Task<StatusOr<Response>> ServeConfigChange(DecisionRunner& runner,
+                                                const Controller::Reachability& unable_to_reach,
+                                                const Request& request,
                                                 RequestDecision<Request, Response> decide,
                                                 std::string client) {
-  const std::vector<VoterState> voters = runner.Voters();
+  std::vector<VoterState> voters = runner.Voters();
+  for (VoterState& voter : voters) {
+    if (unable_to_reach) voter.unreachable_from = unable_to_reach(voter.id);
+  }
   bool elect = false;
   ResponseDecision<Response> with_voters = [&](DecisionContext context) {
     context.voters = voters;
@@ -197,12 +202,13 @@ env::Task<Status> Controller::ReportKeys(const KeyReport& report) {
 
 env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> Controller::IncrementalAlterConfigs(
     const kafka::IncrementalAlterConfigsRequest& request, std::string client) {
-  return ServeConfigChange(*runner_, request, controller::IncrementalAlterConfigs, std::move(client));
+  return ServeConfigChange(*runner_, unable_to_reach_, request, controller::IncrementalAlterConfigs,
+                           std::move(client));
 }
 
 env::Task<StatusOr<kafka::AlterConfigsResponse>> Controller::AlterConfigs(
     const kafka::AlterConfigsRequest& request, std::string client) {
-  return ServeConfigChange(*runner_, request, controller::AlterConfigs, std::move(client));
+  return ServeConfigChange(*runner_, unable_to_reach_, request, controller::AlterConfigs, std::move(client));
 }
 
 env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(

@@ -18,6 +18,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -132,6 +133,10 @@ class Controller {
   // Makes the heartbeats of `broker` fence it for as long as the other brokers can serve all its partitions. kNoNode
   // ends that. Returns the previous value. It may be called from any thread, also on a standby controller.
   NodeId SetLossyBroker(NodeId broker) { return NodeId(lossy_broker_.exchange(broker.value())); }
+  // Sets the function that returns the nodes which cannot reach a voter. Restart permits depend on it. Call this method
+  // before the first request. The function must be thread-safe, and must stay valid while requests arrive.
+  using Reachability = std::function<std::vector<NodeId>(NodeId voter)>;
+  void SetReachability(Reachability unable_to_reach) { unable_to_reach_ = std::move(unable_to_reach); }
 
   // ---- Periodic tasks
   //
@@ -157,6 +162,7 @@ class Controller {
   const std::unique_ptr<DecisionRunner> runner_;
   std::atomic<int64_t> timed_out_sessions_ = 0;
   std::atomic<int32_t> lossy_broker_ = kNoNode.value();
+  Reachability unable_to_reach_;
   // The following members are used only by decisions, which run in the metadata lane.
   BrokerSessions* const sessions_;  // `runner_` owns them.
   const std::unique_ptr<PeriodicTasks> periodic_tasks_;

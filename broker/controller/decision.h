@@ -25,6 +25,7 @@ using metadata::VersionedRecord;
 struct VoterState {
   NodeId id = kNoNode;
   bool caught_up = false;
+  std::vector<NodeId> unreachable_from = {};  // The nodes whose pings do not reach the voter.
 };
 
 class LogReports;

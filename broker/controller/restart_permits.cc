@@ -1,6 +1,7 @@
 #include "broker/controller/restart_permits.h"
 
 #include <algorithm>
+#include <map>
 
 #include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
@@ -24,11 +25,17 @@ class UnavailableNodes {
       const bool seen = context.image.cluster.Broker(id) != nullptr;
       if (id != broker && !seen && HoldsPermit(context, id)) permits_.push_back(id);
     }
+    // The complaints of the node itself do not count, because its restart may be the repair.
+    for (const VoterState& voter : context.voters) {
+      for (const NodeId from : voter.unreachable_from) {
+        if (from != broker && voter.caught_up && !Has(voter.id)) unreachable_.emplace(voter.id, from);
+      }
+    }
   }
 
   const std::vector<NodeId>& permits() const { return permits_; }
   bool Has(NodeId id) const {
-    if (id == broker_ || Contains(permits_, id)) return true;
+    if (id == broker_ || Contains(permits_, id) || unreachable_.contains(id)) return true;
     return image_.cluster.Broker(id) != nullptr && !image_.cluster.IsActive(id);
   }
   // Returns a text such as "broker 3" or "broker 3 while other nodes (1, 2) hold restart permits".
@@ -36,6 +43,11 @@ class UnavailableNodes {
     std::string others;
     for (const NodeId id : permits_) others += fmt::format("{}{}", others.empty() ? "" : ", ", id.value());
     const char* kind = image_.cluster.Broker(broker_) == nullptr ? "controller" : "broker";
+    if (!unreachable_.empty()) {
+      const auto [voter, from] = *unreachable_.begin();
+      return fmt::format("{} {} while node {} cannot reach node {}", kind, broker_.value(), from.value(),
+                         voter.value());
+    }
     if (others.empty()) return fmt::format("{} {}", kind, broker_.value());
     return fmt::format("{} {} while other nodes ({}) hold restart permits", kind, broker_.value(), others);
   }
@@ -44,6 +56,7 @@ class UnavailableNodes {
   const NodeId broker_;
   const MetadataImage& image_;
   std::vector<NodeId> permits_;
+  std::map<NodeId, NodeId> unreachable_;  // Maps a voter to one of the nodes that cannot reach it.
 };
 
 ApiError CheckPartition(const UnavailableNodes& unavailable, const PartitionView& partition) {

@@ -29,9 +29,10 @@ bool HoldsPermit(const DecisionContext& context, NodeId broker);
 // permit and is always accepted. Any other value must be in the future, by at most kMaxPermitMs on the
 // controller's clock.
 //
-// The check assumes that these nodes are down: `broker`, all other permit holders, and all brokers that are
-// fenced or shutting down. Each partition with `broker` in its ISR must then keep min.insync.replicas
-// replicas in sync, and the quorum must keep a majority of voters that are caught up.
+// The check assumes that these nodes are down: `broker`, all other permit holders, all brokers that are
+// fenced or shutting down, and all voters that a node other than `broker` cannot reach. Each partition with `broker` in
+// its ISR must then keep min.insync.replicas replicas in sync, and the quorum must keep a majority of voters that are
+// caught up.
 //
 // Some partitions and quorums cannot tolerate any restart, because the replication factor is not above
 // min.insync.replicas or because there are at most two voters. In that case, the permit is granted only if no

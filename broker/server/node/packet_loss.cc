@@ -17,6 +17,8 @@ constexpr int kMinRunsOfLossyLink = 5;
 constexpr int kMaxExceptionalPings = 2;
 // The connection of a lossy link is often closed for several seconds.
 constexpr absl::Duration kRatingLifetime = absl::Seconds(10);
+// A node that has stopped pinging has probably stopped too. A voter records its own ratings only once a second.
+constexpr absl::Duration kDownRatingLifetime = absl::Seconds(2);
 
 }  // namespace
 
@@ -57,6 +59,15 @@ int LossDetector::CountLinks(LinkQuality quality, NodeId node, bool touching) co
 
 bool LossDetector::OthersLosePackets(NodeId node) const {
   return CountLinks(LinkQuality::kLossy, node, /*touching=*/false) > 0;
+}
+
+std::vector<NodeId> LossDetector::UnableToReach(NodeId voter, env::MonotonicTime now) const {
+  std::vector<NodeId> nodes;
+  for (const auto& [from, ratings] : ratings_) {
+    const bool down = std::ranges::count(ratings.links, LinkRating{voter, LinkQuality::kDown}) > 0;
+    if (down && now - ratings.time < kDownRatingLifetime) nodes.push_back(from);
+  }
+  return nodes;
 }
 
 NodeId LossDetector::FindSuspect() const {

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "broker/server/node/ping.h"
@@ -51,6 +52,8 @@ class LossDetector {
   NodeId Judge(env::MonotonicTime now);
   // Returns true if a link between two nodes other than `node` is lossy.
   bool OthersLosePackets(NodeId node) const;
+  // Returns the nodes whose current pings report that they cannot reach `voter`.
+  std::vector<NodeId> UnableToReach(NodeId voter, env::MonotonicTime now) const;
 
  private:
   struct Ratings {

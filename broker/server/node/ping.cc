@@ -7,13 +7,17 @@
 #include "lib/base/parse_number.h"
 
 namespace dohle::server {
+namespace {
+
+constexpr std::string_view kQualityLetters = "?cld";  // The letters are in the order of LinkQuality.
+
+}  // namespace
 
 std::string FormatPing(const Ping& ping) {
   std::string text = fmt::format("{}.{}.{}", ping.node.value(), ping.process, ping.broker_epoch.value());
   for (const LinkRating& link : ping.links) {
     if (link.quality == LinkQuality::kUnknown) continue;
-    text += link.quality == LinkQuality::kClean ? ".c" : ".l";
-    text += std::to_string(link.voter.value());
+    text += fmt::format(".{}{}", kQualityLetters[static_cast<size_t>(link.quality)], link.voter.value());
   }
   return text;
 }
@@ -32,9 +36,10 @@ std::optional<Ping> ParsePing(std::string_view text) {
   constexpr size_t kMaxLinks = 16;
   while (!text.empty() && ping.links.size() < kMaxLinks) {
     const std::string_view field = take_field();
-    if (!field.starts_with('c') && !field.starts_with('l')) continue;
+    const size_t quality = field.empty() ? std::string_view::npos : kQualityLetters.find(field[0], 1);
+    if (quality == std::string_view::npos) continue;
     if (const std::optional<int32_t> voter = ParseNumber<int32_t>(field.substr(1)))
-      ping.links.push_back({NodeId(*voter), field[0] == 'c' ? LinkQuality::kClean : LinkQuality::kLossy});
+      ping.links.push_back({NodeId(*voter), static_cast<LinkQuality>(quality)});
   }
   return ping;
 }

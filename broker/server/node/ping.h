@@ -22,7 +22,8 @@ namespace dohle::server {
 inline constexpr std::string_view kPingSoftwareName = "dohle-ping";
 inline constexpr absl::Duration kPingInterval = absl::Milliseconds(250);
 
-enum class LinkQuality : uint8_t { kUnknown, kClean, kLossy };
+// A link is down if it is not known to be lossy, and its last connection attempt or ping has failed.
+enum class LinkQuality : uint8_t { kUnknown, kClean, kLossy, kDown };
 
 // The sender's rating of its link to one voter (see packet_loss.h).
 struct LinkRating {

@@ -19,6 +19,14 @@ constexpr absl::Duration kVerdictLifetime = absl::Seconds(3);
 
 }  // namespace
 
+PingMonitor::PingMonitor(controller::Controller& controller, metadata::MetadataLog& log, env::Env& env)
+    : controller_(controller), log_(log), env_(env) {
+  controller.SetReachability([this](NodeId voter) {
+    const MutexLock lock(mutex_);
+    return losses_.UnableToReach(voter, env_.clock.Now());
+  });
+}
+
 bool PingMonitor::IsMember(NodeId node) const {
   return log_.cache().Current()->cluster.Broker(node) != nullptr ||
          log_.Describe().voter_set.Find(node) != nullptr;

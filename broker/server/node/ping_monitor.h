@@ -13,7 +13,8 @@
 // Each silence is judged once. The monitor watches the node again when its next ping arrives.
 //
 // The monitor also keeps a node that loses many packets from leading partitions or the quorum (see packet_loss.h). While
-// other nodes lose packets, a silence is weak evidence and fences no broker.
+// other nodes lose packets, a silence is weak evidence and fences no broker. For restart permits, the monitor tells the
+// controller which nodes cannot reach a voter.
 //
 // This class is thread-safe.
 #pragma once
@@ -42,8 +43,7 @@ class PingMonitor : public metadata::QuorumListener {
  public:
   // All arguments must outlive this object, which must outlive all connections that carry pings. The object must
   // be notified of a leader change after the ControllerLifecycle, which activates the controller.
-  PingMonitor(controller::Controller& controller, metadata::MetadataLog& log, env::Env& env)
-      : controller_(controller), log_(log), env_(env) {}
+  PingMonitor(controller::Controller& controller, metadata::MetadataLog& log, env::Env& env);
 
   // Records a ping, whose sender the caller must have authorized. It must be called on the executor of the
   // connection. A ping is ignored unless its node is a registered broker or a voter, or has been watched before.

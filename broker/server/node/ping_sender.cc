@@ -34,6 +34,7 @@ struct PingSender::Link {
   int64_t failures = 0;  // The failures since the last acknowledged ping.
   env::MonotonicTime acknowledged_at;
   bool suspected = false;
+  bool down = true;  // It is false while the voter responds, even if it rejects the pings.
   LinkHistory history;
   env::StopSignal stop;
   // Stopping this signal ends the pause that follows the latest ping or connection attempt.
@@ -82,7 +83,11 @@ env::Task<void> PingSender::FollowVoters(std::shared_ptr<env::StopSignal> stop) 
 Ping PingSender::MakePing() const {
   Ping ping{options_.node_id, process_, epoch_.Get()};
   const env::MonotonicTime now = env_.clock.Now();
-  for (const auto& [voter, link] : links_) ping.links.push_back({voter, link->history.Rate(now)});
+  for (const auto& [voter, link] : links_) {
+    const LinkQuality quality = link->history.Rate(now);
+    ping.links.push_back(
+        {voter, link->down && quality != LinkQuality::kLossy ? LinkQuality::kDown : quality});
+  }
   return ping;
 }
 
@@ -123,6 +128,7 @@ env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
     if (failure.ok()) failure = co_await SendPings(link);
     if (!link->client->connecting()) link->client->Disconnect();
     const bool rejected = absl::IsUnimplemented(failure) || absl::IsUnauthenticated(failure);
+    link->down = !rejected;
     rejections = rejected ? rejections + 1 : 0;
     const absl::Duration delay =
         std::max(kPingBackoff.Delay(link->failures++), kRejectedPingBackoff.Delay(rejections - 1));
@@ -153,6 +159,7 @@ env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
       co_return MakeStatus(StatusCode::kUnimplemented, "the voter does not accept pings");
     acknowledged = true;
     link->failures = 0;
+    link->down = false;
     // The voter does not remember such an outage either, and so expects the next pings in the usual time.
     if (now - std::exchange(link->acknowledged_at, now) > kMaxPingTimeout) link->client->ForgetDelays();
     SetSuspected(*link, false);

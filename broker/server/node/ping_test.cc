@@ -18,6 +18,11 @@ TEST(PingTest, CarriesTheRatingsOfLinks) {
   EXPECT_EQ(ParsePing("1.2.3.c0..later.l1000"), ping);
 }
 
+TEST(PingTest, CarriesALinkThatIsDown) {
+  const Ping ping{NodeId(1), 2, BrokerEpoch(3), {{NodeId(0), LinkQuality::kDown}}};
+  EXPECT_EQ(ParsePing(FormatPing(ping)), ping);
+}
+
 TEST(PingTest, IgnoresFieldsOfLaterVersions) {
   EXPECT_EQ(ParsePing("1.2.3.more"), (Ping{NodeId(1), 2, BrokerEpoch(3)}));
 }
