@@ -10,6 +10,7 @@
 #include "broker/version.h"
 #include "lib/base/error_cause.h"
 #include "lib/base/log.h"
+#include "lib/base/parse_number.h"
 #include "lib/env/sleep.h"
 
 namespace dohle {
@@ -31,7 +32,14 @@ StatusOr<ProcessConfig> LoadProcessConfig(env::FileSystem& file_system, const Co
   DOHLE_ASSIGN_OR_RETURN(container::Adapted adapted, container::Adapt(invocation));
   adapted.sources.file_system = &file_system;
   DOHLE_ASSIGN_OR_RETURN(server::LoadedConfig config, server::LoadConfigSources(adapted.sources));
-  return ProcessConfig{std::move(config), std::move(adapted)};
+  const auto delay = environment.find("DOHLE_EXIT_DELAY_SECONDS");
+  const std::optional<uint16_t> seconds =
+      ParseNumber<uint16_t>(delay == environment.end() ? "0" : delay->second);
+  if (!seconds) {
+    return InvalidArgumentError("DOHLE_EXIT_DELAY_SECONDS must be a number of seconds, but it is '{}'.",
+                                delay->second);
+  }
+  return ProcessConfig{std::move(config), std::move(adapted), absl::Seconds(*seconds)};
 }
 
 void FitIntoMemoryLimit(std::optional<int64_t> limit_bytes, server::BrokerConfig& config) {
@@ -58,6 +66,7 @@ BrokerProcess::BrokerProcess(env::Env& env, ProcessConfig config, std::string ho
                              std::function<void()> terminate, SafetyRules rules)
     : env_(env),
       adapted_(std::move(config.adapted)),
+      exit_delay_(config.exit_delay),
       directories_(StorageDirectories(config.config.config)),
       terminate_(std::move(terminate)),
       broker_(
@@ -96,7 +105,7 @@ BrokerProcess::Ending BrokerProcess::Finish() {
   Status failure = failure_.ok() && !absl::IsCancelled(started_) ? started_ : failure_;
   if (failure.ok()) {
     log::Info("broker", "Shutdown is complete.");
-    return {};
+    return {.delay = exit_delay_};
   }
   if (absl::IsPermissionDenied(failure) && !adapted_.permission_advice.empty())
     failure = MakeStatus(failure.code(), "{}. {}", Message(failure), adapted_.permission_advice);

@@ -17,6 +17,10 @@ namespace dohle {
 struct ProcessConfig {
   server::LoadedConfig config;
   container::Adapted adapted;
+  // The value of DOHLE_EXIT_DELAY_SECONDS. After an orderly shutdown, the process stays for this long with all ports
+  // closed. A Pod loses its address as soon as it exits, and a connection that a Service still forwards to that address
+  // hangs until the client's timeout instead of being refused.
+  absl::Duration exit_delay;
 };
 
 // Reads the configuration from the command line, the variables and the files. `mount_info` is the text of
@@ -38,7 +42,8 @@ class BrokerProcess {
   struct Ending {
     bool restarts = false;  // True if the program must start again at once, to recover the quorum.
     int exit_code = 0;
-    Status failure;  // The error to print.
+    Status failure;             // The error to print.
+    absl::Duration delay = {};  // The time to wait before exiting.
   };
 
   // `terminate` is called, on any thread and possibly twice, if the broker cannot start or continue. The owner must
@@ -57,6 +62,7 @@ class BrokerProcess {
 
   env::Env& env_;
   const container::Adapted adapted_;
+  const absl::Duration exit_delay_;
   const std::vector<std::string> directories_;
   const std::function<void()> terminate_;
   Status started_;

@@ -68,16 +68,16 @@ env::Task<void> TerminateAfter(env::Task<void> task, env::PosixEnv* posix) {
   posix->RequestTermination();
 }
 
-// Also returns 0 if a termination signal arrives before the file has content.
-int RunAwaitFile(const std::string& file) {
+// Runs the task that `make_task` returns, until it ends or a termination signal arrives.
+void RunInterruptibly(const std::function<env::Task<void>(env::Env&)>& make_task) {
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1});
   posix.Start();
-  env::Spawn(*posix.env().executors.front(),
-             TerminateAfter(AwaitFile(&posix.env().file_system, file), &posix));
+  env::Spawn(*posix.env().executors.front(), TerminateAfter(make_task(posix.env()), &posix));
   posix.WaitForTermination();
   posix.Stop();
-  return 0;
 }
+
+env::Task<void> Pause(absl::Duration duration) { co_await env::Sleep(duration); }
 
 env::Task<void> ReturnFreeMemoryPeriodically() {
   env::LimitFreeMemory();
@@ -116,6 +116,7 @@ int Serve(env::PosixEnv& posix, ProcessConfig config, const std::vector<std::str
   const BrokerProcess::Ending ending = process.Finish();
   if (ending.restarts) return Fail(env::ExecProgram(arguments));
   if (!ending.failure.ok()) Fail(ending.failure);
+  if (ending.delay > absl::ZeroDuration()) RunInterruptibly([&](env::Env&) { return Pause(ending.delay); });
   return ending.exit_code;
 }
 
@@ -130,7 +131,10 @@ int Main(int argc, char** argv, char** variables) {
     std::printf("dohle-broker %s\n", kVersion);
     return 0;
   }
-  if (line->command == CommandLine::Command::kAwaitFile) return RunAwaitFile(line->awaited_file);
+  if (line->command == CommandLine::Command::kAwaitFile) {
+    RunInterruptibly([&](env::Env& own) { return AwaitFile(&own.file_system, line->awaited_file); });
+    return 0;
+  }
   const bool serve = line->command == CommandLine::Command::kServe;
   if (!serve) log::LogToStderr();
   const server::Environment environment = ReadEnvironment(variables);

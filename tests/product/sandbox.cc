@@ -155,6 +155,12 @@ void Sandbox::Finish() {
   const BrokerProcess::Ending ending =
       program_->broker != nullptr ? program_->broker->Finish() : BrokerProcess::Ending();
   Unload(CrashKind::kProcess);
+  if (ending.delay > absl::ZeroDuration()) {
+    surroundings_.sim.After(ending.delay, [process = process_] {
+      if (process->running) process->Exit({});
+    });
+    return;
+  }
   ending.restarts ? Load() : Exit(ending.exit_code, ending.failure);
 }
 
