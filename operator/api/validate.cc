@@ -69,6 +69,12 @@ void ValidateListener(const std::string& path, const Listener& listener, std::ve
     AddError(errors, path + ".name",
              "must not be controller or metrics, because these names are reserved. Choose another name");
   }
+  if (listener.name == "broker" && listener.type != ListenerType::kInternal) {
+    AddError(
+        errors, path + ".name",
+        "must not be broker for an external listener, because its Services would have the same names as the "
+        "brokers' own Services. Choose another name");
+  }
   if (listener.port == kMetricsPort || listener.port == kControllerPort) {
     AddError(errors, path + ".port",
              "must not be {} or {}, which are reserved for metrics and the controller. Choose another port",

@@ -211,19 +211,16 @@ class Planner {
     return OkStatus();
   }
 
-  // Replaces each name POD.SERVICE.NAMESPACE.svc with the Pod's address, regardless of the Service.
+  // Replaces each name POD.NAMESPACE.svc with the Pod's address. The name of a node's Pod ends with its ID.
   std::string ReplaceNames(std::string text) const {
     if (pod_context_.address_of == nullptr) return text;
     for (size_t at = 0; (at = text.find(domain_, at)) != std::string::npos;) {
-      const size_t service = LabelBefore(text, at);
-      const size_t pod = service == at || service == 0 || text[service - 1] != '.'
-                             ? std::string::npos
-                             : LabelBefore(text, service - 1);
-      if (pod == std::string::npos || pod == service - 1) {
+      const size_t pod = LabelBefore(text, at);
+      if (pod == at || !absl::ascii_isdigit(text[at - 1]) || (pod > 0 && text[pod - 1] == '.')) {
         at += domain_.size();
         continue;
       }
-      const std::string address = pod_context_.address_of(text.substr(pod, service - 1 - pod));
+      const std::string address = pod_context_.address_of(text.substr(pod, at - pod));
       text.replace(pod, at + domain_.size() - pod, address);
       at = pod + address.size();
     }

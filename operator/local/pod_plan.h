@@ -7,8 +7,7 @@
 // - A mount path is replaced with the directory of its volume. A claim is DATA/volumes/NAMESPACE/CLAIM.
 //   ConfigMap, Secret and emptyDir volumes are directories that are deleted with the Pod. The mount path of a
 //   Secret is also replaced in the files of ConfigMaps, because server.properties refers to certificates.
-// - A name of the form POD.SERVICE.NAMESPACE.svc in the Pod's own namespace is replaced with that Pod's
-//   address.
+// - The name POD.NAMESPACE.svc of a node in the Pod's own namespace is replaced with the address of that node's Pod.
 #pragma once
 
 #include <cstdint>

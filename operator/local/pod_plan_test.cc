@@ -85,23 +85,17 @@ TEST_F(PodPlanTest, TranslatesBrokerPod) {
   EXPECT_THAT(needs.config_maps, ElementsAre(testing::Pair("c-config", false)));
 }
 
-TEST_F(PodPlanTest, NamesInHeadlessServicesBecomeAddresses) {
+TEST_F(PodPlanTest, NamesOfNodesBecomeAddresses) {
   Json pod = k8s::ReadJson(kPod);
-  pod["spec"]["subdomain"] = "c-brokers";
   pod["spec"]["containers"][0]["args"] = {
-      "voters=0@c-broker-0.c-brokers.default.svc:9093,1@c-broker-1.c-brokers.default.svc:9093",
-      "a.c-controllers.default.svc:1",
-      "c-broker-0.c-brokers.other.svc",
-      "http://c-bootstrap.default.svc/",
-      ".c-brokers.default.svc",
-      "a..default.svc",
-      ".default.svc"};
+      "voters=0@c-broker-0.default.svc:9093,1@c-broker-1.default.svc:9093", "c-broker-0.other.svc",
+      "http://c-bootstrap.default.svc/", "a.b-0.default.svc", ".default.svc"};
   const StatusOr<PodPlan> plan = PlanPod(pod, around_);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_THAT(plan->containers[0].argv,
-              ElementsAre("/bin/dohle-broker", "voters=0@<c-broker-0>:9093,1@<c-broker-1>:9093", "<a>:1",
-                          "c-broker-0.c-brokers.other.svc", "http://c-bootstrap.default.svc/",
-                          ".c-brokers.default.svc", "a..default.svc", ".default.svc"));
+              ElementsAre("/bin/dohle-broker", "voters=0@<c-broker-0>:9093,1@<c-broker-1>:9093",
+                          "c-broker-0.other.svc", "http://c-bootstrap.default.svc/", "a.b-0.default.svc",
+                          ".default.svc"));
 }
 
 TEST_F(PodPlanTest, ReportsUnsupportedFeatures) {

@@ -55,7 +55,7 @@ std::string LogDirs(const api::ClusterSpec& spec, Role role) {
 std::string InitialControllers(const ClusterContext& subject) {
   std::vector<std::string> voters;
   for (const int32_t id : subject.quorum.initial_voters) {
-    voters.push_back(fmt::format("{}@{}:{}:{}", id, PodHost(subject.name(), subject.ns(), id),
+    voters.push_back(fmt::format("{}@{}:{}:{}", id, NodeHost(subject.name(), subject.ns(), id),
                                  api::kControllerPort,
                                  InitialVoterDirectoryId(subject.quorum.cluster_id, id)));
   }
@@ -65,7 +65,7 @@ std::string InitialControllers(const ClusterContext& subject) {
 std::string QuorumBootstrap(const ClusterContext& subject) {
   std::vector<std::string> servers;
   const auto add_pod = [&](int32_t id) {
-    servers.push_back(fmt::format("{}:{}", PodHost(subject.name(), subject.ns(), id), api::kControllerPort));
+    servers.push_back(fmt::format("{}:{}", NodeHost(subject.name(), subject.ns(), id), api::kControllerPort));
   };
   const auto add = [&](const std::string& service, int32_t first) {
     if (subject.options.addressing == Addressing::kDns)

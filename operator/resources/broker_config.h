@@ -47,7 +47,7 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 std::string ServerProperties(const ClusterContext& subject);
 
 // Returns dohle.initial.controllers for an initial voter, as
-// "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
+// "0@POD.NAMESPACE.svc:9093:DIRECTORY,...".
 std::string InitialControllers(const ClusterContext& subject);
 // Returns controller.quorum.bootstrap.servers. New nodes use it to find the quorum, whereas other nodes know
 // the voters from their metadata log.

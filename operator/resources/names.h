@@ -111,13 +111,10 @@ inline std::string ControllerServiceName(std::string_view cluster) {
 inline std::string ControllerBudgetName(std::string_view cluster) {
   return fmt::format("{}.controllers", cluster);
 }
-// Returns the name of the headless Service that gives node `id` its DNS name.
-inline std::string SubdomainOf(std::string_view cluster, int32_t id) {
-  return IsDedicated(id) ? ControllerServiceName(cluster) : HeadlessServiceName(cluster);
-}
-// Returns the DNS name of a Pod in its headless Service.
-inline std::string PodHost(std::string_view cluster, std::string_view ns, int32_t id) {
-  return fmt::format("{}.{}.{}.svc", PodName(cluster, id), SubdomainOf(cluster, id), ns);
+// Returns the DNS name that node `id` advertises inside Kubernetes. It belongs to the node's own Service, which has the
+// name of its Pod (see services.h).
+inline std::string NodeHost(std::string_view cluster, std::string_view ns, int32_t id) {
+  return fmt::format("{}.{}.svc", PodName(cluster, id), ns);
 }
 // Returns the name of the bootstrap Service that all internal listeners share.
 inline std::string BootstrapServiceName(std::string_view cluster) {

@@ -66,6 +66,9 @@ Json Environment(const ClusterContext& subject, const Member& member) {
                                 FromField("POD_NAME", "metadata.name"),
                                 FromField("POD_IP", "status.podIP")});
   if (member.role() == Role::kBroker) variables.push_back(FromField("NODE_IP", "status.hostIP"));
+  // In this time, the operator takes the Pod out of its Service, and kube-proxy learns of that (see node_services.h).
+  if (member.role() == Role::kBroker && subject.options.addressing == Addressing::kDns)
+    variables.push_back({{"name", "DOHLE_EXIT_DELAY_SECONDS"}, {"value", "3"}});
   if (AwaitsRack(subject, member))
     variables.push_back(FromField("BROKER_RACK", AnnotationPath(kRackAnnotation)));
   if (IsFounder(subject, member))
@@ -93,7 +96,7 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   const auto add_node_listener = [&](std::string_view name, int32_t port) {
     listeners.push_back(fmt::format("{}://{}:{}", name, own_address ? "$(POD_IP)" : "", port));
     advertised += fmt::format("{}{}://{}:{}", advertised.empty() ? "" : ",", name,
-                              PodHost(subject.name(), subject.ns(), member.id), port);
+                              NodeHost(subject.name(), subject.ns(), member.id), port);
   };
   if (HasInterBrokerPort(subject, member)) add_node_listener(kInterBrokerListenerName, api::kReplicationPort);
   const bool controller = HasControllerRole(subject, member);
@@ -230,10 +233,12 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
                     NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, ComponentOf(id))};
   const std::string advertised =
       member.role() == Role::kBroker ? AdvertisedListeners(subject, id, services, &pod.blocked_by) : "";
-  // The fields hostname and subdomain give the Pod its DNS name in the headless Service.
   Json spec = RestrictedPodSpec(subject);
-  spec["hostname"] = name;
-  spec["subdomain"] = SubdomainOf(subject.name(), id);
+  // Some network plugins do not let a Pod reach itself through a Service.
+  if (subject.options.addressing == Addressing::kDns) {
+    spec["hostAliases"][0] = {{"ip", "127.0.0.1"},
+                              {"hostnames", Json::array({NodeHost(subject.name(), subject.ns(), id)})}};
+  }
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, member);
   if (AwaitsRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});

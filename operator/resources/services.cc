@@ -128,7 +128,7 @@ Address DefaultAddress(const ClusterContext& subject, const Listener& listener, 
   if (Local(subject)) return {"$(POD_IP)", port};
   switch (listener.type) {
     case ListenerType::kInternal:
-      return {fmt::format("$(POD_NAME).{}.{}.svc", HeadlessServiceName(subject.name()), subject.ns()), port};
+      return {NodeHost(subject.name(), subject.ns(), id), port};
     case ListenerType::kNodePort:
       return {"$(NODE_IP)", facts.node_port == 0 ? "" : fmt::format("{}", facts.node_port)};
     case ListenerType::kLoadBalancer:
@@ -197,7 +197,7 @@ DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
     ports.push_back(Port({.name = std::string(kInterBrokerPortName), .port = api::kReplicationPort}));
   ports.push_back(Port({.name = "controller", .port = api::kControllerPort}));
   ports.push_back(Port({.name = "metrics", .port = api::kMetricsPort}));
-  // Nodes must resolve each other's names before they are ready.
+  // A new node must find the quorum before any node is ready.
   return Service(subject,
                  brokers ? HeadlessServiceName(subject.name()) : ControllerServiceName(subject.name()),
                  {{"type", "ClusterIP"},
@@ -206,6 +206,24 @@ DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
                   {"selector", SelectorLabels(subject, component)},
                   {"ports", std::move(ports)}},
                  component);
+}
+
+DesiredObject BuildNodeService(const ClusterContext& subject, int32_t id, const std::set<int64_t>& ports,
+                               bool withdrawn) {
+  const std::string id_text = fmt::format("{}", id);
+  // The other nodes must reach a node before it is ready, and until it has handed over its partitions.
+  Json spec = {{"type", "ClusterIP"},
+               {"publishNotReadyAddresses", true},
+               {"selector", SelectorLabels(subject, ComponentOf(id))}};
+  spec["selector"][IdLabelOf(id)] = withdrawn ? "none" : id_text;
+  // A listener can have two ports during a rolling restart, so its name would not be unique.
+  for (const int64_t port : ports) {
+    spec["ports"].push_back(
+        {{"name", fmt::format("tcp-{}", port)}, {"port", port}, {"targetPort", port}, {"protocol", "TCP"}});
+  }
+  DesiredObject service = Service(subject, PodName(subject.name(), id), std::move(spec), ComponentOf(id));
+  service.body["metadata"]["labels"][IdLabelOf(id)] = id_text;
+  return service;
 }
 
 std::vector<DesiredObject> BuildServices(const ClusterContext& subject) {

@@ -1,8 +1,9 @@
 // Builds the Services of a Cluster, and derives the addresses that clients use. The functions are pure and
 // may be called on any thread.
 //
-// All internal listeners share one bootstrap Service, and clients reach each broker by its name in the
-// headless Service. An external listener has its own bootstrap Service and one Service for each broker,
+// All internal listeners share one bootstrap Service. Clients and other nodes reach each node through a Service of its
+// own, whose address stays the same when the Pod is replaced. The address of a Pod would not do, because the cluster's
+// DNS and Java each cache it for 30 seconds. An external listener has its own bootstrap Service and one Service for each broker,
 // because Kafka clients must reach every broker individually.
 //
 // For the type NodePort, a broker advertises the address of its node (status.hostIP) and the node port of its
@@ -18,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,11 +43,15 @@ using ServiceAddressesByName = std::map<std::string, ServiceAddresses>;
 // Reads the assigned addresses from a stored Service. Missing or malformed fields are treated as unassigned.
 ServiceAddresses ReadServiceAddresses(const k8s::Json& service);
 
-// Builds the Service that gives the nodes with `role` their DNS names. Clients do not use the Service of the
-// dedicated controllers.
+// Builds the Service whose name resolves to all nodes with `role`. A new node finds the quorum through it.
 DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role);
 
-// Builds all Services of the brokers.
+// Builds the Service behind NodeHost(), which forwards `ports` to the Pod of node `id`. `ports` must not be empty.
+// If `withdrawn` is true, the Service selects no Pod, so that new connections are refused.
+DesiredObject BuildNodeService(const ClusterContext& subject, int32_t id, const std::set<int64_t>& ports,
+                               bool withdrawn);
+
+// Builds all Services of the brokers but those of BuildNodeService(), which depend on the running Pods.
 std::vector<DesiredObject> BuildServices(const ClusterContext& subject);
 
 // Returns advertised.listeners for the broker `id`. The result may contain $(POD_NAME), $(POD_IP) and

@@ -2,7 +2,7 @@ set(DOHLE_PROFILE operator)
 
 dohle_library(product_world PROFILE operator_unoptimised
   SRCS api_server.cc checks.cc commands.cc control_plane.cc faults.cc machines.cc network.cc operator_process.cc runner.cc
-    sandbox.cc script.cc tool.cc world.cc
+    sandbox.cc script.cc service_routes.cc tool.cc world.cc
   DEPS broker_process cli_subjects operator operator_api_fixture object_store_sim absl::failure_signal_handler
     absl::symbolize OpenSSL::Crypto)
 

@@ -12,6 +12,7 @@
 
 #include "lib/object_store/sim/sim_bucket.h"
 #include "tests/product/api_server.h"
+#include "tests/product/service_routes.h"
 
 namespace dohle::product {
 
@@ -28,7 +29,7 @@ class Network {
     std::string one, other;
   };
 
-  Network(env::SimWorld& sim, const ApiServer& api, object_store::SimBucket& bucket);
+  Network(env::SimWorld& sim, ApiServer& api, object_store::SimBucket& bucket);
   ~Network();
 
   // Only the hosts that were added are subject to faults.
@@ -47,8 +48,7 @@ class Network {
   void SetCuts(std::vector<Cut> cuts);
   void SetLosses(std::map<std::string, double> share_by_name);
 
-  // Returns the address for a name such as POD.SERVICE.NAMESPACE.svc. Other names are returned as they are.
-  StatusOr<std::string> Resolve(const env::Endpoint& endpoint);
+  ServiceRoutes& routes() { return routes_; }
 
   // Receives a line for the history when a client's request times out because of an earlier power cut.
   std::function<void(const std::string&)> note;
@@ -62,13 +62,13 @@ class Network {
   env::SimWorld& sim_;
   const ApiServer& api_;
   object_store::SimBucket& bucket_;
+  ServiceRoutes routes_;
   std::vector<Host> hosts_;
   std::vector<std::unique_ptr<Environment>> environments_;
   std::map<const env::Executor*, std::string> names_;
   std::vector<Cut> cuts_;
   std::map<std::string, double> losses_;
   std::set<std::pair<std::string, std::string>> cut_routes_;
-  size_t turn_ = 0;
 };
 
 }  // namespace dohle::product

@@ -164,6 +164,7 @@ void World::OnNote(std::function<void(const std::string& line)> observer) {
   parts_->on_note = std::move(observer);
 }
 
+ServiceRoutes& World::routes() { return parts_->network.routes(); }
 std::string World::CurrentHost() const { return parts_->network.CurrentHost(); }
 
 void World::Fail(std::string_view message) {

@@ -23,6 +23,7 @@
 #include "lib/env/sim/sim_world.h"
 #include "lib/object_store/sim/sim_bucket.h"
 #include "tests/product/api_server.h"
+#include "tests/product/service_routes.h"
 
 namespace dohle {
 struct SafetyRules;
@@ -172,6 +173,7 @@ class World {
   // --- Parts that users do not see
 
   local::ApiStore& store();
+  ServiceRoutes& routes();
   // The faults of the API server replace the client's own ones when they begin or end.
   tests::FaultyClient& operator_client();
   // A change of these two applies to the operators and the brokers that start afterwards.

@@ -103,8 +103,7 @@ TEST_F(ScaleStepsTest, AddsVoterWithAddressOfItsPod) {
     const auto& voter = *steps.at(0).request<AddVoter>();
     return fmt::format("{} {}:{} {}", voter.id.value(), voter.host, voter.port, voter.listener);
   };
-  EXPECT_EQ(added(resources::Addressing::kDns),
-            "1 quickstart-broker-1.quickstart-brokers.ns.svc:9093 CONTROLLER");
+  EXPECT_EQ(added(resources::Addressing::kDns), "1 quickstart-broker-1.ns.svc:9093 CONTROLLER");
   EXPECT_EQ(added(resources::Addressing::kPodIp), "1 10.0.0.7:9093 CONTROLLER");
 }
 

@@ -55,10 +55,7 @@ ListenerHosts FindListenerHosts(const ClusterResource& cluster, const Membership
   const resources::ClusterContext subject{cluster.meta, cluster.spec, options};
   std::vector<std::string> issued;
   AddServiceHosts(resources::BootstrapServiceName(name.name), name.ns, &issued);
-  for (const char* suffix : {"svc", "svc.cluster.local"}) {
-    issued.push_back(fmt::format("{}.{}.{}", resources::HeadlessServiceName(name.name), name.ns, suffix));
-    issued.push_back("*." + issued.back());
-  }
+  AddServiceHosts(resources::HeadlessServiceName(name.name), name.ns, &issued);
   if (options.addressing == resources::Addressing::kPodIp)
     issued.insert(issued.end(), {"localhost", "127.0.0.1"});
 

@@ -20,11 +20,10 @@ ListenerHosts HostsFor(int brokers, const std::string& listener, const LiveObjec
   return FindListenerHosts(cluster, ComputeMembership(cluster, objects, nullptr), objects, {});
 }
 
-TEST(ListenerHostsTest, ScalingDoesNotChangeTheHostsOfAnInternalListener) {
-  EXPECT_EQ(HostsFor(1, R"("tls":{})").issued, HostsFor(5, R"("tls":{})").issued);
-  EXPECT_THAT(
-      HostsFor(1, R"("tls":{})").issued,
-      IsSupersetOf({"*.quickstart-brokers.ns.svc", "quickstart-bootstrap", "quickstart-bootstrap.ns.svc"}));
+TEST(ListenerHostsTest, NamesEachBrokerOfAnInternalListener) {
+  EXPECT_THAT(HostsFor(2, R"("tls":{})").issued,
+              IsSupersetOf({"quickstart-broker-0.ns.svc", "quickstart-broker-1.ns.svc",
+                            "quickstart-bootstrap", "quickstart-bootstrap.ns.svc"}));
 }
 
 TEST(ListenerHostsTest, NamesBrokersThatHaveNoPodYet) {

@@ -34,14 +34,10 @@ std::string EncodeKeyStore(const std::optional<IssuedCertificate>& issued) {
   return issued->identity.key_pem + pki::ToPem(issued->identity.chain);
 }
 
+// The nodes and the operator check the subject of this certificate and not its hosts, so it need not name each node.
 std::vector<std::string> NodeHosts(const k8s::ObjectName& cluster) {
-  std::vector<std::string> hosts;
-  for (const std::string& service :
-       {resources::HeadlessServiceName(cluster.name), resources::ControllerServiceName(cluster.name)}) {
-    hosts.push_back(fmt::format("{}.{}.svc", service, cluster.ns));
-    hosts.push_back("*." + hosts.back());
-  }
-  return hosts;
+  return {fmt::format("{}.{}.svc", resources::HeadlessServiceName(cluster.name), cluster.ns),
+          fmt::format("{}.{}.svc", resources::ControllerServiceName(cluster.name), cluster.ns)};
 }
 
 bool CanSign(const Authority& authority, int64_t now_ms) {

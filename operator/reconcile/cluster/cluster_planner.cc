@@ -93,7 +93,7 @@ PlannedSteps AwaitCertificates(const CertificateReport& report) {
 }
 
 // `throttle` is the desired replication throttle in bytes per second, or 0 for none. `clients_reconnect` is
-// ClientReconnects::pending().
+// true while clients may be unable to use a broker that has returned.
 DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStates& volumes, int64_t throttle,
                                const resources::Options& options, int64_t now_ms, bool clients_reconnect,
                                ProvenRevision* revision, resources::ObjectCache* built) {
@@ -115,7 +115,6 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
                                      ThrottleConfigs(throttle), &desired.objects);
   desired.storage = PlanStorage(observed, options.rules, now_ms, &desired.objects);
   revision->RestorePods(&desired.objects);
-  for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
   return desired;
 }
 
@@ -197,6 +196,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const api::MaintenanceStatus windows = plan.deferred.windows.value_or(api::MaintenanceStatus{});
 
   clients_.Observe(cluster, observation.brokers(), MonotonicMs(), now_ms);
+  addresses_.Observe(cluster, observation.pods, topology, MonotonicMs());
 
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, topology, options.addressing);
@@ -209,8 +209,11 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, membership.nodes, topology, now_ms);
   ProvenRevision revision(cluster, membership, live, options);
-  DesiredState desired = BuildDesiredState(observed, volumes, moves.throttle, options, now_ms,
-                                           clients_.pending(), &revision, &built_);
+  DesiredState desired =
+      BuildDesiredState(observed, volumes, moves.throttle, options, now_ms,
+                        clients_.pending() || addresses_.has_unreached(), &revision, &built_);
+  services_.Add(cluster, membership, live, options, MonotonicMs(), &desired.objects);
+  for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
   AddRecoveryRequests(recovery, &desired.objects);
   ProtectExistingData(membership, now_ms, &desired.objects);
   const ObjectSteps objects =
@@ -261,6 +264,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
                   .deferred_restarts = needed.deferred},
                  OrderContextOf(observation, desired, dependencies_.expected),
                  {cluster.spec, membership.nodes, topology, now_ms});
+  addresses_.Hold(&plan.steps);
   revision.Record(topology != nullptr, dependencies_.expected.Pending(k8s::kConfigMaps, revision.key().name),
                   &plan.steps);
   plan.balance = moves.status;
@@ -324,6 +328,9 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
   const auto changing = [&](NodeId id) {
     return dependencies_.expected.Pending(k8s::kPods, {name.ns, resources::PodName(name.name, id.value())});
   };
+  std::string pause =
+      ScalingRestartBlocker(observation.membership, topology, scaling, observation.restore.in_progress());
+  if (pause.empty()) pause = dependencies_.rolls.CanaryFailure(name);
   RestartSteps steps = PlanRestarts(
       {.cluster = *observation.cluster,
        .membership = observation.membership,
@@ -331,8 +338,7 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .topology = topology,
        .changing = changing,
        .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
-       .pause = ScalingRestartBlocker(observation.membership, topology, scaling,
-                                      observation.restore.in_progress()),
+       .pause = std::move(pause),
        .now_ms = dependencies_.clock.WallTimeMs(),
        .kept = std::move(kept)},
       pending);

@@ -16,7 +16,9 @@
 #include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/healing/healing_tracker.h"
+#include "operator/reconcile/networking/node_services.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/rolling/address_check.h"
 #include "operator/reconcile/rolling/client_reconnects.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
 #include "operator/reconcile/rolling/roll_steps.h"
@@ -67,6 +69,8 @@ class ClusterPlanner {
   Balancer balancer_;
   HealingTracker healing_;
   ClientReconnects clients_;
+  AddressCheck addresses_;
+  NodeServices services_;
   resources::ObjectCache built_;
 };
 

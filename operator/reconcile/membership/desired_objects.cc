@@ -160,7 +160,7 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
   // This is the host that the broker advertises on the port. The operator does not check it in the certificate.
   const k8s::ObjectName& name = cluster.meta.name;
   const std::string host = addressing == resources::Addressing::kDns
-                               ? resources::PodHost(name.name, name.ns, pod.id.value())
+                               ? resources::NodeHost(name.name, name.ns, pod.id.value())
                                : pod.pod_ip;
   return KafkaAddress{fmt::format("{}:{}", host, api::kReplicationPort), std::move(security), "",
                       ToString(name)};

@@ -79,7 +79,7 @@ class ScalePlanner {
   }
   std::string HostOf(NodeId id) const {
     if (addressing_ == resources::Addressing::kDns)
-      return resources::PodHost(cluster_.meta.name.name, cluster_.meta.name.ns, id.value());
+      return resources::NodeHost(cluster_.meta.name.name, cluster_.meta.name.ns, id.value());
     return membership_.nodes[id.value()].pod.pod_ip;
   }
 

@@ -1,5 +1,7 @@
 #include "operator/reconcile/rolling/roll_monitor.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -53,6 +55,13 @@ std::string RollMonitor::HoldReason(const k8s::ObjectName& cluster, bool in_prog
   if (roll.failing_since_ms >= 0) health.canary_failing_ms = health.now_ms - roll.failing_since_ms;
   health.canary_error = Message(roll.probe_result.status);
   return roll.watch.Observe(health);
+}
+
+std::string RollMonitor::CanaryFailure(const k8s::ObjectName& cluster) const {
+  const auto roll = rolls_.find(cluster);
+  if (roll == rolls_.end() || roll->second.failing_since_ms < 0) return "";
+  return fmt::format("the canary (a test write and read) has failed: {}",
+                     Message(roll->second.probe_result.status));
 }
 
 bool RollMonitor::IsRolling(const k8s::ObjectName& cluster) const {

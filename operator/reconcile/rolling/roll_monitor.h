@@ -38,6 +38,9 @@ class RollMonitor {
   std::string HoldReason(const k8s::ObjectName& cluster, bool in_progress, std::span<const PodState> brokers,
                          const Topology* topology);
 
+  // Returns a clause with the canary's error if its last probe has failed, and otherwise "". No further node may
+  // restart then, because the followers of a broker that has just returned may be unable to reach it.
+  std::string CanaryFailure(const k8s::ObjectName& cluster) const;
   // Returns true if the Cluster was in a rolling restart at the last call of HoldReason().
   bool IsRolling(const k8s::ObjectName& cluster) const;
   // Returns the longest canary round trip during each Cluster's current or last rolling restart. Clusters

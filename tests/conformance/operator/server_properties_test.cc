@@ -86,7 +86,7 @@ TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
   EXPECT_THAT(config.log_dirs, ElementsAre("/var/lib/dohle/a/log", "/var/lib/dohle/b/log"));
   EXPECT_THAT(Texts(config.listeners.broker), ElementsAre("INTERNAL  9092", "OUTSIDE  9094"));
   EXPECT_THAT(Texts(config.listeners.advertised),
-              ElementsAre("INTERNAL demo-broker-0.demo-brokers.kafka.svc 9092", "OUTSIDE 192.0.2.1 31000"));
+              ElementsAre("INTERNAL demo-broker-0.kafka.svc 9092", "OUTSIDE 192.0.2.1 31000"));
   EXPECT_EQ(config.listeners.inter_broker_listener, "INTERNAL");
   EXPECT_EQ(config.metrics_port, 9404);
 }
@@ -114,7 +114,7 @@ TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
     EXPECT_EQ(config.default_replication_factor, 3);
     EXPECT_THAT(Texts(config.listeners.broker), ElementsAre("INTERNAL  9092"));
     EXPECT_THAT(Texts(config.listeners.advertised_controller),
-                ElementsAre(fmt::format("CONTROLLER demo-broker-{}.demo-brokers.kafka.svc 9093", id)));
+                ElementsAre(fmt::format("CONTROLLER demo-broker-{}.kafka.svc 9093", id)));
   }
 }
 

@@ -249,6 +249,10 @@ void AddKubernetesCommands(Script& script) {
                     [&world](const Step& step) { return DeleteWithClaims(world, step, true); });
   script.AddCommand("flip-bits", 2, [&world](const Step& step) { return FlipBits(world, step); });
   script.AddCommand("fail-opens", 2, [&world](const Step& step) { return FailOpens(world, step); });
+  script.AddCommand("freeze-routes", 1, [&world](const Step& step) {
+    step.words[0] == "none" ? world.routes().UnfreezeAll() : world.routes().Freeze(step.words[0]);
+    return OkStatus();
+  });
   script.AddCommand("patch-nodes", 0, [&world](const Step& step) -> Status {
     for (const Object& node : world.List("Node"))
       DOHLE_RETURN_IF_ERROR(world.Patch("Node", k8s::NameOf(*node).name, step.block));

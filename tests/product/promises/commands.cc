@@ -87,6 +87,8 @@ class Observer {
   Status Audit();
   Status Restore(const Step& step);
   Status Finish();
+  // Makes Finish() fail if a client has paused for this long without a fault.
+  void set_pause_limit(absl::Duration limit) { pause_limit_ = limit; }
 
   void OnFault(const Fault& fault, bool done);
   void Observe();
@@ -125,6 +127,7 @@ class Observer {
   World& world_;
   env::Env& env_;
   History history_;
+  absl::Duration pause_limit_ = absl::InfiniteDuration();
   sim::Client client_;
   Administrator administrator_;
   std::deque<Application> applications_;  // It includes the killed ones, whose coroutines may still run.
@@ -563,6 +566,8 @@ Status Observer::Finish() {
   world_.Note(fmt::format("The longest pause without a fault took {} ms.", judgement.longest_pause_ms));
   world_.Note(fmt::format("{} {}", kOccurredNote, fmt::join(occurred, " ")));
   world_.Note(fmt::format("{} {}", kLimitsNote, fmt::join(judgement.limits, " ")));
+  if (absl::Milliseconds(judgement.longest_pause_ms) >= pause_limit_)
+    judgement.violations.push_back(fmt::format("A client has paused for {} ms.", judgement.longest_pause_ms));
   if (!finished.ok()) judgement.violations.emplace_back(Message(finished));
   return judgement.violations.empty() ? OkStatus()
                                       : DataLossError("{}", fmt::join(judgement.violations, "\n"));
@@ -582,6 +587,11 @@ void AddPromises(Script& script) {
                     [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], true); });
   script.AddCommand("start-group", 1,
                     [observer](const Step& step) { return observer->SetGroupStopped(step.words[0], false); });
+  script.AddCommand("limit-pauses", 1, [observer](const Step& step) -> Status {
+    DOHLE_ASSIGN_OR_RETURN(const absl::Duration limit, ParseTime(step.words[0]));
+    observer->set_pause_limit(limit);
+    return OkStatus();
+  });
   script.AddCommand("write-back", 0, [observer](const Step&) { return observer->WriteBack(); });
   script.AddCommand("fail-zone", 2, [observer](const Step& step) { return observer->FailZone(step); });
   script.AddCommand("recover", 0, [observer](const Step&) {
