@@ -54,13 +54,21 @@ bool IsQuantity(std::string_view path) {
 bool SameScalar(const Json& desired, const Json& live, std::string_view path) {
   if (desired == live) return true;
   // The server writes quantities in its own form ("1000m" becomes "1").
-  if (!desired.is_string() || !live.is_string() || !IsQuantity(path)) return false;
-  const auto a = api::ParseQuantity(desired.get_ref<const std::string&>());
-  const auto b = api::ParseQuantity(live.get_ref<const std::string&>());
-  return a && b && *a == *b;
+  if (!IsQuantity(path)) return false;
+  const auto text = [](const Json& value) {
+    return value.is_string() ? value.get<std::string>() : k8s::WriteJson(value);
+  };
+  const std::string a = text(desired), b = text(live);
+  return api::ParseQuantity(a) && api::ParseQuantity(a) == api::ParseQuantity(b) &&
+         api::ParseMilliQuantity(a) == api::ParseMilliQuantity(b);
 }
 
-using Difference = std::optional<std::string>;
+struct DifferingField {
+  std::string path;
+  const Json* desired = nullptr;
+  const Json* live = nullptr;  // Null if the field is missing.
+};
+using Difference = std::optional<DifferingField>;
 
 Difference DifferenceAt(const Json& desired, const Json& live, const std::string& path);
 
@@ -69,7 +77,7 @@ Difference ObjectDifference(const Json& desired, const Json& live, const std::st
     const auto it = live.find(key);
     if (it == live.end() ? Empty(value) : value == *it) continue;
     const std::string below = path.empty() ? key : path + "." + key;
-    if (it == live.end()) return below;
+    if (it == live.end()) return DifferingField{below, &value};
     if (Difference found = DifferenceAt(value, *it, below)) return found;
   }
   return std::nullopt;
@@ -79,12 +87,12 @@ Difference ListDifference(const Json& desired, const Json& live, const std::stri
   // This also covers lists whose keys are not unique, such as tolerations.
   if (desired == live) return std::nullopt;
   const char* field = NamingField(desired);
-  if (field == nullptr && desired.size() != live.size()) return path;
+  if (field == nullptr && desired.size() != live.size()) return DifferingField{path, &desired, &live};
   for (size_t i = 0; i < desired.size(); ++i) {
     const std::string name = field != nullptr ? desired[i].at(field).get<std::string>() : std::to_string(i);
     const std::string below = path + "[" + name + "]";
     const Json* existing = field != nullptr ? FindNamed(live, field, name) : &live[i];
-    if (existing == nullptr) return below;
+    if (existing == nullptr) return DifferingField{below, &desired[i]};
     if (Difference found = DifferenceAt(desired[i], *existing, below)) return found;
   }
   return std::nullopt;
@@ -97,17 +105,29 @@ Difference DifferenceAt(const Json& desired, const Json& live, const std::string
     const auto present = [&](const Json& one) {
       return std::find(live.begin(), live.end(), one) != live.end();
     };
-    return std::all_of(desired.begin(), desired.end(), present) ? Difference() : path;
+    return std::all_of(desired.begin(), desired.end(), present) ? Difference()
+                                                                : DifferingField{path, &desired, &live};
   }
   if (desired.is_array() && live.is_array()) return ListDifference(desired, live, path);
   if (SameScalar(desired, live, path) || (Empty(desired) && Empty(live))) return std::nullopt;
-  return path;
+  return DifferingField{path, &desired, &live};
 }
 
 }  // namespace
 
 std::optional<std::string> FirstDifference(const Json& desired, const Json& live) {
-  return DifferenceAt(desired, live, "");
+  const Difference found = DifferenceAt(desired, live, "");
+  return found ? std::optional(found->path) : std::nullopt;
+}
+
+std::optional<std::string> DescribeDifference(const Json& desired, const Json& live) {
+  const Difference found = DifferenceAt(desired, live, "");
+  if (!found) return std::nullopt;
+  if (found->live == nullptr) return found->path + " is missing";
+  const std::string actual = k8s::WriteJson(*found->live), wanted = k8s::WriteJson(*found->desired);
+  constexpr size_t kMaxQuotedBytes = 300;
+  if (actual.size() + wanted.size() > kMaxQuotedBytes) return found->path + " has another value";
+  return found->path + " is " + actual + " instead of " + wanted;
 }
 
 }  // namespace dohle::reconcile

@@ -19,4 +19,7 @@ namespace dohle::reconcile {
 // `desired` may be missing from `live`.
 std::optional<std::string> FirstDifference(const k8s::Json& desired, const k8s::Json& live);
 
+// Returns the same difference as a clause such as `spec.storageClassName is "slow" instead of "fast"`.
+std::optional<std::string> DescribeDifference(const k8s::Json& desired, const k8s::Json& live);
+
 }  // namespace dohle::reconcile

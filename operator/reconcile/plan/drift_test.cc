@@ -20,6 +20,7 @@ TEST(FirstDifferenceTest, ComparesOnlyQuantityFieldsByValue) {
   EXPECT_EQ(DriftOf("/spec/selector/version", "1.10", "1.1"), "spec.selector.version");
   EXPECT_EQ(DriftOf("/spec/resources/requests/storage", "1024Mi", "1Gi"), "");
   EXPECT_EQ(DriftOf("/spec/containers/0/resources/limits/cpu", "1000m", "1"), "");
+  EXPECT_EQ(DriftOf("/spec/resources/limits/cpu", "100m", "500m"), "spec.resources.limits.cpu");
   EXPECT_EQ(DriftOf("/spec/volumes/0/emptyDir/sizeLimit", "1024Mi", "1Gi"), "");
 }
 

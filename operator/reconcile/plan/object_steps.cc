@@ -250,8 +250,9 @@ ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<Desire
 
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
   const ObjectKey key = KeyOf(desired);
-  PlannedStep step{{fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason)},
-                   ApplyObject{key, std::make_shared<const Json>(desired.body)}};
+  PlannedStep step{
+      {fmt::format("Apply{}", key.resource.kind), ObjectText(key), std::move(reason)},
+      ApplyObject{.key = key, .body = std::make_shared<const Json>(desired.body), .exact = desired.exact}};
   if (desired.blocked_by) step.obstacle = Obstacle::Brief(*desired.blocked_by);
   return step;
 }

@@ -45,8 +45,11 @@ struct ApplyObject {
   bool creates = false;
   // True if `body` is a JSON merge patch instead, which leaves all other fields of the object alone.
   bool patches = false;
-  // The object to create instead if Kubernetes rejects `body`, or null.
+  // The object to create instead if Kubernetes rejects `body`, or null. It gets kRejectionAnnotation.
   std::shared_ptr<const k8s::Json> alternative;
+  // True for the Pod of a node that has run before. A quota may still count the previous Pod for a moment.
+  bool has_predecessor = false;
+  bool exact = false;  // See DesiredObject::exact.
 };
 
 // The purpose for which a concern wants to delete an object. Each has a row in the table in safety.cc.
@@ -87,6 +90,8 @@ struct Wish {
   // The Pod that will replace the deleted one, or null. The step only validates it in a dry run, and a later
   // pass creates it. The old Pod stays if Kubernetes rejects the new one.
   std::shared_ptr<const k8s::Json> replacement;
+  // True if a dry run has already been wrong about this change, so that a copy of the Pod must really be created.
+  bool distrusts_dry_run = false;
 };
 
 struct PlannedStep;

@@ -60,7 +60,10 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
     if (k8s::Find(body, source) != nullptr) claim.unbound = false;
   }
   claim.adopted = meta.Annotation(kAdoptedAnnotation) == "true";
-  claim.names_class = !meta.Annotation(kNamedClassAnnotation).empty();
+  claim.named_class = meta.Annotation(kNamedClassAnnotation);
+  for (const Json& mode : k8s::FindList(body, "spec.accessModes")) {
+    if (mode.is_string()) claim.access_modes.push_back(mode.get<std::string>());
+  }
   claim.trial = meta.Label(resources::kComponentLabel) == kTrialComponent;
   if (const std::string_view mark = meta.Annotation(kForeignVolumeAnnotation); !mark.empty())
     claim.foreign = mark == "true";

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
@@ -17,7 +18,8 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kAdoptedAnnotation = "dohle.dev/adopted";
 // On claims: "true" from the time at which the node refuses its volumes until it starts with them.
 inline constexpr std::string_view kForeignVolumeAnnotation = "dohle.dev/foreign-volume";
-// On an unbound claim: the class that the spec named. It distinguishes that class from a default class.
+// On claims: the class with which the claim was requested, for as long as the spec names it. Admission may have stored
+// another class (see plan/rewrites.h).
 inline constexpr std::string_view kNamedClassAnnotation = "dohle.dev/named-class";
 // On a claim that was bound to an existing volume: the first Node on which a Pod has used it.
 inline constexpr std::string_view kHostAnnotation = "dohle.dev/host";
@@ -37,8 +39,8 @@ struct Claim {
   // True if the claim cannot hold data: it has never had a volume, and it waits neither for a snapshot nor for a
   // particular volume.
   bool unbound = false;
-  bool adopted = false, names_class = false, trial = false;  // See the constants above.
-  std::optional<bool> foreign;  // It is unset if the node has never refused the volume.
+  bool adopted = false, trial = false;  // See the constants above.
+  std::optional<bool> foreign;          // It is unset if the node has never refused the volume.
   resources::Removal removal = resources::Removal::kNone;
   std::string recovery_request;  // See resources::kQuorumRecoveryAnnotation.
   std::string restore_point;     // See kRestorePointAnnotation.
@@ -49,9 +51,11 @@ struct Claim {
   bool provisioned_for_host = false;
   std::string zone, zone_label;  // See resources::kZoneAnnotation and resources::kZoneLabelAnnotation.
   std::string storage_class;     // "" if the claim names no class.
-  bool has_class = false;        // True if spec.storageClassName is set, even to "".
-  int64_t requested = -1;        // The size that the claim requests.
-  int64_t capacity = -1;         // The capacity of the bound volume, or -1 while the claim is unbound.
+  std::string named_class;       // See kNamedClassAnnotation.
+  std::vector<std::string> access_modes;
+  bool has_class = false;  // True if spec.storageClassName is set, even to "".
+  int64_t requested = -1;  // The size that the claim requests.
+  int64_t capacity = -1;   // The capacity of the bound volume, or -1 while the claim is unbound.
   // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).
   int64_t specified = -1;
   int64_t grown = -1;  // The size to which the volume was grown because it was full (kGrownAnnotation).
@@ -83,6 +87,10 @@ struct Claim {
   // The state of `host`. It is only known for a local volume that keeps its Pod from being scheduled.
   NodeState host_state = NodeState::kUnknown;
 
+  // Returns true if a new claim for the class `wanted` would be no better than this one.
+  bool SatisfiesClass(const std::string& wanted) const {
+    return wanted == storage_class || (!wanted.empty() && wanted == named_class);
+  }
   // Returns true if the claim is bound and requests more than its capacity.
   bool resize_pending() const { return capacity >= 0 && requested > capacity; }
 };

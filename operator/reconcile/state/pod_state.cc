@@ -161,6 +161,7 @@ PodState Read(const OwnedObject& pod) {
   state.ns = pod.meta.name.ns;
   state.settings = pod.meta.Annotation(resources::kPodSettingsAnnotation);
   state.withheld_revision = pod.meta.Annotation(kWithheldAnnotation);
+  state.rejection = pod.meta.Annotation(kRejectionAnnotation);
   state.recovery_request = pod.meta.Annotation(resources::kQuorumRecoveryAnnotation);
   state.template_digest = resources::RecordedPodTemplate(state.settings);
   state.properties_map = resources::PropertiesMapOf(body);

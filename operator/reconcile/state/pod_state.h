@@ -19,6 +19,8 @@ inline constexpr int64_t kDiskFailureExitCode = 4;
 
 // On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
 inline constexpr std::string_view kWithheldAnnotation = "dohle.dev/withheld-revision";
+// On a Pod that was created because Kubernetes had rejected another revision: the message of that rejection.
+inline constexpr std::string_view kRejectionAnnotation = "dohle.dev/rejection";
 
 // The state of a Kubernetes Node. kGone means that the Node object was deleted. kOutOfService means that it
 // has the taint node.kubernetes.io/out-of-service, by which an administrator confirms that the machine is off.
@@ -70,7 +72,7 @@ struct PodState {
   std::vector<std::string> secrets;  // The Secrets that the Pod mounts.
   std::string properties_map;        // The ConfigMap with the Pod's server.properties.
   std::string settings;  // The revision with which the Pod was created (see resources/pod_settings.h).
-  std::string withheld_revision, recovery_request;  // The values of these annotations.
+  std::string withheld_revision, rejection, recovery_request;  // The values of these annotations.
   std::optional<std::string> rack;  // The rack that the Pod was given on its present Node. It may be empty.
   // The zone in which the Pod runs or must run, or "" if it is unknown, and the node label to which it refers.
   std::string zone, zone_label;

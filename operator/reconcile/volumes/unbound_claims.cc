@@ -16,7 +16,8 @@ namespace {
 
 bool IsOutdated(const api::StorageVolume& volume, const Claim& claim) {
   if (claim.specified >= 0 && claim.specified != api::ParseQuantity(volume.size)) return true;
-  return volume.storage_class_name ? *volume.storage_class_name != claim.storage_class : claim.names_class;
+  return volume.storage_class_name ? !claim.SatisfiesClass(*volume.storage_class_name)
+                                   : !claim.named_class.empty();
 }
 
 PlannedStep DeleteUnbound(const Claim& claim) {
@@ -31,7 +32,8 @@ void PlanClaim(const StorageInput& input, int32_t node, const api::StorageVolume
   if (claim != nullptr && !claim->unbound) return;
   const auto wanted = std::ranges::find(*desired, key, &KeyOf);
   if (wanted == desired->end()) return;
-  if (volume.storage_class_name)
+  // A claim for a retained volume requests the class of that volume instead.
+  if (claim == nullptr && volume.storage_class_name && k8s::Find(wanted->body, "spec.volumeName") == nullptr)
     wanted->body["metadata"]["annotations"][std::string(kNamedClassAnnotation)] = *volume.storage_class_name;
   if (claim == nullptr && !input.cluster.spec.zones.empty() &&
       k8s::Find(wanted->body, "spec.volumeName") == nullptr) {

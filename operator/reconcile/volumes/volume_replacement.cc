@@ -170,7 +170,7 @@ std::optional<std::string> ControllerStartBlocker(const Topology& topology,
 }  // namespace
 
 std::string ReplacementReason(const api::StorageVolume& volume, const Claim& claim, const VolumeSize& size) {
-  if (volume.storage_class_name && *volume.storage_class_name != claim.storage_class) {
+  if (volume.storage_class_name && !claim.SatisfiesClass(*volume.storage_class_name)) {
     return fmt::format("volume {} must change from storage class {} to {}", volume.name,
                        claim.storage_class.empty() ? "none" : claim.storage_class,
                        *volume.storage_class_name);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/error_cause.h"
 #include "lib/base/text_list.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -59,7 +60,13 @@ void SizeExistingClaim(const VolumeState& state, Json* claim) {
   if (state.claim.deleting) (*claim)["metadata"]["uid"] = state.claim.uid;
   // The operator sets this immutable field when it reattaches a volume, and omitting it would remove it.
   if (!state.claim.volume_name.empty()) (*claim)["spec"]["volumeName"] = state.claim.volume_name;
-  // The storage class of an existing claim is immutable, so the class in the spec is ignored.
+  // If the spec names another class and later returns to this one, that is a new request.
+  if (const std::string& named = state.claim.named_class; !named.empty()) {
+    (*claim)["metadata"]["annotations"][std::string(kNamedClassAnnotation)] =
+        named == state.volume.storage_class_name ? named : "";
+  }
+  // The access modes and the storage class of an existing claim are immutable, so the requested ones are ignored.
+  if (!state.claim.access_modes.empty()) (*claim)["spec"]["accessModes"] = state.claim.access_modes;
   (*claim)["spec"].erase("storageClassName");
   if (state.claim.has_class) (*claim)["spec"]["storageClassName"] = state.claim.storage_class;
 }
@@ -231,8 +238,8 @@ std::vector<PendingRestart> PlanRemounts(const VolumeStates& volumes, const Node
 }
 
 Status ExplainRejection(const ApplyObject& apply, Status refused) {
-  if (apply.key.resource == k8s::kPersistentVolumeClaims && apply.creates &&
-      absl::IsPermissionDenied(refused)) {
+  if (apply.key.resource == k8s::kPersistentVolumeClaims && absl::IsPermissionDenied(refused) &&
+      (apply.creates || CauseOf(refused) == ErrorCause::kQuotaExceeded)) {
     return MakeStatus(
         refused.code(),
         "{}. Change the quota or policy that refuses the claim, or revert the change to the spec.",

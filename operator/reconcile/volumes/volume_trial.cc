@@ -30,12 +30,22 @@ k8s::ObjectName TrialName(const ClusterResource& cluster, const VolumeState& sta
           fmt::format("{}-trial-{}", cluster.meta.name.name, resources::Digest(request))};
 }
 
+bool OnlyFollowsSpec(const VolumeState& state, const Nodes& nodes) {
+  return !state.discarded && !state.replacement_reason.empty() && nodes[state.node].next_zone.empty();
+}
+
+bool IsRewrittenTrial(const VolumeState& state, const Nodes& nodes, const Claim& trial) {
+  return OnlyFollowsSpec(state, nodes) &&
+         (trial.requested != TrialBytes(state) ||
+          trial.storage_class != state.volume.storage_class_name.value_or(trial.storage_class));
+}
+
 bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const Nodes& nodes,
                  const StorageState& storage) {
   if (!storage.MissingClass(state.volume).empty() || !storage.ImmediateBinding(state.volume).empty())
     return false;
   const Claim* trial = nodes.FindClaim(TrialName(cluster, state).name);
-  if (trial != nullptr && !trial->unbound) return true;
+  if (trial != nullptr && !trial->unbound && !IsRewrittenTrial(state, nodes, *trial)) return true;
   if (!storage.observed) return false;
   return cluster.meta.Annotation(kSkipVolumeTrialAnnotation) == "true" ||
          (storage.LacksProvisioner(state.volume) && storage.HasAvailable(state.volume));
@@ -95,8 +105,15 @@ std::string RunTrial(const StorageInput& input, const VolumeState& state,
   }
   const Claim* trial = input.nodes.FindClaim(TrialName(input.cluster, state).name);
   if (trial == nullptr) {
-    if (storage.observed) desired->push_back(TrialClaim(input.cluster, state));
+    if (!storage.observed) return "";
+    desired->emplace_back(TrialClaim(input.cluster, state)).exact = OnlyFollowsSpec(state, input.nodes);
     return "";
+  }
+  if (IsRewrittenTrial(state, input.nodes, *trial)) {
+    return fmt::format(
+        R"(an admission policy has given the trial claim {} the StorageClass "{}" and the size {}; request )"
+        "those values in the spec, or change the policy and delete that claim",
+        trial->name, trial->storage_class, api::FormatQuantity(trial->requested));
   }
   const auto model = std::ranges::find_if(*desired, [&](const DesiredObject& object) {
     return object.resource == k8s::kPods && NodeOf(object) == state.node;

@@ -5,6 +5,9 @@
 // Many classes provision only for a Pod, so a waiting trial claim gets a Pod that exits at once. The trial
 // claim is deleted after the old claim, or when the change is reverted.
 //
+// A replacement that only follows the spec is pointless if admission changes the new class or size, so its trial fails
+// then. A dry run normally shows that before the trial claim exists.
+//
 // A trial would use up a PersistentVolume of a class without a provisioner, so an available one suffices there.
 #pragma once
 

@@ -1,0 +1,37 @@
+// Predicts whether a namespace's ResourceQuotas admit a Pod once its predecessor is gone. A dry run cannot show that,
+// because the predecessor still counts. The code performs no I/O.
+#pragma once
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/k8s/json.h"
+
+namespace dohle::reconcile {
+
+// Returns `requested` with the resources, the sidecars and the priority class that admission would probably add, judging
+// by the running Pod `old`.
+k8s::Json PredictAdmittedPod(const k8s::Json& old, k8s::Json requested);
+
+// The room in the quotas for the Pods that restart together. The class is not thread-safe.
+class QuotaRoom {
+ public:
+  // `quotas` are the ResourceQuotas before the first of these Pods is deleted.
+  explicit QuotaRoom(std::vector<k8s::Json> quotas) : quotas_(std::move(quotas)) {}
+
+  bool has_quotas() const { return !quotas_.empty(); }
+
+  // Reserves the room by which the Pod `next` exceeds the Pod `old`, and returns "". If a quota would refuse `next`, it
+  // reserves nothing, and returns a clause with the cause and the remedy.
+  std::string Reserve(const k8s::Json& old, const k8s::Json& next);
+
+ private:
+  std::vector<k8s::Json> quotas_;
+  // The reserved thousandths of a unit, by the names of the quota and the resource.
+  std::map<std::pair<std::string, std::string>, double> reserved_;
+};
+
+}  // namespace dohle::reconcile
