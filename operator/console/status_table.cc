@@ -31,7 +31,8 @@ std::string AttentionMessage(const std::vector<api::Condition>& conditions) {
   if (degraded != nullptr && degraded->status == "True") return degraded->message;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
   if (ready != nullptr && ready->status != "True") return ready->message;
-  for (const char* type : {"Progressing", "UnknownConfig", "ConfigKept", "MaintenancePending"}) {
+  for (const char* type :
+       {"Progressing", "UnknownConfig", "ConfigKept", "MaintenancePending", "ObjectsRewritten"}) {
     const api::Condition* condition = api::FindCondition(conditions, type);
     // Single steps finish too quickly to be read, so only longer operations are shown.
     if (condition != nullptr && condition->status == "True" && condition->reason != "StepsPending")

@@ -37,6 +37,7 @@ inline constexpr Resource kConfigMaps{"", "v1", "ConfigMap", "configmaps"};
 // The operator gets Secrets by name. It has no permission to list or watch them.
 inline constexpr Resource kSecrets{"", "v1", "Secret", "secrets"};
 inline constexpr Resource kServiceAccounts{"", "v1", "ServiceAccount", "serviceaccounts"};
+inline constexpr Resource kResourceQuotas{"", "v1", "ResourceQuota", "resourcequotas"};
 inline constexpr Resource kNodes{"", "v1", "Node", "nodes", false};
 inline constexpr Resource kNamespaces{"", "v1", "Namespace", "namespaces", false};
 inline constexpr Resource kPodDisruptionBudgets{"policy", "v1", "PodDisruptionBudget",

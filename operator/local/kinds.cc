@@ -32,6 +32,7 @@ constexpr auto kBuiltInKinds = std::to_array<Kind>({
     {.resource = k8s::kConfigMaps},
     {.resource = k8s::kSecrets},
     {.resource = k8s::kServiceAccounts},
+    {.resource = k8s::kResourceQuotas, .has_status = true},
     {.resource = k8s::kNodes, .has_status = true},
     {.resource = k8s::kNamespaces, .has_status = true},
     {.resource = k8s::kPodDisruptionBudgets, .has_status = true},

@@ -25,7 +25,6 @@
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
-#include "operator/reconcile/rolling/proven_revision.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/node.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -208,7 +207,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, membership.nodes, topology, now_ms);
-  ProvenRevision revision(cluster, membership, live, options);
+  ProvenRevision revision(cluster, membership, live, options, now_ms);
   DesiredState desired =
       BuildDesiredState(observed, volumes, moves.throttle, options, now_ms,
                         clients_.pending() || addresses_.has_unreached(), &revision, &built_);
@@ -230,8 +229,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
       {cluster, observation.brokers(), topology, BrokersForDefaults(cluster, membership),
        !RequestedCopies(cluster).empty(), now_ms},
       std::move(needed.pending));
-  const RestartSteps roll =
-      PlanRollingRestart(observation, defaults.due_restarts, scaling, revision.KeptNodes(now_ms));
+  const RestartSteps roll = PlanRollingRestart(observation, defaults.due_restarts, scaling, revision);
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
   const HealPlan repairs = PlanRepairs(observed);
@@ -246,7 +244,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
       OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, membership.nodes),
                   .refused_scaling = RefusedScaling(cluster, membership),
                   .storage = desired.storage,
-                  .healing = repairs.steps,
+                  .healing = Concatenate(repairs.steps, revision.returns()),
                   .elections = roll.elections,
                   .updates = objects.updates,
                   .restarts = roll.restarts,
@@ -265,6 +263,8 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
                  OrderContextOf(observation, desired, dependencies_.expected),
                  {cluster.spec, membership.nodes, topology, now_ms});
   addresses_.Hold(&plan.steps);
+  rewrites_.Hold(live, MonotonicMs(), &plan.steps);
+  plan.rewrite_warning = rewrites_.Warning(desired.objects, live, membership.nodes);
   revision.Record(topology != nullptr, dependencies_.expected.Pending(k8s::kConfigMaps, revision.key().name),
                   &plan.steps);
   plan.balance = moves.status;
@@ -321,8 +321,8 @@ BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed,
 }
 
 RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observation,
-                                                const std::vector<PendingRestart>& pending,
-                                                const PlannedSteps& scaling, std::set<int32_t> kept) {
+                                                std::vector<PendingRestart> pending,
+                                                const PlannedSteps& scaling, const ProvenRevision& revision) {
   const k8s::ObjectName& name = observation.cluster->meta.name;
   const Topology* topology = observation.observed_topology();
   const auto changing = [&](NodeId id) {
@@ -331,17 +331,19 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
   std::string pause =
       ScalingRestartBlocker(observation.membership, topology, scaling, observation.restore.in_progress());
   if (pause.empty()) pause = dependencies_.rolls.CanaryFailure(name);
-  RestartSteps steps = PlanRestarts(
-      {.cluster = *observation.cluster,
-       .membership = observation.membership,
-       .pods = observation.pods,
-       .topology = topology,
-       .changing = changing,
-       .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
-       .pause = std::move(pause),
-       .now_ms = dependencies_.clock.WallTimeMs(),
-       .kept = std::move(kept)},
-      pending);
+  for (PendingRestart& restart : pending) restart.wish.distrusts_dry_run = revision.was_refused();
+  const std::string unhealthy =
+      dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology);
+  RestartSteps steps = PlanRestarts({.cluster = *observation.cluster,
+                                     .membership = observation.membership,
+                                     .pods = observation.pods,
+                                     .topology = topology,
+                                     .changing = changing,
+                                     .hold = revision.hold().empty() ? unhealthy : revision.hold(),
+                                     .pause = std::move(pause),
+                                     .now_ms = dependencies_.clock.WallTimeMs(),
+                                     .kept = revision.KeptNodes()},
+                                    pending);
   HoldRequestsWhileVotersChange(scaling, &steps.requested);
   clients_.Hold(&steps.restarts);
   clients_.Hold(&steps.requested);

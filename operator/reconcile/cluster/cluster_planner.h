@@ -18,8 +18,10 @@
 #include "operator/reconcile/healing/healing_tracker.h"
 #include "operator/reconcile/networking/node_services.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/plan/rewrites.h"
 #include "operator/reconcile/rolling/address_check.h"
 #include "operator/reconcile/rolling/client_reconnects.h"
+#include "operator/reconcile/rolling/proven_revision.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
 #include "operator/reconcile/rolling/roll_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -49,15 +51,16 @@ class ClusterPlanner {
   // which take effect before any step is executed.
   ClusterPlan Plan(const ClusterSnapshot& observed, const RecoveryState& recovery);
 
+  // Returns the tracker to which the executor must report its writes.
+  RewriteTracker& rewrites() { return rewrites_; }
+
  private:
   // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
   // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
   BalanceSteps PlanMoves(const ClusterSnapshot& observed, const api::MaintenanceStatus& windows);
-  // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale(). For `kept`, see
-  // RestartInput.
-  RestartSteps PlanRollingRestart(const ClusterObservation& observation,
-                                  const std::vector<PendingRestart>& pending, const PlannedSteps& scaling,
-                                  std::set<int32_t> kept);
+  // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
+  RestartSteps PlanRollingRestart(const ClusterObservation& observation, std::vector<PendingRestart> pending,
+                                  const PlannedSteps& scaling, const ProvenRevision& revision);
   HealPlan PlanRepairs(const ClusterSnapshot& observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.
@@ -71,6 +74,7 @@ class ClusterPlanner {
   ClientReconnects clients_;
   AddressCheck addresses_;
   NodeServices services_;
+  RewriteTracker rewrites_;
   resources::ObjectCache built_;
 };
 

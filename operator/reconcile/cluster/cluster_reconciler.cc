@@ -228,8 +228,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
     co_return std::optional(idle || catches_up ? resync : Poll(observation));
   }
   const bool long_wait = std::ranges::all_of(observation.plan.steps, &PlannedStep::long_wait);
-  observation.step_failure =
-      co_await executor_.Execute(cluster, observation.bootstrap, &observation.plan.steps);
+  observation.step_failure = co_await executor_.Execute(cluster, observation.bootstrap,
+                                                        &state.planner.rewrites(), &observation.plan.steps);
   if (IsOnlyDelayed(observation)) co_return observation.step_failure;
   state.step_failure = observation.step_failure;
   if (!observation.step_failure.ok()) {

@@ -4,21 +4,22 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "absl/strings/str_replace.h"
 #include "lib/base/check.h"
 #include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
+#include "lib/env/sleep.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/adoption/adoption.h"
+#include "operator/reconcile/cluster/replacement_check.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
-#include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -33,56 +34,17 @@ bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
          kafka::client::KafkaError(result) == kafka::ErrorCode::kPolicyViolation;
 }
 
-// Returns kInvalidArgument if one of the operator's own Secret volumes in `pod` names a Secret that does not
-// exist. The check precedes the deletion of the old Pod, so that a misspelled name costs no broker. A Secret
-// that cannot be read counts as existing, because the kubelet may still be able to mount it.
-env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s::Json> pod) {
-  for (const k8s::Json& volume : k8s::FindList(*pod, "spec.volumes")) {
-    if (!k8s::FindString(volume, "name").starts_with(resources::kSecretVolumePrefix)) continue;
-    const k8s::ObjectName name{k8s::FindString(*pod, "metadata.namespace"),
-                               k8s::FindString(volume, "secret.secretName")};
-    if (name.name.empty() || k8s::FindBool(volume, "secret.optional", false)) continue;
-    const StatusOr<k8s::Json> secret = co_await client->Get(k8s::kSecrets, name);
-    if (!absl::IsNotFound(secret.status())) continue;
-    co_return InvalidArgumentError(
-        "the Pod needs the Secret {}, which does not exist; create it, or correct its name in the "
-        "Cluster's spec",
-        name.name);
-  }
-  co_return OkStatus();
+// The quota controller releases the share of a deleted Pod asynchronously, normally within a second.
+constexpr int kQuotaRetries = 12;
+constexpr absl::Duration kQuotaRetryDelay = absl::Milliseconds(250);
+
+// Returns true if the Pod is deleted only so that its node gets another one.
+bool ExpectsNewPod(const Wish& wish) {
+  return wish.intent <= Intent::kRestartAtOnce || wish.intent == Intent::kStopDrained;
 }
 
-// The dry run needs another name, because the old Pod still exists and most of its fields are immutable.
-constexpr const char* kSuffix = "-next";
-
-bool IsInconclusive(const Status& refusal) {
-  const ErrorCause cause = CauseOf(refusal);
-  return cause == ErrorCause::kQuotaExceeded || cause == ErrorCause::kDryRunUnsupported;
-}
-
-// Returns true if the API server has rejected a request, so that retrying it would not help.
-bool IsRejection(const Status& status) {
-  return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status);
-}
-
-// Returns OK if Kubernetes would accept `pod`. It also returns OK if the dry run is inconclusive, because a
-// quota still counts the old Pod or a webhook does not support dry runs. A rejection is kInvalidArgument or
-// kPermissionDenied and quotes the server. Any other error is unrelated to the Pod. `client` must outlive the
-// returned task.
-env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json> pod) {
-  const std::string name = k8s::FindString(*pod, "metadata.name");
-  const std::string next = name + kSuffix;
-  k8s::Json trial = *pod;
-  trial["metadata"]["name"] = next;
-  trial["metadata"].erase("uid");  // The UID belongs to the existing Pod.
-  const k8s::ApplyOptions options{.field_manager = std::string(k8s::kFieldManager), .dry_run = true};
-  const StatusOr<k8s::Json> dry_run_result = co_await client->Apply(k8s::kPods, trial, options);
-  const Status status = dry_run_result.status();
-  if (!IsRejection(status)) co_return status;
-  if (IsInconclusive(status)) co_return OkStatus();
-  co_return MakeStatus(status.code(),
-                       "the running Pod is kept, because Kubernetes rejects its replacement: {}",
-                       absl::StrReplaceAll(status.message(), {{next, name}}));
+bool CreatesPod(const PlannedStep& step) {
+  return step.apply() != nullptr && step.apply()->creates && step.apply()->key.resource == k8s::kPods;
 }
 
 // One rejected object must not block everything else. For example, a node port that is already taken must not
@@ -92,7 +54,7 @@ env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json
 // failure to change a PersistentVolume, a PodDisruptionBudget or a route.
 bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
   const bool refused = IsRejection(failure) || absl::IsFailedPrecondition(failure);
-  if (step.restart() != nullptr) return step.restart()->replacement != nullptr && IsRejection(failure);
+  if (step.wish() != nullptr && ExpectsNewPod(*step.wish())) return IsRejection(failure);
   if (step.request<AlterConfigs>() != nullptr)
     return kafka::client::KafkaError(failure) == kafka::ErrorCode::kInvalidConfig;
   if (step.apply() == nullptr) return false;
@@ -106,7 +68,9 @@ bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
 }  // namespace
 
 env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> cluster,
-                                        KafkaAddress bootstrap, PlannedSteps* steps) {
+                                        KafkaAddress bootstrap, RewriteTracker* rewrites,
+                                        PlannedSteps* steps) {
+  Pass pass{*cluster, std::move(bootstrap), *rewrites, std::nullopt};
   Status refused;
   for (;;) {
     const auto next = std::ranges::find_if(*steps, &PlannedStep::runnable);
@@ -119,7 +83,7 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
       DOHLE_CHECK(!next->runnable());
       continue;
     }
-    const Status result = co_await ExecuteStep(*cluster, bootstrap, *next);
+    const Status result = co_await ExecuteStep(pass, *next);
     if (result.ok()) {
       dependencies_.reporter.StepDone(*cluster, *next);
       steps->erase(next);
@@ -136,34 +100,51 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
                 Message(result));
       Status failure = MakeStatus(result.code(), CauseOf(result), "The step {} on {} failed: {}",
                                   next->description.action, next->description.object, Message(result));
-      if (!CanContinueAfter(*next, result)) co_return failure;
+      if (!CanContinueAfter(*next, result)) {
+        if (CauseOf(result) != ErrorCause::kQuotaExceeded) co_return failure;
+        // Any later step may depend on the object, but a quota for its kind must not keep a node from returning.
+        for (PlannedStep& step : *steps) {
+          if (!CreatesPod(step)) step.Postpone();
+        }
+      }
       if (refused.ok()) refused = std::move(failure);
     }
     next->Postpone();
   }
 }
 
-env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, const KafkaAddress& bootstrap,
-                                            const PlannedStep& step) {
+env::Task<Status> StepExecutor::ExecuteStep(Pass& pass, const PlannedStep& step) {
   if (const auto* request = std::get_if<KafkaAction>(&step.action))
-    co_return co_await Send(bootstrap, *request);
-  if (const ApplyObject* apply = step.apply()) {
-    const Status applied = co_await Apply(cluster, *apply);
-    if (apply->alternative == nullptr || !(IsRejection(applied) || absl::IsFailedPrecondition(applied)))
-      co_return applied;
-    const ApplyObject alternative{.key = apply->key, .body = apply->alternative, .creates = true};
-    co_return co_await Apply(cluster, alternative);
-  }
+    co_return co_await Send(pass.bootstrap, *request);
+  if (const ApplyObject* apply = step.apply()) co_return co_await ApplyOrAlternative(pass, *apply);
   DOHLE_CHECK(step.deletion() != nullptr);
-  co_return co_await Delete(bootstrap, *step.deletion());
+  co_return co_await Delete(pass, *step.deletion());
 }
 
-env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
+env::Task<Status> StepExecutor::ApplyOrAlternative(Pass& pass, const ApplyObject& apply) {
+  Status applied = co_await Apply(pass, apply);
+  while (apply.has_predecessor && CauseOf(applied) == ErrorCause::kQuotaExceeded &&
+         pass.quota_retries++ < kQuotaRetries) {
+    co_await env::Sleep(kQuotaRetryDelay);
+    applied = co_await Apply(pass, apply);
+  }
+  const bool refused = IsRejection(applied) || absl::IsFailedPrecondition(applied) ||
+                       CauseOf(applied) == ErrorCause::kRequestBlocked;
+  if (apply.alternative == nullptr || !refused) co_return applied;
+  auto body = std::make_shared<k8s::Json>(*apply.alternative);
+  (*body)["metadata"]["annotations"][std::string(kRejectionAnnotation)] = StatusText(Message(applied));
+  const ApplyObject alternative{.key = apply.key, .body = std::move(body), .creates = true};
+  co_return co_await Apply(pass, alternative);
+}
+
+env::Task<Status> StepExecutor::Apply(Pass& pass, const ApplyObject& apply) {
   if (apply.creates) {
-    const Status free = co_await CheckNameIsFree(cluster, apply);
+    const Status free = co_await CheckNameIsFree(pass.cluster, apply);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(free);
-    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, apply.body));
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, apply.body.get()));
+    if (apply.exact)
+      DOHLE_CO_RETURN_IF_ERROR(co_await CheckClaimIsNotRewritten(&dependencies_.client, apply.body.get()));
   }
   k8s::Client& client = dependencies_.client;
   env::Task<StatusOr<k8s::Json>> request =
@@ -174,6 +155,7 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
   // No informer watches PersistentVolumes, so none would meet an expectation.
   if (apply.key.resource == k8s::kPersistentVolumes) co_return applied.status();
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
+  pass.rewrites.OnApplied(apply, *applied);
   // Expectations does not track the versions of an object that is being deleted.
   if (k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr) co_return OkStatus();
   dependencies_.expected.Expect(apply.key.resource, apply.key.name,
@@ -209,16 +191,14 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
       key.resource.kind);
 }
 
-env::Task<Status> StepExecutor::Delete(const KafkaAddress& bootstrap, const Deletion& deletion) {
+env::Task<Status> StepExecutor::Delete(Pass& pass, const Deletion& deletion) {
   const Wish& wish = deletion.wish();
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
-  if (wish.replacement != nullptr) {
-    DOHLE_CO_RETURN_IF_ERROR(co_await DryRunPod(&dependencies_.client, wish.replacement));
-    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, wish.replacement));
-  }
+  if (ExpectsNewPod(wish))
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckRestart(&dependencies_.client, &wish, &pass.quota_room));
   if (deletion.permit()) {
     const KafkaAction permit = *deletion.permit();
-    DOHLE_CO_RETURN_IF_ERROR(co_await Send(bootstrap, permit));
+    DOHLE_CO_RETURN_IF_ERROR(co_await Send(pass.bootstrap, permit));
   }
   k8s::DeleteOptions options = deletion.options();
   Status deleted;

@@ -5,12 +5,15 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/plan/quota.h"
+#include "operator/reconcile/plan/rewrites.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/status/status_reporter.h"
 
@@ -36,20 +39,30 @@ class StepExecutor {
   // other failure stops the execution and is returned, unless CanContinueAfter() tolerates it. A step with a
   // tolerated failure also becomes a waiting step, and the first such failure is returned if no other failure
   // stops the execution. A Kafka request waits while the quorum is stopping. The later requests and deletions then
-  // wait too, because they may depend on it. `steps` must outlive the task.
+  // wait too, because they may depend on it. `rewrites` learns the result of each write. It and `steps` must outlive the
+  // task.
   env::Task<Status> Execute(std::shared_ptr<const ClusterResource> cluster, KafkaAddress bootstrap,
-                            PlannedSteps* steps);
+                            RewriteTracker* rewrites, PlannedSteps* steps);
 
  private:
+  // The state of one call of Execute().
+  struct Pass {
+    const ClusterResource& cluster;
+    KafkaAddress bootstrap;
+    RewriteTracker& rewrites;
+    std::optional<QuotaRoom> quota_room;
+    int quota_retries = 0;
+  };
+
   // The arguments of these methods must outlive their tasks.
-  env::Task<Status> ExecuteStep(const ClusterResource& cluster, const KafkaAddress& bootstrap,
-                                const PlannedStep& step);
-  env::Task<Status> Apply(const ClusterResource& cluster, const ApplyObject& apply);
+  env::Task<Status> ExecuteStep(Pass& pass, const PlannedStep& step);
+  env::Task<Status> ApplyOrAlternative(Pass& pass, const ApplyObject& apply);
+  env::Task<Status> Apply(Pass& pass, const ApplyObject& apply);
   // Returns OK if the object may be applied, and kFailedPrecondition if a foreign object has its name.
   // Returns kAlreadyExists for a Pod or a claim of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply);
-  // Validates the replacement Pod and obtains the permit first, if the deletion has them.
-  env::Task<Status> Delete(const KafkaAddress& bootstrap, const Deletion& deletion);
+  // First checks that a restarted Pod can return, and obtains the permit if the deletion has one.
+  env::Task<Status> Delete(Pass& pass, const Deletion& deletion);
   env::Task<Status> Send(KafkaAddress bootstrap, KafkaAction request);
 
   const Dependencies dependencies_;

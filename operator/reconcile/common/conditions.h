@@ -22,6 +22,7 @@ inline constexpr char kIgnoredFieldsCondition[] = "FieldsIgnored";
 inline constexpr char kSecurityPendingCondition[] = "SecurityPending";
 inline constexpr char kUnknownConfigCondition[] = "UnknownConfig";
 inline constexpr char kThrottleOverriddenCondition[] = "ThrottleOverridden";
+inline constexpr char kRewrittenCondition[] = "ObjectsRewritten";
 inline constexpr char kConfigKeptCondition[] = "ConfigKept";
 inline constexpr char kMaintenancePendingCondition[] = "MaintenancePending";
 inline constexpr char kReconcilingCondition[] = "Reconciling";
@@ -172,6 +173,7 @@ inline constexpr char kReasonSwitchInProgress[] = "SwitchInProgress";
 inline constexpr char kReasonIgnoredInLocalMode[] = "IgnoredInLocalMode";
 inline constexpr char kReasonUnknownConfigKey[] = "UnknownConfigKey";
 inline constexpr char kReasonForeignThrottle[] = "ForeignThrottle";
+inline constexpr char kReasonDiffersFromRequest[] = "DiffersFromRequest";
 inline constexpr char kReasonRemovedKeyKept[] = "RemovedKeyKept";
 
 namespace topic_reason {

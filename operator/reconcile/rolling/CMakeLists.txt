@@ -1,7 +1,7 @@
 # Chooses the nodes to restart next in a rolling restart, and monitors the health of the cluster.
 dohle_library(reconcile_rolling
-  SRCS address_check.cc client_reconnects.cc proven_revision.cc roll_health.cc roll_monitor.cc roll_plan.cc
-       roll_steps.cc template_trial.cc wave.cc
+  SRCS address_check.cc client_reconnects.cc proven_revision.cc refused_revision.cc roll_health.cc roll_monitor.cc
+       roll_plan.cc roll_steps.cc template_trial.cc wave.cc
   DEPS reconcile_membership)
 
 dohle_test(reconcile_rolling_test

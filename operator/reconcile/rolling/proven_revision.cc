@@ -6,6 +6,7 @@
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/common/conditions.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -20,6 +21,8 @@ namespace {
 constexpr const char* kProvenSpec = "spec";
 constexpr const char* kProvenNodes = "nodes";  // The nodes that ran with the proven spec.
 constexpr const char* kTarget = "target";      // The digest of the latest spec.
+// The name of a Pod with this suffix maps to its RevisionRefusal for the latest spec.
+constexpr std::string_view kRefusalSuffix = ".refusal";
 
 // The times for which a Pod may be unready or unschedulable before its revision is suspected.
 constexpr int64_t kStartPatienceMs = 120'000;
@@ -49,8 +52,8 @@ bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const Po
 }
 
 ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership& membership,
-                               const LiveObjects& live, const resources::Options& options)
-    : cluster_(cluster), membership_(membership), live_(live), options_(options) {
+                               const LiveObjects& live, const resources::Options& options, int64_t now_ms)
+    : cluster_(cluster), membership_(membership), live_(live), options_(options), now_ms_(now_ms) {
   const std::vector<PodState> pods = NodePods(membership);
   api::ClusterSpec spec = cluster.spec;
   spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
@@ -65,6 +68,11 @@ ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership&
   if (!object["spec"].is_object()) return;
   api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
   if (decoded.errors.empty()) proven_ = std::move(decoded.value);
+  if (!proven_ || !record_.contains(kTarget) || record_[kTarget] != resources::Digest(wanted_)) return;
+  for (const auto& [name, text] : record_) {
+    if (name.ends_with(kRefusalSuffix))
+      refusals_[name.substr(0, name.size() - kRefusalSuffix.size())] = RevisionRefusal::Parse(text);
+  }
 }
 
 ObjectKey ProvenRevision::key() const {
@@ -104,51 +112,111 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   return DesiredObjects(earlier, membership_, live_, options_);
 }
 
-void ProvenRevision::RestorePod(DesiredObject* pod, std::vector<DesiredObject>* maps) {
-  const ObjectKey pod_key = KeyOf(*pod);
+std::optional<DesiredObject> ProvenRevision::ProvenPod(const DesiredObject& pod,
+                                                       std::vector<DesiredObject>* needed) const {
+  const ObjectKey pod_key = KeyOf(pod);
   // The Services follow the spec at once, so the old listeners may have become unreachable.
   for (const bool current_listeners : {false, true}) {
-    const std::vector<DesiredObject> objects = ProvenObjects(NodeOf(*pod), current_listeners);
-    const DesiredObject& old = *std::ranges::find(objects, pod_key, &KeyOf);
-    if (old.body == pod->body) return;
-    if (old.blocked_by || resources::BreaksListener(SettingsOf(old), k8s::ReadJson(SettingsOf(*pod))))
+    const std::vector<DesiredObject> objects = ProvenObjects(NodeOf(pod), current_listeners);
+    DesiredObject old = *std::ranges::find(objects, pod_key, &KeyOf);
+    if (old.body == pod.body) break;
+    if (old.blocked_by || resources::BreaksListener(SettingsOf(old), k8s::ReadJson(SettingsOf(pod))))
       continue;
     const ObjectKey properties{k8s::kConfigMaps, {pod_key.name.ns, resources::PropertiesMapOf(old.body)}};
-    maps->push_back(*std::ranges::find(objects, properties, &KeyOf));
-    alternatives_[pod_key.name] = !pod->blocked_by ? std::make_shared<const k8s::Json>(pod->body) : nullptr;
-    *pod = old;
-    pod->body["metadata"]["annotations"][std::string(kWithheldAnnotation)] = resources::Digest(wanted_);
+    needed->push_back(*std::ranges::find(objects, properties, &KeyOf));
+    old.body["metadata"]["annotations"][std::string(kWithheldAnnotation)] = resources::Digest(wanted_);
+    return old;
+  }
+  return std::nullopt;
+}
+
+bool ProvenRevision::IsProvenNode(int32_t id) const {
+  return record_.contains(kProvenNodes) &&
+         std::ranges::count(resources::ParseIds(record_.at(kProvenNodes)), id) > 0;
+}
+
+void ProvenRevision::PlanMissingPod(DesiredObject* next, std::vector<DesiredObject>* needed) {
+  const k8s::ObjectName name = KeyOf(*next).name;
+  std::optional<DesiredObject> other = ProvenPod(*next, needed);
+  if (!other) return;
+  if (!record_.contains(name.name)) std::swap(*next, *other);
+  alternatives_[name] = other->blocked_by ? nullptr : std::make_shared<const k8s::Json>(other->body);
+}
+
+void ProvenRevision::PlanUpdatedPod(const PodState& pod, const DesiredObject& next,
+                                    std::vector<DesiredObject>* needed) {
+  if (pod.problem_reason != kReasonUnschedulable || pod.deleting ||
+      now_ms_ - pod.created_ms < kSchedulingPatienceMs)
     return;
+  const std::optional<DesiredObject> old = ProvenPod(next, needed);
+  if (!old || !DifferInScheduling(old->body, next.body)) return;
+  RevisionRefusal& refusal = refusals_[pod.name];
+  if (refusal.attempts.insert(pod.uid).second) {
+    refusal.cause = StatusText("the new " + pod.problem_message);
+    refusal.awaits_room = true;
+    return;  // The refusal must be recorded before its evidence is deleted.
+  }
+  returns_.push_back(
+      DeleteStep(Intent::kStop, pod, "ReplacePod",
+                 "no Node has room for the Pod, so it returns with the last revision that worked"));
+}
+
+void ProvenRevision::PlanOutdatedPod(const PodState& pod, const DesiredObject& next,
+                                     std::vector<DesiredObject>* needed) {
+  if (pod.withheld_revision == resources::Digest(wanted_) && !pod.rejection.empty() &&
+      refusals_[pod.name].attempts.insert(pod.uid).second) {
+    refusals_[pod.name].cause = StatusText("Kubernetes has rejected the new Pod: " + pod.rejection);
+    refusals_[pod.name].awaits_room = false;
+  }
+  if (!refusals_.contains(pod.name)) return;
+  RevisionRefusal& refusal = refusals_.at(pod.name);
+  // A trial Pod would keep a deleted claim from disappearing.
+  if (refusal.awaits_room && refusal.IsDue(pod, now_ms_) &&
+      !membership_.nodes[pod.id.value()].has_terminating_claim()) {
+    const std::optional<DesiredObject> old = ProvenPod(next, needed);
+    DesiredObject trial = RoomTrialPod(cluster_, next, pod, old ? old->body : next.body);
+    const OwnedObject* tried = FindLive(live_, k8s::kPods, KeyOf(trial).name);
+    refusal.awaits_room = tried == nullptr || ReadPodState(*tried).node.empty();
+    if (refusal.awaits_room) needed->push_back(std::move(trial));
+  }
+  if (std::string hold = refusal.Hold(pod, now_ms_); !hold.empty()) {
+    held_.insert(pod.id.value());
+    hold_ = std::move(hold);
   }
 }
 
 void ProvenRevision::RestorePods(std::vector<DesiredObject>* desired) {
-  std::vector<DesiredObject> maps;
+  std::vector<DesiredObject> needed;
   // This entry keeps the record from being pruned. Record() changes it.
   if (!record_.empty())
-    maps.push_back({k8s::kConfigMaps, *FindLive(live_, k8s::kConfigMaps, key().name)->body});
+    needed.push_back({k8s::kConfigMaps, *FindLive(live_, k8s::kConfigMaps, key().name)->body});
   for (DesiredObject& object : *desired) {
     if (object.resource != k8s::kPods || NodeOf(object) < 0) continue;
-    const k8s::ObjectName name = KeyOf(object).name;
-    if (const PodState& pod = membership_.nodes[NodeOf(object)].pod; pod.exists()) {
-      (HasSettingsOf(pod, object) ? updated_ : outdated_).push_back(pod);
-    } else if (proven_ && !record_.contains(name.name) &&
-               std::ranges::count(resources::ParseIds(record_.at(kProvenNodes)), NodeOf(object)) > 0) {
-      RestorePod(&object, &maps);
+    const PodState& pod = membership_.nodes[NodeOf(object)].pod;
+    const bool can_return = proven_ && IsProvenNode(NodeOf(object));
+    if (!pod.exists()) {
+      if (can_return) PlanMissingPod(&object, &needed);
+    } else if (HasSettingsOf(pod, object)) {
+      updated_.push_back(pod);
+      if (can_return) PlanUpdatedPod(pod, object, &needed);
+    } else {
+      outdated_.push_back(pod);
+      if (can_return) PlanOutdatedPod(pod, object, &needed);
     }
   }
-  for (DesiredObject& map : maps) {
-    if (std::ranges::count(*desired, KeyOf(map), &KeyOf) == 0)
-      desired->insert(desired->begin(), std::move(map));
+  for (DesiredObject& object : needed) {
+    if (std::ranges::count(*desired, KeyOf(object), &KeyOf) > 0) continue;
+    const auto place = object.resource == k8s::kPods ? desired->end() : desired->begin();
+    desired->insert(place, std::move(object));
   }
 }
 
-std::set<int32_t> ProvenRevision::KeptNodes(int64_t now_ms) const {
-  std::set<int32_t> kept;
+std::set<int32_t> ProvenRevision::KeptNodes() const {
+  std::set<int32_t> kept = held_;
   if (!proven_) return kept;
   for (const PodState& pod : outdated_) {
     const bool recreated = pod.withheld_revision == resources::Digest(wanted_);
-    if (!KeepsProvenRevision(pod, recreated, updated_, now_ms)) continue;
+    if (!KeepsProvenRevision(pod, recreated, updated_, now_ms_)) continue;
     // A Pod with an earlier, faulty revision has nothing to lose.
     const std::vector<DesiredObject> objects = ProvenObjects(pod.id.value(), false);
     if (recreated || HasSettingsOf(pod, *std::ranges::find(objects, PodKey(pod), &KeyOf)))
@@ -170,6 +238,8 @@ std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, cons
   if (next.empty()) return next;
   // A user who changes a stopped Cluster expects it to start with that change, and no client can be harmed.
   if (std::exchange(next[kTarget], target) != target && running == 0) return {{kTarget, target}};
+  std::erase_if(next, [](const auto& entry) { return entry.first.ends_with(kRefusalSuffix); });
+  for (const auto& [pod, refusal] : refusals_) next[pod + std::string(kRefusalSuffix)] = refusal.Text();
   for (const auto& [id, node] : membership_.nodes.by_id) {
     const auto entry = next.find(node.pod.name);
     if (entry != next.end() && entry->second != node.pod.uid) next.erase(entry);
@@ -189,15 +259,25 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
   const auto restarts = [](const PlannedStep& step) {
     return step.restart() != nullptr && step.restart()->replacement != nullptr;
   };
+  bool node_returns = false;
+  std::vector<PlannedStep*> newcomers;
   for (PlannedStep& step : *plan) {
     auto* apply = std::get_if<ApplyObject>(&step.action);
     const bool creates_pod = apply != nullptr && apply->creates && apply->key.resource == k8s::kPods;
     if (stale && (creates_pod || restarts(step))) step.Postpone();
-    if (!creates_pod || !alternatives_.contains(apply->key.name)) continue;
+    if (!creates_pod) continue;
+    const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*apply->body);
+    apply->has_predecessor = meta.ok() && IsProvenNode(NodeOf(*meta));
+    node_returns = node_returns || (apply->has_predecessor && step.runnable());
+    if (!apply->has_predecessor) newcomers.push_back(&step);
+    if (!alternatives_.contains(apply->key.name)) continue;
     apply->alternative = alternatives_.at(apply->key.name);
+    if (record_.contains(apply->key.name.name)) continue;
     step.description.reason =
         "the Pod returns with the last revision that worked, because the new one is unproven";
   }
+  // A new Pod must not take the room that a node has just left in a quota.
+  if (node_returns) std::ranges::for_each(newcomers, &PlannedStep::Postpone);
   const std::map<std::string, std::string> next = NextRecord(healthy, *plan);
   if (stale || next == record_) return;
   PlannedStep step = RecordStep(cluster_, live_, key().name.name, next,

@@ -48,6 +48,7 @@ struct ClusterPlan {
   BalanceVerdict balance_verdict;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that limits the copies, or 0.
   std::string throttle_warning;           // See ForeignThrottles::warning.
+  std::string rewrite_warning;            // See RewriteTracker::Warning().
   api::UpgradeStatus upgrade;
   std::optional<api::QuorumRecoveryStatus> quorum_recovery;
 };

@@ -414,7 +414,10 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.quorum_recovery = s.plan.quorum_recovery;
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
-  SetThrottleWarning(*s.cluster, s.plan.throttle_warning, now_ms, &status.conditions);
+  SetWarning(*s.cluster, kThrottleOverriddenCondition, kReasonForeignThrottle, s.plan.throttle_warning,
+             now_ms, &status.conditions);
+  SetWarning(*s.cluster, kRewrittenCondition, kReasonDiffersFromRequest, s.plan.rewrite_warning, now_ms,
+             &status.conditions);
   SetMaintenanceStatus(*s.cluster, s.plan.deferred, now_ms, &status);
   SetPlatformStatus(s, now_ms, &status);
   for (const PlannedStep& step : s.plan.steps) {

@@ -44,29 +44,23 @@ std::string KeptKeysMessage(const api::StringPairs& kept) {
 
 void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                        std::vector<api::Condition>* conditions) {
-  const auto set = [&](std::string_view type, const char* reason, std::string message) {
-    if (message.empty()) return api::RemoveCondition(*conditions, type);
-    api::SetCondition(*conditions,
-                      {std::string(type), "True", reason, std::move(message), cluster.meta.generation},
-                      now_ms);
-  };
-  set(kUnknownConfigCondition, kReasonUnknownConfigKey, UnknownKeysMessage(cluster.spec));
-  set(kConfigKeptCondition, kReasonRemovedKeyKept, KeptKeysMessage(cluster.kept_config));
+  SetWarning(cluster, kUnknownConfigCondition, kReasonUnknownConfigKey, UnknownKeysMessage(cluster.spec),
+             now_ms, conditions);
+  SetWarning(cluster, kConfigKeptCondition, kReasonRemovedKeyKept, KeptKeysMessage(cluster.kept_config),
+             now_ms, conditions);
 }
 
-void SetThrottleWarning(const ClusterResource& cluster, const std::string& warning, int64_t now_ms,
-                        std::vector<api::Condition>* conditions) {
-  if (warning.empty()) return api::RemoveCondition(*conditions, kThrottleOverriddenCondition);
-  api::SetCondition(*conditions,
-                    {std::string(kThrottleOverriddenCondition), "True", kReasonForeignThrottle, warning,
-                     cluster.meta.generation},
-                    now_ms);
+void SetWarning(const ClusterResource& cluster, const char* type, const char* reason,
+                const std::string& warning, int64_t now_ms, std::vector<api::Condition>* conditions) {
+  if (warning.empty()) return api::RemoveCondition(*conditions, type);
+  api::SetCondition(*conditions, {type, "True", reason, warning, cluster.meta.generation}, now_ms);
 }
 
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events) {
-  for (const std::string_view type : {kUnknownConfigCondition, kConfigKeptCondition,
-                                      kThrottleOverriddenCondition, kIgnoredFieldsCondition}) {
+  for (const std::string_view type :
+       {kUnknownConfigCondition, kConfigKeptCondition, kThrottleOverriddenCondition, kRewrittenCondition,
+        kIgnoredFieldsCondition}) {
     const api::Condition* now = api::FindCondition(after, type);
     const api::Condition* earlier = api::FindCondition(before, type);
     if (now == nullptr || (earlier != nullptr && earlier->message == now->message)) continue;

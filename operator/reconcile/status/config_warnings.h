@@ -19,12 +19,13 @@ namespace dohle::reconcile {
 void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                        std::vector<api::Condition>* conditions);
 
-// Sets kThrottleOverriddenCondition to `warning`, or removes it if that is empty. The function is pure.
-void SetThrottleWarning(const ClusterResource& cluster, const std::string& warning, int64_t now_ms,
-                        std::vector<api::Condition>* conditions);
+// Sets the condition `type` with the message `warning`, or removes it if that is empty. The function is pure.
+void SetWarning(const ClusterResource& cluster, const char* type, const char* reason,
+                const std::string& warning, int64_t now_ms, std::vector<api::Condition>* conditions);
 
-// Emits one Warning event for each of these conditions, and for kIgnoredFieldsCondition, if it is new in
-// `after` or has another message than in `before`. Must be called on the executor of `events`.
+// Emits one Warning event for each of these conditions, and for those about throttles, rewritten objects and ignored
+// fields, if it is new in `after` or has another message than in `before`. Must be
+// called on the executor of `events`.
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events);
 

@@ -9,7 +9,6 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr k8s::Resource kResourceQuotas{"", "v1", "ResourceQuota", "resourcequotas"};
 constexpr const char* kTopicCountQuota = "count/topics.dohle.dev";
 
 }  // namespace
@@ -46,8 +45,8 @@ env::Task<void> FindEmptyTopics(KafkaClient* kafka, const std::vector<TopicCandi
 
 env::Task<Status> CheckTopicQuota(k8s::Client* api, std::string ns, int64_t topics, int64_t pending) {
   const k8s::ListOptions options{.ns = ns, .limit = 0};
-  const StatusOr<k8s::ListPage> quotas = co_await api->List(kResourceQuotas, options);
-  if (absl::IsNotFound(quotas.status())) co_return OkStatus();  // Local mode has no quotas.
+  const StatusOr<k8s::ListPage> quotas = co_await api->List(k8s::kResourceQuotas, options);
+  if (absl::IsNotFound(quotas.status())) co_return OkStatus();
   if (!quotas.ok()) {
     co_return UnavailableError("Cannot read the ResourceQuotas of this namespace: {}",
                                Message(quotas.status()));
