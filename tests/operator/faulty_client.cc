@@ -127,10 +127,17 @@ env::Task<StatusOr<k8s::Json>> FaultyClient::Replace(k8s::Resource resource, k8s
 env::Task<StatusOr<k8s::Json>> FaultyClient::Apply(k8s::Resource resource, k8s::Json object,
                                                    k8s::ApplyOptions options) {
   if (!rejected_name_.empty() && object["metadata"]["name"] == rejected_name_) return Invalid();
-  const bool write = !options.dry_run;
+  if (options.dry_run) return WithFaults(false, DryRun(resource, std::move(object), std::move(options)));
   if (resource == k8s::kClusters && options.subresource == k8s::Subresource::kStatus)
     return ApplyClusterStatus(std::move(object), std::move(options));
-  return WithFaults(write, inner_.Apply(resource, std::move(object), std::move(options)));
+  return WithFaults(true, inner_.Apply(resource, std::move(object), std::move(options)));
+}
+env::Task<StatusOr<k8s::Json>> FaultyClient::DryRun(k8s::Resource resource, k8s::Json object,
+                                                    k8s::ApplyOptions options) {
+  in_dry_run_ = true;
+  StatusOr<k8s::Json> result = co_await inner_.Apply(resource, std::move(object), std::move(options));
+  in_dry_run_ = false;
+  co_return result;
 }
 env::Task<StatusOr<k8s::Json>> FaultyClient::ApplyClusterStatus(k8s::Json object, k8s::ApplyOptions options) {
   k8s::Json content = object;

@@ -37,6 +37,8 @@ class FaultyClient : public k8s::Client {
   void ForbidList(const k8s::Resource& resource, std::string ns) {
     forbidden_ = {resource.plural, std::move(ns)};
   }
+  // Returns true while the inner client handles a dry run. That client must not suspend.
+  bool in_dry_run() const { return in_dry_run_; }
   // Returns the number of writes that the inner client has completed successfully, except for heartbeats.
   int64_t writes() const { return writes_ - heartbeats_; }
   // Returns the number of writes that changed nothing but the heartbeat in the status of a Cluster.
@@ -60,6 +62,7 @@ class FaultyClient : public k8s::Client {
   bool Happens(double chance);
   env::Task<Status> Before(bool write);
   env::Task<StatusOr<k8s::Json>> ApplyClusterStatus(k8s::Json object, k8s::ApplyOptions options);
+  env::Task<StatusOr<k8s::Json>> DryRun(k8s::Resource resource, k8s::Json object, k8s::ApplyOptions options);
   Status After(bool write);
   template <typename T>
   env::Task<T> WithFaults(bool write, env::Task<T> call);
@@ -68,6 +71,7 @@ class FaultyClient : public k8s::Client {
   env::Random& random_;
   Faults faults_;
   std::string rejected_name_;
+  bool in_dry_run_ = false;
   std::pair<std::string_view, std::string> forbidden_;  // The plural of a kind, and a namespace.
   int64_t writes_ = 0, heartbeats_ = 0;
   std::map<std::string, std::string> statuses_;  // The last status of each Cluster, without its heartbeat.

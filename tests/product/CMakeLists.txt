@@ -14,8 +14,8 @@ dohle_library(product_promises PROFILE operator_unoptimised
   DEPS product_world kafka_loss_admin link_client sim_shares)
 
 dohle_library(product_cluster PROFILE operator_unoptimised
-  SRCS cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc cluster/kubernetes_commands.cc
-    cluster/loop_commands.cc cluster/zone_commands.cc
+  SRCS cluster/admission_commands.cc cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc
+    cluster/kubernetes_commands.cc cluster/loop_commands.cc cluster/zone_commands.cc
   DEPS product_world)
 
 dohle_test(product_test

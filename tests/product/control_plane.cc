@@ -48,6 +48,19 @@ bool Tolerates(const Json& pod, const Json& taint) {
   return false;
 }
 
+// The kubelet ignores a volume that no container mounts.
+bool MountsAnyClaim(const Json& pod) {
+  std::set<std::string> mounted;
+  for (const Json& container : k8s::FindList(pod, "spec.containers")) {
+    for (const Json& mount : k8s::FindList(container, "volumeMounts"))
+      mounted.insert(FindString(mount, "name"));
+  }
+  for (const Json& volume : k8s::FindList(pod, "spec.volumes")) {
+    if (volume.contains("persistentVolumeClaim") && mounted.contains(FindString(volume, "name"))) return true;
+  }
+  return false;
+}
+
 bool IsOutOfService(const Json& node) {
   for (const Json& taint : k8s::FindList(node, "spec.taints")) {
     if (FindString(taint, "key") == "node.kubernetes.io/out-of-service") return true;
@@ -157,6 +170,7 @@ void ControlPlane::WatchOver(const Json& pod, const Machine* machine) {
 }
 
 void ControlPlane::Schedule(const Json& pod) {
+  if (!k8s::FindList(pod, "spec.schedulingGates").empty()) return;
   std::vector<std::shared_ptr<Volume>> volumes;
   for (const std::string& claim_name : local::DependenciesOf(pod).claims) {
     const k8s::ObjectName name{k8s::NameOf(pod).ns, claim_name};
@@ -170,7 +184,8 @@ void ControlPlane::Schedule(const Json& pod) {
       return ReportUnschedulable(pod, "pod has unbound immediate PersistentVolumeClaims");
     volumes.push_back(machines_.VolumeOfClaim(name));
     // A volume is attached to one Node at a time, and the process of a force-deleted Pod may still use it.
-    if (phase != "Bound" || volumes.back() == nullptr || machines_.UserOf(*volumes.back()) != nullptr) return;
+    if (phase != "Bound" || volumes.back() == nullptr) return;
+    if (machines_.UserOf(*volumes.back()) != nullptr && MountsAnyClaim(pod)) return;
   }
   // The Pod goes to the zone and the Node with the fewest of its peers, as the operator's defaults request.
   const Machine* best = nullptr;

@@ -26,6 +26,10 @@ void AddKafkaCommands(Script& script);
 // - The rack of a broker is the zone of its Node.
 // - The status is right about the loss of each zone, unless it calls that unknown.
 void AddZoneCommands(Script& script);
+// Adds mutating and validating admission, and enforces ResourceQuotas. From the first policy or quota on, a scenario fails
+// if a Pod is created more than three times with the same settings, or a claim more than twice, although no request, no
+// fault and no change of a policy has occurred in between.
+void AddAdmissionCommands(Script& script);
 
 // Returns a list such as "0,1,2", or "none".
 inline std::string IdList(const std::set<NodeId>& ids) {

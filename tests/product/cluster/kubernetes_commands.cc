@@ -169,20 +169,6 @@ void AddWriteChecks(Script& script) {
 
 void AddRequestFaults(Script& script) {
   World& world = script.world();
-  const auto reject = [&world](const k8s::Resource& resource) {
-    return [&world, resource](const Step& step) {
-      const std::vector<std::string> words = step.words;
-      world.store().AddRule(resource, [words](k8s::Json& object, const k8s::Json*) {
-        if (!Compare(ValueAt(object, words[0]), words[1], words[2]).ok()) return OkStatus();
-        return k8s::StatusFromResponse(words.back() == "forbidden" ? 403 : 422,
-                                       {{"kind", "Status"}, {"message", words[3]}});
-      });
-      return OkStatus();
-    };
-  };
-  script.AddCommand("reject-pods", 4, reject(k8s::kPods));
-  script.AddCommand("reject-claims", 4, reject(k8s::kPersistentVolumeClaims));
-  script.AddCommand("reject-volumes", 4, reject(k8s::kPersistentVolumes));
   script.AddCommand("reject-apply", 1, [&world](const Step& step) {
     world.operator_client().RejectApply(step.words[0] == "none" ? "" : step.words[0]);
     return OkStatus();

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "lib/base/text_list.h"
 #include "lib/base/xoshiro.h"
 
@@ -41,6 +42,14 @@ class ScenarioEditor {
     }
     drawn_.text.insert(places[random_.Below(places.size())], commands);
   }
+  // Inserts `commands` once the first Cluster is healthy.
+  void InsertWhenHealthy(const std::string& commands) {
+    drawn_.text.insert(drawn_.text.find('\n', StartOfLine("wait healthy")) + 1, commands);
+  }
+  // Inserts `commands` before each recovery.
+  void InsertBeforeRecoveries(const std::string& commands) {
+    drawn_.text = absl::StrReplaceAll(drawn_.text, {{"\nrecover\n", "\n" + commands + "recover\n"}});
+  }
 
  private:
   size_t StartOfLine(std::string_view line) const {
@@ -51,10 +60,45 @@ class ScenarioEditor {
   DrawnScenario& drawn_;
 };
 
+// The policies last until the recovery. They are no faults, so they excuse no pause of a client.
+void DrawAdmission(ScenarioEditor editor) {
+  const auto one_of = [&](std::initializer_list<const char*> texts) {
+    return texts.begin()[editor.random().Below(texts.size())];
+  };
+  // The standby would have to start within the quota of the first Cluster.
+  const bool quota = !editor.Has("link") && editor.Draw(0.15, "quota");
+  const bool rewrites = editor.Draw(0.15, "mutating-admission");
+  if (rewrites) {
+    editor.InsertAtStart("apply {kind: StorageClass, metadata: {name: audited}, provisioner: simulated}\n");
+    const std::string policies = fmt::format(
+        "rewrite-claims {}\n",
+        one_of({"{spec: {storageClassName: audited}}", "{spec: {accessModes: [ReadWriteOncePod]}}",
+                "updates {spec: {resources: {requests: {storage: 20Gi}}}}"}));
+    const char* pods =
+        one_of({R"({spec: {containers: [{name: broker, image: "mirror/dohle-broker:good"}]}})",
+                "{spec: {containers: [{name: broker, resources: {requests: {memory: 256Mi}}}]}}",
+                "updates {metadata: {labels: {app.kubernetes.io/name: other}}}"});
+    if (editor.random().Chance(0.5)) {
+      editor.InsertAtStart(policies + fmt::format("rewrite-pods {}\n", pods));
+    } else {
+      editor.InsertAction(policies);
+    }
+  }
+  if (quota) {
+    editor.InsertWhenHealthy(fmt::format(
+        "quota team {}\n",
+        one_of({"pods=+0", "requests.memory=+0", "requests.memory=+1Gi pods=+1",
+                "requests.storage=+0 requests.memory=+2Gi", "persistentvolumeclaims=+0 services=+0"})));
+    editor.InsertAction("patch Cluster/main {spec: {resources: {requests: {memory: 1Gi}}}}\n");
+  }
+  if (quota || rewrites) editor.InsertBeforeRecoveries("end-policies\n");
+}
+
 }  // namespace
 
-void DrawPlatform([[maybe_unused]] uint64_t seed, [[maybe_unused]] DrawnScenario& drawn) {
+void DrawPlatform(uint64_t seed, DrawnScenario& drawn) {
   // Each subject gets an editor whose seed differs from `seed` by a constant of its own.
+  DrawAdmission(ScenarioEditor(seed ^ 0x61646d6974, drawn));
 }
 
 }  // namespace dohle::product::promises
