@@ -3,12 +3,19 @@
 import pytest
 
 from e2e import deadlines, disaster
+from e2e.user_id_webhook import setting, webhook
 from e2e.world import pod_ready
 from harness.scenario import contains, equal, eventually
 
 CLAIMS = "PersistentVolumeClaim"
 OURS = "app.kubernetes.io/component=broker"
 RECORDS = [f"{number:02}" for number in range(30)]
+PROBE = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: probe}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
 
 
 pytestmark = pytest.mark.usefixtures("all_nodes")
@@ -91,6 +98,73 @@ def test_storage_mistakes_cost_no_claim(world):
     world.change(storage=_storage())
     disaster.recovered(world)
     equal(before, (_uids(world, CLAIMS), _uids(world, "Pod")), "the claims and Pods")
+
+
+def test_quota_and_rewritten_class_cost_no_pod_and_no_claim(world):
+    disaster.start(world)
+    before = _uids(world, CLAIMS), _uids(world, "Pod")
+
+    def set_quota(memory):
+        hard = {"requests.memory": memory, "pods": "3"}
+        world.apply(
+            {
+                "apiVersion": "v1",
+                "kind": "ResourceQuota",
+                "metadata": {"name": "team"},
+                "spec": {"hard": hard},
+            }
+        )
+        eventually(
+            lambda: f"/{memory}" in world.kubectl("get", "quota", "team")[1],
+            "the quota is in effect",
+            deadlines.POD_BACK,
+        )
+
+    set_quota("1Gi")
+    world.change(resources={"requests": {"memory": "2Gi"}})
+    contains(
+        world.degraded("StepFailed"), "ResourceQuota team, which limits requests.memory to 1Gi", "the message"
+    )
+    equal(before[1], _uids(world, "Pod"), "the Pods")
+
+    # The quota has room for each new Pod only in place of the old one.
+    set_quota("6Gi")
+    _replaced(world, "Pod", before[1], *before[1])
+    world.healthy()
+    equal(
+        ["2Gi"] * 3,
+        [pod["spec"]["containers"][0]["resources"]["requests"]["memory"] for pod in _list(world, "Pod")],
+        "the requests",
+    )
+    world.kubectl("delete", "quota", "team")
+
+    world.apply(
+        {
+            "apiVersion": "storage.k8s.io/v1",
+            "kind": "StorageClass",
+            "metadata": {"name": "wanted"},
+            "provisioner": "example.com/absent",
+        }
+    )
+    with webhook(
+        world,
+        [world.namespace],
+        "persistentvolumeclaims",
+        lambda _: setting("/spec/storageClassName", "other"),
+    ):
+        eventually(
+            lambda: (
+                "other"
+                in world.kubectl("create", "--dry-run=server", "-o", "json", "-f", "-", stdin=PROBE)[1]
+            ),
+            "the webhook is in effect",
+            deadlines.CHANGE_SEEN,
+        )
+        world.change(storage=_storage(storageClassName="wanted"))
+        contains(world.degraded("StepFailed"), '"other" instead of "wanted"', "the message")
+        world.change(storage=_storage())
+        disaster.recovered(world)
+    equal(before[0], _uids(world, CLAIMS), "the claims")
 
 
 def test_deleted_claims_lose_no_only_copy(world):

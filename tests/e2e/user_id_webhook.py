@@ -34,13 +34,12 @@ def _review(pod):
                         "message": f"{key} {context[key]} is not in the range of the namespace",
                     },
                 }
-    patch = [
-        {
-            "op": "add",
-            "path": "/spec/securityContext",
-            "value": {**contexts[0], "runAsUser": USER_ID, "fsGroup": USER_ID},
-        }
-    ]
+    return setting("/spec/securityContext", {**contexts[0], "runAsUser": USER_ID, "fsGroup": USER_ID})
+
+
+def setting(path, value):
+    """Returns the response of a webhook that sets the field at the JSON pointer `path`."""
+    patch = [{"op": "add", "path": path, "value": value}]
     return {
         "allowed": True,
         "patchType": "JSONPatch",
@@ -52,7 +51,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         request = review.pop("request")
-        response = _review(request["object"])
+        response = self.server.review(request["object"])
         if response["allowed"]:
             self.server.admitted.append(
                 request["object"]["metadata"].get("name") or request["object"]["metadata"]["generateName"]
@@ -68,12 +67,17 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@contextlib.contextmanager
 def assigned_user_ids(world, namespaces):
     """Applies the webhook to new Pods in `namespaces`.
 
     Yields a list that receives the names of the admitted Pods.
     """
+    return webhook(world, namespaces, "pods", _review)
+
+
+@contextlib.contextmanager
+def webhook(world, namespaces, resource, review):
+    """Lets the function `review` respond to each new object of `resource`, and yields the admitted names."""
     key, certificate = world.scratch / "webhook.key", world.scratch / "webhook.crt"
     run(
         [
@@ -99,6 +103,7 @@ def assigned_user_ids(world, namespaces):
     tls.load_cert_chain(certificate, key)
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), _Handler) as server:
         server.socket, server.admitted = tls.wrap_socket(server.socket, server_side=True), []
+        server.review = review
         threading.Thread(target=server.serve_forever, daemon=True).start()
         world.apply(
             {
@@ -125,7 +130,7 @@ def assigned_user_ids(world, namespaces):
                                 "operations": ["CREATE"],
                                 "apiGroups": [""],
                                 "apiVersions": ["v1"],
-                                "resources": ["pods"],
+                                "resources": [resource],
                             }
                         ],
                     }
