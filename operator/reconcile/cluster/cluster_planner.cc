@@ -298,7 +298,13 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
                       .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation)),
                       .formed = membership.quorum.formed,
                       .now_ms = MonotonicMs()};
-  for (const resources::Member& member : membership.members) input.members.insert(member.id);
+  for (const resources::Member& member : membership.members) {
+    input.members.insert(member.id);
+    const Node& node = membership.nodes[member.id];
+    if (!node.claims.empty() && !node.has_failed_disk() && !node.has_terminating_claim() &&
+        !node.pod.ExitedWith(kDamagedDataExitCode))
+      input.intact.insert(member.id);
+  }
   for (const recovery::Report& report : observed.quorum_reports) {
     if (report.cluster_id == membership.quorum.cluster_id) input.reports.push_back(report);
   }

@@ -69,8 +69,11 @@ class HealPlanner {
   }
   static bool IsHung(const HealNode& broker) {
     const PodState& pod = broker.pod;
-    return broker.wanted && pod.phase == "Running" && pod.started && !pod.deleting && !pod.crash_looping &&
-           broker.fenced && broker.fenced_ms >= kHungMs;
+    // The Pod's status is outdated if its Node does not report, and no kubelet would carry out a restart.
+    const bool reports =
+        pod.node_state == NodeState::kUnknown ? !pod.kubelet_silent : pod.node_state == NodeState::kReady;
+    return broker.wanted && reports && pod.phase == "Running" && pod.started && !pod.deleting &&
+           !pod.crash_looping && broker.fenced && broker.fenced_ms >= kHungMs;
   }
   // Returns true if the broker is restarting and is expected to become ready without intervention.
   bool IsRestarting(const HealNode& broker) const {
@@ -92,9 +95,9 @@ class HealPlanner {
   }
 
   void Restart(const HealNode& broker) {
-    std::string reason =
-        fmt::format("the quorum has had no heartbeat from {} for {}, although its Pod {} is running",
-                    NodeName(broker), RoughDuration(broker.fenced_ms), broker.pod.name);
+    std::string reason = fmt::format(
+        "the quorum has had no heartbeat from {} for {}, so its process hangs or its Node has failed",
+        NodeName(broker), RoughDuration(broker.fenced_ms));
     if (broker.hang_restarts > 0)
       reason += fmt::format(" (earlier restarts for this reason: {})", broker.hang_restarts);
     const std::optional<Obstacle> obstacle = RestartObstacle(broker);

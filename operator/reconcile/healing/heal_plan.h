@@ -7,7 +7,8 @@
 //
 // The planner reports these conditions:
 // - BrokerHung: The broker has been fenced for kHungMs, although its container is running and was ready
-//   before. Such brokers are restarted one at a time, with back-off (see healing_tracker.h).
+//   before, and Kubernetes has not noticed a failure of its Node. Such brokers are restarted one at a time, with
+//   back-off (see healing_tracker.h).
 // - DiskFailed: The broker exited with kDiskFailureExitCode, and all its claims are replaced. Or one log
 //   directory is offline after an I/O error, and that claim is replaced.
 // - DataDamaged: The broker exited with kDamagedDataExitCode. This is only reported.

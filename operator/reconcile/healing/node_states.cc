@@ -1,9 +1,13 @@
 #include "operator/reconcile/healing/node_states.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "operator/reconcile/common/conditions.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/plan/planned_step.h"
 
@@ -31,6 +35,25 @@ bool Names(const Json& expression, std::string_view node) {
   return k8s::FindString(expression, "operator") == "In" && values == Json::array({node});
 }
 
+// Explains how its volumes restrict the unschedulable Pod of `node`, or returns "".
+std::string VolumeAdvice(const Node& node, const NodeStates& states) {
+  for (const Claim& claim : node.claims) {
+    if (!states.local_claims.contains(claim.name)) continue;
+    const std::string cause =
+        fmt::format("The volume of claim {} exists only on Node {}", claim.name, claim.host);
+    if (!states.cordoned.contains(claim.host)) return cause + ", so the Pod can run nowhere else.";
+    return fmt::format(
+        "{}, which is cordoned. Run `kubectl uncordon {}` when its maintenance has ended. If the Node will "
+        "not "
+        "return, give up the volume with `kubectl dohle replace-volumes`.",
+        cause, claim.host);
+  }
+  if (!node.pod.volume_affinity_conflict) return "";
+  return "The Pod's volume can be used only on its own Node or in its own zone. Uncordon a Node there, or "
+         "make "
+         "room on it.";
+}
+
 }  // namespace
 
 NodeState ReadNodeState(const StatusOr<Json>& node) {
@@ -47,6 +70,9 @@ void NodeStates::AddTo(Nodes* nodes) const {
       if (local_claims.contains(claim.name) && by_name.contains(claim.host))
         claim.host_state = by_name.at(claim.host);
     }
+    if (node.pod.problem_reason != kReasonUnschedulable) continue;
+    if (const std::string advice = VolumeAdvice(node, *this); !advice.empty())
+      node.pod.problem_message = fmt::format("{} {}", advice, AsSentence(node.pod.problem_message));
   }
 }
 
@@ -78,7 +104,8 @@ env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t n
     const PodState& pod = entry.second.pod;
     if (IsStuckOrDown(pod, now_ms) && !pod.node.empty()) hosts.insert(pod.node);
     for (const Claim& claim : entry.second.claims) {
-      if (!pod.volume_affinity_conflict || claim.host.empty() || claim.volume_name.empty()) continue;
+      if (pod.problem_reason != kReasonUnschedulable || claim.host.empty() || claim.volume_name.empty())
+        continue;
       const k8s::ObjectName volume_name{"", claim.volume_name};
       const StatusOr<Json> found = co_await client->Get(k8s::kPersistentVolumes, volume_name);
       if (!found.ok() || !IsOnlyOn(*found, claim.host)) continue;
@@ -90,6 +117,7 @@ env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t n
     const k8s::ObjectName node_name{"", node};
     const StatusOr<Json> found = co_await client->Get(k8s::kNodes, node_name);
     states.by_name[node] = ReadNodeState(found);
+    if (found.ok() && k8s::FindBool(*found, "spec.unschedulable", false)) states.cordoned.insert(node);
   }
   co_return states;
 }

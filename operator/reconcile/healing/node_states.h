@@ -20,8 +20,10 @@ struct NodeStates {
   // The claims whose volumes are accessible only on Claim::host. A network volume is not listed, because it
   // outlives that Node.
   std::set<std::string> local_claims;
+  std::set<std::string> cordoned;  // The Nodes among `by_name` that accept no new Pods.
 
-  // Sets PodState::node_state and Claim::host_state.
+  // Sets PodState::node_state and Claim::host_state. If its volume keeps a Pod from being scheduled, this also adds the
+  // cause and the remedy to PodState::problem_message.
   void AddTo(Nodes* nodes) const;
 };
 
@@ -36,7 +38,7 @@ bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
 void RecordHosts(const Nodes& nodes, std::vector<DesiredObject>* desired);
 
 // Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, have not been ready for that
-// long or have a silent kubelet, and the Nodes of local volumes that keep a Pod from being scheduled.
+// long or have a silent kubelet, and the Nodes of the local volumes of unschedulable Pods.
 // `now_ms` is the wall-clock time. `client` must outlive the returned task. The task never fails. A Node that
 // cannot be read is kUnknown, and a PersistentVolume that cannot be read does not count as local.
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, Nodes nodes, int64_t now_ms);

@@ -240,7 +240,7 @@ std::optional<Obstacle> ForcedDeletionObstacle(const Node& node, const Topology&
     return Obstacle::NeedsUser(fmt::format(
         "Node {0} is not responding, so the Pod may still be writing to its volume; if you are sure that "
         "the machine is off, run `kubectl taint nodes {0} "
-        "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`, or delete the Node",
+        "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`",
         pod.node));
   }
   if (pod.node_state == NodeState::kReady) {

@@ -133,7 +133,7 @@ PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cl
     if (const std::string request = RequestFor(state, id); node.pod.recovery_request != request)
       steps.push_back(DeliveryStep(node.pod, request));
   }
-  if (state.request || !state.status.plan.empty()) steps.push_back(RecoveryStatusStep(state, cluster));
+  if (state.request || state.status.phase == "Proposed") steps.push_back(RecoveryStatusStep(state, cluster));
   if (state.metadata_lost) steps.push_back(LostMetadataStep(cluster));
   return steps;
 }

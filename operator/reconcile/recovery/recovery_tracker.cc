@@ -74,7 +74,10 @@ RecoveryState RecoveryTracker::Propose(const RecoveryInput& input) {
                    .message = "The metadata quorum lacks a majority, but its nodes may only be restarting."}};
   }
   if (input.approved != plan_) {
-    return {.status = {.phase = "Proposed", .plan = plan_, .message = proposal->description},
+    const bool only_down = proposal->may_return && std::ranges::includes(input.intact, proposal->silent);
+    return {.status = {.phase = only_down ? "Observing" : "Proposed",
+                       .plan = plan_,
+                       .message = proposal->description},
             .may_return = proposal->may_return};
   }
   request_ = next;

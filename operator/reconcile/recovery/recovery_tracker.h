@@ -1,5 +1,6 @@
 // RecoveryTracker follows the recovery of one Cluster's metadata quorum through these phases:
-// - Observing: The quorum lacks a majority, but nodes may only be restarting.
+// - Observing: The quorum lacks a majority, but nodes may only be restarting, or are down with intact volumes. In the
+//   second case, the status has a plan id for a user who knows that these nodes will not return.
 // - Proposed: The proposal has stayed the same for a while. Its plan id waits for approval.
 // - Recovering: The plan was approved, and the survivor has not carried it out yet.
 //
@@ -35,8 +36,9 @@ struct RecoveryInput {
   std::string approved;                   // The value of the annotation dohle.dev/approve.
   std::vector<recovery::Report> reports;  // It is empty if the nodes were not asked.
   std::set<int32_t> members;
-  bool formed = false;  // True if the quorum has ever had a leader.
-  int64_t now_ms = 0;   // It may come from any monotonic clock.
+  std::set<int32_t> intact;  // The members that have volumes, none of which is known to be lost or damaged.
+  bool formed = false;       // True if the quorum has ever had a leader.
+  int64_t now_ms = 0;        // It may come from any monotonic clock.
 };
 
 struct RecoveryState {

@@ -206,8 +206,8 @@ class ProblemFinder {
       Add({kReasonZoneDown,
            fmt::format(
                "Zone {} is down with all of its {} brokers. The operator removes no broker and moves no "
-               "replica until it returns. If it will not return, replace it in spec.rack.zones, and delete "
-               "its Nodes.",
+               "replica until it returns. If it will not return, see \"A zone is down\" in "
+               "docs/how-to/zones.md.",
                zone, brokers)});
     }
   }
@@ -230,10 +230,9 @@ class ProblemFinder {
     if (down.empty() || affected.empty()) return;
     // Kubernetes briefly marks healthy Nodes as not ready after the API server has stalled.
     Add({kReasonNodeDown,
-         fmt::format("Node {} {} down, which affects {}. Start the machine or repair its kubelet. If you are "
-                     "sure that it will stay off, run `kubectl delete node {}`.",
-                     fmt::join(down, " and Node "), down.size() == 1 ? "is" : "are", JoinWithAnd(affected),
-                     fmt::join(down, " ")),
+         fmt::format("Node {} {} down, which affects {}. Start the machine or repair its kubelet. If it will "
+                     "not return, see \"A Node is down\" in docs/how-to/recover.md.",
+                     fmt::join(down, " and Node "), down.size() == 1 ? "is" : "are", JoinWithAnd(affected)),
          /*transient=*/true});
   }
 
@@ -265,8 +264,11 @@ class ProblemFinder {
         ClusterProblem problem{pod.problem_reason, AsSentence(pod.problem_message),
                                pod.problem_reason == kReasonUnschedulable};
         if (problem.transient && !pod.zone.empty()) {
-          problem.message +=
-              fmt::format(" It must run in zone {}. Add a Node there, or change spec.rack.zones.", pod.zone);
+          // Another Node would not help a Pod with a local volume.
+          const auto is_local = [](const Claim& claim) { return claim.host_state != NodeState::kUnknown; };
+          if (std::ranges::none_of(s_.membership.nodes[pod.id.value()].claims, is_local))
+            problem.message += fmt::format(
+                " It must run in zone {}. Add a Node there, or change spec.rack.zones.", pod.zone);
           if (std::ranges::count(s_.membership.unschedulable, pod.id.value()) > 0)
             problem.reason = kReasonZoneUnavailable;
         }
