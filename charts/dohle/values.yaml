@@ -51,8 +51,9 @@ crds:
 
 rbac:
   create: true
-  # Adds a ClusterRole that lets the operator get Nodes and PersistentVolumes. The operator needs it to find the
-  # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
+  # Adds a ClusterRole that lets the operator read Nodes and get PersistentVolumes. The operator needs it to find the
+  # racks of brokers (spec.rack), to recover from lost Nodes (spec.healing), and to spread brokers that share a Node.
+  # The value is true, false or auto.
   # With auto, the chart adds the ClusterRole if the operator watches all namespaces.
   # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
   readNodes: auto

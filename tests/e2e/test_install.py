@@ -47,7 +47,6 @@ def test_install_grants_only_needed_rights(world):
         "delete topics.dohle.dev",
         "list leases.coordination.k8s.io",
         "delete nodes",
-        "list nodes",
         "watch nodes",
         "update customresourcedefinitions",
     ):
@@ -58,6 +57,7 @@ def test_install_grants_only_needed_rights(world):
         "watch topics.dohle.dev",
         "patch clusters.dohle.dev --subresource=status",
         "get nodes",
+        "list nodes",
     ):
         check(can(*words.split()), f"the operator lacks the permission to {words}")
 

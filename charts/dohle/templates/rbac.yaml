@@ -80,7 +80,7 @@ subjects:
 {{- end }}
 {{- if include "dohle.clusterRoleEnabled" (list . "readNodes") }}
 ---
-{{- /* The operator reads Nodes and PersistentVolumes to find racks and lost volumes. They are not namespaced. */}}
+{{- /* The operator reads Nodes and PersistentVolumes to find racks, free Nodes and lost volumes. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -90,6 +90,9 @@ rules:
   - apiGroups: [""]
     resources: [nodes, persistentvolumes]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list]
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [list]

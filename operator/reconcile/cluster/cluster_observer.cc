@@ -228,6 +228,12 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.topology.keeps_racks = !cluster->spec.zones.empty();
   observed.storage = co_await ObserveStorageIfNeeded(&observation);
   observed.storage.fits_every_zone = dependencies_.options.addressing != resources::Addressing::kDns;
+  if (dependencies_.options.addressing == resources::Addressing::kDns) {
+    env::Task<Spreading> search =
+        histories_[name].spreading.Find(&context_.client, cluster.get(), live_(name),
+                                        observation.observed_topology(), context_.env.clock.Now());
+    observation.spreading = co_await std::move(search);
+  }
 
   // Read the objects after all requests, so that the plan is based on the latest state.
   observed.live = live_(name);

@@ -25,6 +25,7 @@
 #include "operator/reconcile/membership/voters.h"
 #include "operator/reconcile/recovery/recovery_tracker.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
+#include "operator/reconcile/spreading/spread_finder.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
@@ -105,6 +106,7 @@ class ClusterObserver {
     ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
     UnreportedCopies unreported_copies;
+    SpreadFinder spreading;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // The addresses of the ready brokers. The list is empty if the last observation has failed.
     std::vector<KafkaAddress> addresses;

@@ -25,6 +25,7 @@
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
+#include "operator/reconcile/spreading/spread_steps.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/node.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -123,14 +124,18 @@ struct NeededRestarts {
 };
 
 NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeStates& volumes,
-                                  const ObjectSteps& objects, const api::MaintenanceStatus& windows) {
+                                  const std::vector<DesiredObject>& desired, const ObjectSteps& objects,
+                                  const api::MaintenanceStatus& windows) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   const Nodes& nodes = observation.membership.nodes;
   NeededRestarts needed{objects.restarts};
   std::ranges::copy(PlanRemounts(volumes, nodes, objects), std::back_inserter(needed.pending));
+  // Any other restart may already spread the Pods.
+  if (auto move = RestartForMove(observation.spreading, observation.pods, desired);
+      move && needed.pending.empty())
+    needed.pending.push_back(*std::move(move));
   // A serving node with a deleted claim gets its new Pod after the replacement of its volumes.
-
   std::erase_if(needed.pending, [&](const PendingRestart& restart) {
     const Node& node = nodes[restart.wish.node.value()];
     return node.has_claim_deleted_under_pod() && node.pod.ready;
@@ -215,6 +220,9 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
   AddRecoveryRequests(recovery, &desired.objects);
   ProtectExistingData(membership, now_ms, &desired.objects);
+  RecordFreeNodes(observation.spreading, observation.pods, live, &desired.objects);
+  if (WindowBlocker(cluster, windows.restarts).empty())
+    HoldEvictionsForMove(cluster, observation.spreading, observation.pods, &desired.objects);
   const ObjectSteps objects =
       PlanObjects(cluster, desired.objects, live, membership.nodes, RemovalReasons(membership));
 
@@ -224,7 +232,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, topology);
 
   // Decide which of the nodes that need a restart get it now.
-  NeededRestarts needed = FindNeededRestarts(observed, volumes, objects, windows);
+  NeededRestarts needed = FindNeededRestarts(observed, volumes, desired.objects, objects, windows);
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
       {cluster, observation.brokers(), topology, BrokersForDefaults(cluster, membership),
        !RequestedCopies(cluster).empty(), now_ms},

@@ -168,6 +168,7 @@ inline constexpr char kReasonRemovingRoutes[] = "RemovingRoutes";
 inline constexpr char kReasonNoTopicAtRisk[] = "NoTopicAtRisk";
 inline constexpr char kReasonTopicsAtRisk[] = "TopicsAtRisk";
 inline constexpr char kReasonZonesAtRisk[] = "ZonesAtRisk";
+inline constexpr char kReasonNodesAtRisk[] = "NodesAtRisk";
 inline constexpr char kReasonUnacknowledged[] = "Unacknowledged";
 inline constexpr char kReasonSwitchInProgress[] = "SwitchInProgress";
 inline constexpr char kReasonIgnoredInLocalMode[] = "IgnoredInLocalMode";

@@ -23,6 +23,7 @@
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/networking/gateway_routes.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/spreading/spreading.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/maintenance_report.h"
@@ -89,6 +90,7 @@ struct ClusterObservation {
   Features features;                             // Empty if unknown.
   Status step_failure;                           // The error of a failed step, or OK.
   RackFindings racks;                            // The racks of `pods`.
+  Spreading spreading;
   std::vector<api::ListenerStatus> listeners;
   CertificateReport certificates;
   ObjectStorageReport object_storage;

@@ -22,6 +22,7 @@
 #include "operator/reconcile/status/progress.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -227,28 +228,53 @@ std::vector<api::ZoneStatus> ZoneStatuses(const ClusterObservation& s) {
   return zones;
 }
 
+// Describes the first Kubernetes Node whose loss the cluster would not survive, or returns "". The cluster must have
+// been observed. Local mode has only one machine, so it is not judged.
+std::string NodeRisk(const ClusterObservation& s) {
+  std::map<int32_t, std::string> host_of;
+  std::map<std::string, std::vector<std::string>> guests;
+  for (const PodState& pod : s.pods) {
+    if (pod.node.empty() || s.local_mode) continue;
+    host_of[pod.id.value()] = pod.node;
+    guests[pod.node].push_back(resources::NodeText(pod.id.value()));
+  }
+  std::vector<api::ZoneStatus> hosts;
+  for (const auto& entry : guests) hosts.push_back({.name = entry.first});
+  JudgeZoneLosses(s.topology, host_of, &hosts);
+  const auto host = std::ranges::find(hosts, api::Observed(false), &api::ZoneStatus::survives_loss);
+  if (host == hosts.end()) return "";
+  std::string text = fmt::format("The cluster would not survive the loss of Node {}, which runs {}. {}",
+                                 host->name, JoinWithAnd(guests[host->name]), host->message);
+  if (const std::optional<PodMove>& move = s.spreading.move)
+    return text + fmt::format(" The operator will restart Pod {}, because Node {} is free.", move->pod.name,
+                              move->free_node);
+  const auto obstacle = s.spreading.obstacles.find(host->name);
+  return obstacle == s.spreading.obstacles.end() ? text : text + " " + obstacle->second;
+}
+
 // Returns the condition FaultTolerant of a Cluster in which no topic depends on a single broker.
-ConditionValue ZoneTolerant(const std::vector<api::ZoneStatus>& zones) {
+ConditionValue ZoneAndNodeTolerant(const ClusterObservation& s, const std::vector<api::ZoneStatus>& zones) {
   for (const api::ZoneStatus& zone : zones) {
     if (zone.survives_loss != api::Observed(false)) continue;
     return {false, kReasonZonesAtRisk,
             fmt::format("The cluster would not survive the loss of zone {}. {} See status.faultTolerance.",
                         zone.name, zone.message)};
   }
+  if (std::string risk = NodeRisk(s); !risk.empty()) return {false, kReasonNodesAtRisk, std::move(risk)};
+  if (zones.empty() && s.cluster->spec.rack_topology_key && !s.local_mode)
+    return {std::nullopt, kReasonRackUnknown, "The zones of the brokers are unknown."};
   for (const api::ZoneStatus& zone : zones) {
     if (!zone.survives_loss.known()) return {std::nullopt, kReasonRackUnknown, zone.message};
   }
-  return {true, kReasonNoTopicAtRisk,
-          zones.empty() ? "No topic depends on a single broker."
-                        : "No topic depends on a single broker or zone."};
+  std::string_view parts = zones.empty() ? "broker or Node" : "broker, Node or zone";
+  if (s.local_mode) parts = zones.empty() ? "broker" : "broker or zone";
+  return {true, kReasonNoTopicAtRisk, fmt::format("No topic depends on a single {}.", parts)};
 }
 
 ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultToleranceStatus& status) {
   const int64_t* at_risk = status.topics_at_risk.get();
   if (at_risk == nullptr) return NotObserved(s);
-  if (status.topics.empty() && status.zones.empty() && s.cluster->spec.rack_topology_key && !s.local_mode)
-    return {std::nullopt, kReasonRackUnknown, "The zones of the brokers are unknown."};
-  if (status.topics.empty()) return ZoneTolerant(status.zones);
+  if (status.topics.empty()) return ZoneAndNodeTolerant(s, status.zones);
   const api::TopicAtRisk& first = status.topics.front();
   const std::string others = *at_risk == 1 ? "" : fmt::format(" and {} more", *at_risk - 1);
   return {false, kReasonTopicsAtRisk,

@@ -24,6 +24,7 @@ api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology);
 
 // Sets what the loss of each of `zones` would mean, in addition to the failures that `topology` already has. `zone_of`
 // has the zone of each node, by ID. A result stays unknown if it depends on a node that is missing there.
+// A zone can be any group of nodes that fail together, so this function also judges the Kubernetes Nodes.
 //
 // The partitions survive if each one, including those of the internal topics, keeps min.insync.replicas serving in-sync
 // replicas. The quorum survives if the voters that have caught up keep a majority.
