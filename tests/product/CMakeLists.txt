@@ -2,7 +2,7 @@ set(DOHLE_PROFILE operator)
 
 dohle_library(product_world PROFILE operator_unoptimised
   SRCS api_server.cc checks.cc commands.cc control_plane.cc faults.cc machines.cc network.cc operator_process.cc runner.cc
-    sandbox.cc script.cc service_routes.cc tool.cc world.cc
+    sandbox.cc scheduler.cc script.cc service_routes.cc tool.cc world.cc
   DEPS broker_process cli_subjects operator operator_api_fixture object_store_sim absl::failure_signal_handler
     absl::symbolize OpenSSL::Crypto)
 
@@ -15,7 +15,7 @@ dohle_library(product_promises PROFILE operator_unoptimised
 
 dohle_library(product_cluster PROFILE operator_unoptimised
   SRCS cluster/admission_commands.cc cluster/guard.cc cluster/inspector.cc cluster/kafka_commands.cc
-    cluster/kubernetes_commands.cc cluster/loop_commands.cc cluster/zone_commands.cc
+    cluster/kubernetes_commands.cc cluster/loop_commands.cc cluster/node_commands.cc cluster/zone_commands.cc
   DEPS product_world)
 
 dohle_test(product_test

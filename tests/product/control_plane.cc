@@ -1,13 +1,12 @@
 #include "tests/product/control_plane.h"
 
 #include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "operator/api/quantity.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
+#include "tests/product/scheduler.h"
 
 namespace dohle::product {
 namespace {
@@ -20,9 +19,7 @@ constexpr absl::Duration kNodeMonitorGracePeriod = absl::Seconds(40);
 constexpr absl::Duration kDefaultToleration = absl::Minutes(5);
 // The cloud's controller deletes the Node of a machine that no longer exists.
 constexpr absl::Duration kLostNodeLifetime = absl::Minutes(1);
-constexpr int64_t kNodeMemoryBytes = int64_t{256} << 30;
 constexpr const char* kHostLabel = "kubernetes.io/hostname";
-constexpr const char* kZoneLabel = "topology.kubernetes.io/zone";
 
 void MustSucceed(const Status& status) { DOHLE_CHECK(status.ok()); }
 
@@ -30,22 +27,6 @@ Json PatchOf(const char* part, const char* field, Json value) {
   Json patch;
   patch[part][field] = std::move(value);
   return patch;
-}
-
-bool ArePeers(const Json& one, const Json& other) {
-  const auto same = [&](const char* label) {
-    return local::MapEntry(one, "metadata.labels", label) == local::MapEntry(other, "metadata.labels", label);
-  };
-  return same("dohle.dev/cluster") && same("app.kubernetes.io/component");
-}
-
-// Only the keys of the tolerations are compared.
-bool Tolerates(const Json& pod, const Json& taint) {
-  for (const Json& toleration : k8s::FindList(pod, "spec.tolerations")) {
-    const std::string key = FindString(toleration, "key");
-    if (key.empty() || key == FindString(taint, "key")) return true;
-  }
-  return false;
 }
 
 // The kubelet ignores a volume that no container mounts.
@@ -81,7 +62,7 @@ ControlPlane::ControlPlane(const Surroundings& surroundings, Machines& machines)
       claim["spec"]["storageClassName"] = "standard";
     return OkStatus();
   });
-  for (const std::string name : {"standard", "local"}) {
+  for (const std::string name : {"standard", "local", "movable"}) {
     Json created = k8s::NewObject(k8s::kStorageClasses, {"", name});
     created["provisioner"] = "simulated";
     created["allowVolumeExpansion"] = true;
@@ -94,6 +75,8 @@ ControlPlane::ControlPlane(const Surroundings& surroundings, Machines& machines)
     node["metadata"]["labels"][kHostLabel] = machine.name;
     node["metadata"]["labels"][kZoneLabel] = machine.zone;
     MustSucceed(api_.Apply(std::move(node)));
+    const Json resources = {{"cpu", "64"}, {"memory", "256Gi"}, {"pods", "110"}};
+    MustSucceed(api_.Patch(k8s::kNodes, {"", machine.name}, PatchOf("status", "allocatable", resources)));
   }
   api_.OnChange([this](const Object& before, const Object& after) {
     const std::string kind = FindString(after != nullptr ? *after : *before, "kind");
@@ -187,62 +170,9 @@ void ControlPlane::Schedule(const Json& pod) {
     if (phase != "Bound" || volumes.back() == nullptr) return;
     if (machines_.UserOf(*volumes.back()) != nullptr && MountsAnyClaim(pod)) return;
   }
-  // The Pod goes to the zone and the Node with the fewest of its peers, as the operator's defaults request.
-  const Machine* best = nullptr;
-  std::array<int, 3> best_crowd{};
-  std::set<std::string> obstacles;
-  for (const Machine& machine : machines_.all()) {
-    std::array<int, 3> crowd{};
-    for (const Object& other : api_.List(k8s::kPods)) {
-      const Machine* place = machines_.Find(FindString(*other, "spec.nodeName"));
-      if (place == nullptr || place->zone != machine.zone) continue;
-      const bool peer = ArePeers(pod, *other);
-      crowd[0] += peer;
-      crowd[1] += peer && place == &machine;
-      crowd[2] += place == &machine;
-    }
-    std::string obstacle = Obstacle(pod, volumes, machine);
-    if (obstacle.empty() && crowd[1] > 0 &&
-        k8s::Find(pod, "spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution") !=
-            nullptr)
-      obstacle = "node(s) didn't match pod anti-affinity rules";
-    if (!obstacle.empty()) {
-      obstacles.insert(obstacle);
-    } else if (best == nullptr || crowd < best_crowd) {
-      best = &machine;
-      best_crowd = crowd;
-    }
-  }
-  if (best != nullptr) return Bind(pod, volumes, *best);
-  std::string reason;
-  for (const std::string& obstacle : obstacles) reason += (reason.empty() ? "" : ", ") + obstacle;
-  ReportUnschedulable(pod, reason);
-}
-
-std::string ControlPlane::Obstacle(const Json& pod, const std::vector<std::shared_ptr<Volume>>& volumes,
-                                   const Machine& machine) const {
-  const Object node = api_.Get(k8s::kNodes, {"", machine.name});
-  if (node == nullptr || k8s::ReadyStatus(*node) != "True") return "node(s) were not ready";
-  if (k8s::FindBool(*node, "spec.unschedulable", false)) return "node(s) were unschedulable";
-  for (const Json& taint : k8s::FindList(*node, "spec.taints")) {
-    if (!Tolerates(pod, taint)) return "node(s) had untolerated taint";
-  }
-  if (const Json* selector = k8s::Find(pod, "spec.nodeSelector")) {
-    for (const auto& [key, value] : selector->items()) {
-      if (local::MapEntry(*node, "metadata.labels", key) != value.get<std::string>())
-        return "node(s) didn't match Pod's node affinity/selector";
-    }
-  }
-  for (const Json& container : k8s::FindList(pod, "spec.containers")) {
-    if (api::ParseQuantity(FindString(container, "resources.requests.memory")).value_or(0) > kNodeMemoryBytes)
-      return "Insufficient memory";
-  }
-  for (const std::shared_ptr<Volume>& volume : volumes) {
-    if ((!volume->zone.empty() && volume->zone != machine.zone) ||
-        (!volume->node.empty() && volume->node != machine.name))
-      return "node(s) had volume node affinity conflict";
-  }
-  return "";
+  const StatusOr<std::string> node = ChooseNode(pod, volumes, api_.List(k8s::kNodes), api_.List(k8s::kPods));
+  if (!node.ok()) return ReportUnschedulable(pod, std::string(Message(node.status())));
+  Bind(pod, volumes, *machines_.Find(*node));
 }
 
 // As with WaitForFirstConsumer, the first Pod of a volume decides where the volume is.
@@ -252,13 +182,16 @@ void ControlPlane::Bind(const Json& pod, const std::vector<std::shared_ptr<Volum
   for (const std::shared_ptr<Volume>& volume : volumes) {
     const Object object = api_.Get(k8s::kPersistentVolumes, {"", volume->name});
     if (!volume->zone.empty() || object == nullptr) continue;
-    const bool is_local = FindString(*object, "spec.storageClassName") == "local";
-    volume->zone = machine.zone;
+    const std::string storage_class = FindString(*object, "spec.storageClassName");
+    if (storage_class == "movable") continue;
+    const bool is_local = storage_class == "local";
+    const Object node = api_.Get(k8s::kNodes, {"", machine.name});
+    volume->zone = local::MapEntry(*node, "metadata.labels", kZoneLabel).value_or("");
     if (is_local) volume->node = machine.name;
     Json affinity, annotations;
     Json& expression = affinity["required"]["nodeSelectorTerms"][0]["matchExpressions"][0];
     expression = {{"key", is_local ? kHostLabel : kZoneLabel}, {"operator", "In"}};
-    expression["values"][0] = is_local ? machine.name : machine.zone;
+    expression["values"][0] = is_local ? machine.name : volume->zone;
     MustSucceed(
         api_.Patch(k8s::kPersistentVolumes, {"", volume->name}, PatchOf("spec", "nodeAffinity", affinity)));
     annotations["volume.kubernetes.io/selected-node"] = machine.name;

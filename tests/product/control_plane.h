@@ -23,9 +23,6 @@ class ControlPlane {
   void UpdateNode(const Machine& machine);
   void WatchOver(const k8s::Json& pod, const Machine* machine);
   void Schedule(const k8s::Json& pod);
-  // Returns why `pod` cannot run on `machine`, or an empty string.
-  std::string Obstacle(const k8s::Json& pod, const std::vector<std::shared_ptr<Volume>>& volumes,
-                       const Machine& machine) const;
   void Bind(const k8s::Json& pod, const std::vector<std::shared_ptr<Volume>>& volumes,
             const Machine& machine);
   void ReportUnschedulable(const k8s::Json& pod, const std::string& reason);

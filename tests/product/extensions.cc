@@ -7,8 +7,8 @@
 namespace dohle::product {
 
 std::vector<Extension> AllExtensions() {
-  return {&promises::AddPromises, &AddKafkaCommands, &AddKubernetesCommands,
-          &AddLoopCommands,       &AddZoneCommands,  &AddAdmissionCommands};
+  return {&promises::AddPromises, &AddKafkaCommands, &AddKubernetesCommands, &AddLoopCommands,
+          &AddNodeCommands,       &AddZoneCommands,  &AddAdmissionCommands};
 }
 
 }  // namespace dohle::product

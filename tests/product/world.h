@@ -2,9 +2,10 @@
 // Pods, real brokers and a bucket. It offers a Kubernetes user's operations, and it injects faults.
 //
 // The operator has its default options. The Nodes are node-0 to node-8, and node-N is in the zone zone-a, zone-b
-// or zone-c for N modulo 3. The default StorageClass "standard" has volumes that can move within their zone, and
-// those of the class "local" stay on their Node. All bucket URLs lead to one SimBucket, whose keys begin with the name
-// of the bucket. The image NAME:broken exits at once, and NAME:format-N supports Dohle's formats up to the level N.
+// or zone-c for N modulo 3. The default StorageClass "standard" has volumes that can move within their zone. Those
+// of the class "movable" can move to any Node, and those of the class "local" stay on their Node. All bucket URLs lead
+// to one SimBucket, whose keys begin with the name of the bucket. The image NAME:broken exits at once, and
+// NAME:format-N supports Dohle's formats up to the level N.
 //
 // Only the test itself may call the methods that advance the time or change something. The const methods may also be
 // called from observers and from the tasks of simulated clients.
@@ -111,7 +112,7 @@ bool IsPartOf(std::string_view name, std::string_view cluster);
 struct Volume {
   std::string name;
   std::string claim;  // The claim to which it is or was bound, such as "data-main-0".
-  std::string zone;   // It is empty until a Pod has used the volume.
+  std::string zone;   // It is empty until a Pod has used the volume, and for the class "movable".
   std::string node;   // The Node of a volume of the class "local". It is empty for other volumes.
   // True once the volume was deleted or lost with its Node. `disk` keeps the last content for checkers.
   bool destroyed = false;

@@ -16,6 +16,8 @@ namespace dohle::product {
 void AddLoopCommands(Script& script);
 // Adds the commands and checks for Pods, claims, events and the operator's requests.
 void AddKubernetesCommands(Script& script);
+// Adds the commands that remove, drain and uncordon Nodes, and the check `hosts`.
+void AddNodeCommands(Script& script);
 // Adds the commands and checks for topics, replicas, voters and settings, and the Guard.
 void AddKafkaCommands(Script& script);
 // Adds the check `brokers-by-zone`, and the command `guard-zones`, which enforces these rules from then on:

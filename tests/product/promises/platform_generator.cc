@@ -50,6 +50,10 @@ class ScenarioEditor {
   void InsertBeforeRecoveries(const std::string& commands) {
     drawn_.text = absl::StrReplaceAll(drawn_.text, {{"\nrecover\n", "\n" + commands + "recover\n"}});
   }
+  // Replaces every occurrence of `text`.
+  void Replace(const char* text, const char* replacement) {
+    absl::StrReplaceAll({{text, replacement}}, &drawn_.text);
+  }
 
  private:
   size_t StartOfLine(std::string_view line) const {
@@ -94,11 +98,40 @@ void DrawAdmission(ScenarioEditor editor) {
   if (quota || rewrites) editor.InsertBeforeRecoveries("end-policies\n");
 }
 
+// Drains are no faults, so the checker excuses no pause or error for them.
+void DrawDrains(ScenarioEditor editor) {
+  if (!editor.Draw(0.3, "drains")) return;
+  const bool local = editor.Has("local-volumes");
+  if (!local && editor.Draw(0.6, "movable-volumes")) {
+    editor.Replace("storageClassName: standard", "storageClassName: movable");
+    // A listed zone would have only one Node, and the standby's volumes cannot leave their zone.
+    if (!editor.Has("zones") && !editor.Has("link") && editor.Draw(0.7, "three-nodes"))
+      editor.InsertAtStart("nodes 3\n");
+  }
+  for (auto series = editor.random().Between(1, 2); series > 0; --series) {
+    std::string commands;
+    const auto first = editor.random().Below(3);
+    for (auto drains = editor.random().Below(3) + 1; drains > 0; --drains) {
+      // A Pod with a local volume is down until its Node returns, and a topic may have no other replica. A fault can
+      // rightly block an eviction.
+      const bool must_finish = !local && editor.Has("no-fault");
+      commands += fmt::format("{0}drain node-{1} {2}\nsleep {3}s\ntry uncordon node-{1}\n",
+                              must_finish ? "" : "try ", (first + drains) % 3,
+                              must_finish ? "10m"
+                              : local     ? "8s"
+                                          : "45s",
+                              editor.random().Between(1, local ? 3 : 20));
+    }
+    editor.InsertAction(commands);
+  }
+}
+
 }  // namespace
 
 void DrawPlatform(uint64_t seed, DrawnScenario& drawn) {
   // Each subject gets an editor whose seed differs from `seed` by a constant of its own.
   DrawAdmission(ScenarioEditor(seed ^ 0x61646d6974, drawn));
+  DrawDrains(ScenarioEditor(seed ^ 0x647261696e73, drawn));
 }
 
 }  // namespace dohle::product::promises
