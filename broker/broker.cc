@@ -354,7 +354,8 @@ void Broker::Parts::MakeComponents() {
   link_plane = std::make_unique<LinkPlane>(
       env, security.controller_env(),
       LinkPlane::Components{live_config, *metadata_log, control->controller.runner(), control->channel,
-                            data->partitions(), group_plane->groups, end_offsets, private_services},
+                            data->partitions(), group_plane->groups, end_offsets, private_services,
+                            topic_metrics},
       cluster_id);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),

@@ -7,6 +7,7 @@
 #include "broker/link/control/link_controller.h"
 #include "broker/link/copy/copier.h"
 #include "broker/link/offsets/offset_importer.h"
+#include "broker/server/adapters/topic_metrics.h"
 #include "broker/startup/private_link.h"
 
 namespace dohle {
@@ -23,6 +24,7 @@ class LinkPlane : public metadata::MetadataPublisher {
     coordinator::GroupCoordinator& groups;
     const coordinator::EndOffsetReader& end_offsets;
     server::PrivateServices& services;
+    server::TopicMetricsTable& topic_metrics;
   };
 
   // `env` connects without any credentials, and `controller_env` connects to the controllers. Both must outlive this

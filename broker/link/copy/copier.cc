@@ -528,6 +528,7 @@ struct Copier::Driver {
       if (!appended.ok()) co_return job.CannotWrite(appended);
     } while (!batches.empty() || tail.end < until);
     copied_bytes += prepared.bytes;
+    options.on_copied(*job.partition, prepared.bytes, prepared.records);
     // A successful comparison does not show that the next batch can be copied.
     const bool needs_progress = job.problem && (job.problem->reason == Reason::kCorruptBatch ||
                                                 job.problem->reason == Reason::kCannotWrite);

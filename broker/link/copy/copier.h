@@ -21,6 +21,8 @@ struct CopierOptions {
   size_t max_response_bytes = 100 << 20;
   // Returns the current value of dohle.link.throttled.rate. It must be thread-safe.
   std::function<int64_t()> throttled_rate;
+  // Is called after `bytes` have been copied into a partition. It must be thread-safe.
+  std::function<void(replica::Partition& partition, uint64_t bytes, uint64_t records)> on_copied;
 };
 
 // The owner must register the object as a metadata publisher after the ReplicaSet, also on a broker without a link.

@@ -339,6 +339,7 @@ PreparedBatches PrepareBatches(std::span<char> batches, LeaderEpoch epoch, size_
     if (!prepared.status.ok()) break;
     kafka::SetPartitionLeaderEpoch(batches.data() + prepared.bytes, epoch);
     prepared.bytes += batch->size();
+    prepared.records += static_cast<size_t>(batch->record_count());
   }
   DOHLE_CHECK(prepared.status.ok() == (prepared.bytes == batches.size()));
   return prepared;

@@ -133,7 +133,8 @@ class CopyState {
 };
 
 struct PreparedBatches {
-  size_t bytes = 0;  // The size of the leading batches that are valid.
+  size_t bytes = 0;    // The size of the leading batches that are valid.
+  size_t records = 0;  // The number of records in those batches.
   // The fault of the next batch. It is kResourceExhausted if the batches decompress to more than the limit.
   Status status = {};
 };

@@ -43,6 +43,14 @@ class TopicMetricsTable {
     return attached == nullptr ? nullptr : &static_cast<const MetricsAttachment*>(attached)->traffic;
   }
 
+  // Counts records that a producer or the link has written to `partition`, which this broker leads.
+  void CountWrite(replica::Partition& partition, uint64_t bytes, uint64_t records) {
+    const TopicMetrics& topic = Of(partition);
+    topic.BytesIn(bytes);
+    topic.MessagesIn(records);
+    TrafficOf(partition)->bytes_in.fetch_add(bytes, std::memory_order_relaxed);
+  }
+
  private:
   struct MetricsAttachment : replica::Attachment {
     std::shared_ptr<const TopicMetrics> metrics;

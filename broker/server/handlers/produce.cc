@@ -213,9 +213,8 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   const Offset end = result.last_offset + 1;
   if (!result.committed) *to = {end, result.leader_epoch};
   if (!result.duplicate) {
-    topic.BytesIn(result.bytes);
-    TopicMetricsTable::TrafficOf(*partition)->bytes_in.fetch_add(result.bytes, std::memory_order_relaxed);
-    topic.MessagesIn(static_cast<uint64_t>(end - result.first_offset));
+    components.topic_metrics.CountWrite(*partition, result.bytes,
+                                        static_cast<uint64_t>(end - result.first_offset));
   }
   co_return reply;
 }
