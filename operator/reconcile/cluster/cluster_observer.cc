@@ -68,6 +68,14 @@ std::set<NodeId> WithRecordedCopies(const Nodes& nodes) {
 
 std::string ProcessOf(const PodState& pod) { return absl::StrCat(pod.uid, "/", pod.restarts); }
 
+// Returns true if the stored status shows the broker of `pod` as ready, and its kubelet has not contradicted that.
+bool WasReportedReady(const ClusterResource& cluster, const PodState& pod) {
+  return (pod.ready || pod.kubelet_silent) &&
+         std::ranges::any_of(cluster.status.brokers, [&](const api::BrokerStatus& broker) {
+           return broker.id == pod.id.value() && broker.ready == api::Observed(true);
+         });
+}
+
 void PreferResponder(const std::string& responder, std::vector<KafkaAddress>* addresses) {
   std::stable_partition(addresses->begin(), addresses->end(),
                         [&](const KafkaAddress& address) { return address.bootstrap == responder; });
@@ -511,6 +519,11 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
   const Topology* topology = observation->observed_topology();
   History& history = histories_[observation->cluster->meta.name];
   std::map<NodeId, std::string>& served = history.served;
+  // A broker may have failed together with the previous operator, whose status shows that it has served.
+  for (const PodState& pod : before) {
+    if (!history.pods_observed && WasReportedReady(*observation->cluster, pod))
+      served[pod.id] = ProcessOf(pod);
+  }
   // A Pod that has replaced one on a lost Node looks like the result of an orderly restart. If the Cluster has run
   // before this operator started, the last outage of each broker therefore counts as a loss.
   if (!std::exchange(history.pods_observed, true) &&
