@@ -27,6 +27,7 @@
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
+#include "lib/env/with_timeout.h"
 #include "operator/api/kinds.h"
 #include "operator/api/user.h"
 #include "operator/commands/check.h"
@@ -39,6 +40,7 @@
 #include "operator/operator.h"
 #include "operator/reconcile/kafka/lookup_turns.h"
 #include "operator/reconcile/ownership/finalizers.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/version.h"
 
 namespace dohle {
@@ -102,6 +104,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
       return absl::InvalidArgumentError("--own-pod-label requires the environment variable POD_NAMESPACE");
     options.resources.operator_pods = resources::OperatorPods{
         own_namespace, command.own_pod_label.substr(0, equals), command.own_pod_label.substr(equals + 1)};
+    if (!pod.empty()) options.pod = k8s::ObjectName{own_namespace, pod};
   }
   std::string ns = command.lease_namespace;
   if (ns.empty()) ns = env::EnvironmentVariable("POD_NAMESPACE");
@@ -114,8 +117,24 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
         "or use --no-leader-election");
   }
   options.election = command.election;
-  options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespaces)};
+  options.lease = k8s::ObjectName{ns, LeaseName(command)};
   return options;
+}
+
+// Deleting the namespace of the operator's Pod uninstalls the operator without running the chart's Job. No successor
+// would remove the finalizers, so the stopped operator does that itself.
+env::Task<void> RemoveFinalizersIfUninstalled(k8s::Client* client, std::string own_ns,
+                                              std::vector<std::string> watched) {
+  // A Lease is the only kind that every operator may create in its own namespace.
+  const StatusOr<bool> uninstalled =
+      co_await env::WithTimeout(absl::Seconds(3), reconcile::IsTornDown(client, k8s::kLeases, own_ns));
+  if (!uninstalled.value_or(false)) co_return;
+  log::Info("operator", "The operator's namespace {} is being deleted, so its finalizers are removed.",
+            own_ns);
+  const Status removed = co_await reconcile::RemoveAllFinalizers(client, std::move(watched));
+  if (!removed.ok())
+    log::Warning("operator", "Run `dohle-operator remove-finalizers`, because the operator {}",
+                 Message(removed));
 }
 
 int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command, reconcile::LookupTurns& lookups) {
@@ -127,6 +146,7 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command, reco
   options->lookups = &lookups;
   auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
+  const std::optional<k8s::ObjectName> pod = options->pod;
   posix.Start();
   Operator dohle(env, **client, std::move(*options));
   const Status started = env::RunAndWait(*env.executors[0], dohle.Start());
@@ -141,6 +161,10 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command, reco
   posix.WaitForTermination();
   log::Info("operator", "Stopping the operator.");
   env::RunAndWait(*env.executors[0], dohle.Stop());
+  if (pod) {
+    env::RunAndWait(*env.executors[0],
+                    RemoveFinalizersIfUninstalled(client->get(), pod->ns, command.watch_namespaces));
+  }
   lookups.Forget();
   // This thread may destroy the client only after the client's executor has stopped.
   posix.Stop();
@@ -154,21 +178,8 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
-  Status failure;
-  std::vector<std::string> watched = command.watch_namespaces;
-  if (watched.empty()) watched.emplace_back();  // An empty name stands for all namespaces.
-  const auto remove = [&](const k8s::Resource& kind, std::string_view finalizer) {
-    for (const std::string& ns : watched) {
-      const StatusOr<int64_t> removed =
-          env::RunAndWait(*env.executors[0], reconcile::RemoveFinalizers(client->get(), kind, finalizer, ns));
-      failure.Update(removed.status());
-      if (removed.ok()) log::Info("operator", "Removed the finalizer from {} {}s.", *removed, kind.kind);
-    }
-  };
-  for (const api::Kind& kind : api::Kinds()) {
-    if (!kind.finalizer.empty()) remove(kind.resource, kind.finalizer);
-  }
-  remove(k8s::kPersistentVolumeClaims, reconcile::kClaimFinalizer);
+  const Status failure = env::RunAndWait(
+      *env.executors[0], reconcile::RemoveAllFinalizers(client->get(), command.watch_namespaces));
   posix.Stop();
   return failure.ok() ? 0 : Fail(failure);
 }

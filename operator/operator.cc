@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/env/limited_log.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
@@ -19,6 +20,7 @@
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/link/link_controller.h"
 #include "operator/reconcile/marks/mark_controller.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
 #include "operator/reconcile/topic/topic_controller.h"
@@ -26,6 +28,7 @@
 #include "operator/runtime/gated_client.h"
 #include "operator/runtime/leader_election.h"
 #include "operator/runtime/metrics.h"
+#include "operator/runtime/standby_mover.h"
 
 namespace dohle {
 namespace {
@@ -35,6 +38,10 @@ using reconcile::ResourceController;
 using reconcile::TopicController;
 using reconcile::UserController;
 using reconcile::autoscaling::PartitionScaler;
+
+constexpr absl::Duration kChoreInterval = absl::Seconds(10);
+// The permissions for a chore are optional, so a refusal is no error, and it will probably be repeated.
+constexpr absl::Duration kForbiddenChoreInterval = absl::Minutes(1);
 
 // Sends events to the API server and counts them in the metrics.
 class RecordedEvents : public reconcile::EventSink {
@@ -151,6 +158,8 @@ struct Operator::Parts {
                          if (leads) Lead();
                        });
     }
+    if (const auto& own = options.resources.operator_pods; own && options.pod)
+      standby_mover.emplace(gated, *options.pod, own->label + "=" + own->value);
     clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
       for (ResourceController* controller : controllers)
         controller->ClusterChanged((after != nullptr ? after : before)->meta.name);
@@ -194,6 +203,18 @@ struct Operator::Parts {
       if (stopped) co_return;
     }
     if (IsLeader()) Lead();
+  }
+
+  // Repeats `chore` while this process leads. `purpose` completes the sentence "Cannot ...".
+  env::Task<void> RepeatChore(std::string_view purpose, std::function<env::Task<Status>()> chore) {
+    while (!stop.stopped()) {
+      Status status;
+      if (IsLeader()) status = co_await chore();
+      const bool forbidden = absl::IsPermissionDenied(status);
+      if (!status.ok() && !forbidden && !absl::IsCancelled(status))
+        log::LimitedWarning("operator", "Cannot {}: {}. Retrying.", purpose, Message(status));
+      co_await stop.SleepFor(forbidden ? kForbiddenChoreInterval : kChoreInterval);
+    }
   }
 
   void PublishDeletions() {
@@ -266,6 +287,7 @@ struct Operator::Parts {
   env::RunningTasks electing;
   k8s::NamespaceShares shares;
   runtime::GatedClient gated;
+  std::optional<runtime::StandbyMover> standby_mover;
   k8s::EventRecorder recorder;
   RecordedEvents events;
   reconcile::OversizedObjects oversized;
@@ -306,6 +328,15 @@ env::Task<Status> Operator::Start() {
   env::Spawn(p.executor, p.measurements.Run(&p.stop));
   env::Spawn(p.executor, p.partition_scaler.Run(&p.topics, &p.stop));
   env::Spawn(p.executor, p.broker_scaler.Run(&p.stop));
+  if (p.standby_mover) {
+    env::Spawn(p.executor, p.RepeatChore("check the Node of the standby",
+                                         std::bind_front(&runtime::StandbyMover::Check, &*p.standby_mover)));
+  }
+  // An operator for all namespaces keeps its permissions, so its reconcilers release the objects.
+  if (!p.options.namespaces.empty()) {
+    env::Spawn(p.executor, p.RepeatChore("release the objects of deleted namespaces",
+                                         std::bind_front(&reconcile::ReleaseDeletedNamespaces, &p.gated)));
+  }
   co_return OkStatus();
 }
 

@@ -30,6 +30,8 @@ class Operator {
     // The identity for leader election and Events. It must be unique to this process. On Kubernetes, it
     // begins with the Pod's name.
     std::string identity;
+    // The Pod in which this process runs. If it is set, the leader moves a standby off its Node.
+    std::optional<k8s::ObjectName> pod;
     std::vector<std::string> namespaces;  // The distinct namespaces to watch. Empty for all namespaces.
     // The Lease for leader election. If unset, this process always leads.
     std::optional<k8s::ObjectName> lease;

@@ -118,6 +118,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--ui", &command.ui},
       {"--kubeconfig", &command.kubeconfig},
       {"--watch-namespace", &watched},
+      {"--lease-name", &command.lease_name},
       {"--lease-namespace", &command.lease_namespace},
       {"--lease-duration", &lease},
       {"--lease-renew-deadline", &renew_deadline},
@@ -166,9 +167,10 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   return command;
 }
 
-std::string LeaseName(const std::vector<std::string>& watched) {
+std::string LeaseName(const OperatorCommand& command) {
+  if (!command.lease_name.empty()) return command.lease_name;
   std::string name = "dohle-operator";
-  if (!watched.empty()) name.append("-").append(watched.front());
+  if (!command.watch_namespaces.empty()) name.append("-").append(command.watch_namespaces.front());
   return name;
 }
 
@@ -188,6 +190,7 @@ std::string_view OperatorHelpText() {
   --ui                    Also serves the page of `dohle ui` in local mode, and prints its secret address.
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
   --watch-namespace A,B   Manages only these namespaces (default: all namespaces).
+  --lease-name NAME       Names the Lease (default: dohle-operator, plus the first watched namespace).
   --lease-namespace NAME  Keeps the Lease and pending deletions in this namespace (default: its own).
   --lease-duration TIME   Lets a standby take a Lease that was not renewed for this time (default: 15s).
   --lease-renew-deadline TIME  Lets the leader act for this time after a renewal (default: 10s).

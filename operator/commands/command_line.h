@@ -24,13 +24,14 @@ struct OperatorCommand {
   std::optional<std::string> local_directory;
   std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
 
-  // The next six options apply only on Kubernetes.
+  // The next seven options apply only on Kubernetes.
   //
   // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
   std::string kubeconfig;
   // The distinct namespaces to watch, in the given order. If empty, the operator watches all namespaces.
   std::vector<std::string> watch_namespaces;
   std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
+  std::string lease_name;       // If empty, LeaseName() derives the name.
   bool leader_election = true;
   runtime::ElectionTimeouts election;
   // A label of the operator's own Pods as "KEY=VALUE", by which NetworkPolicies admit them. It may be empty.
@@ -66,10 +67,9 @@ struct OperatorCommand {
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments);
 std::string_view OperatorHelpText();
 
-// Returns the name of the Lease for operators that watch the namespaces `watched`. It is "dohle-operator" if
-// `watched` is empty, which means all namespaces, and otherwise "dohle-operator-" followed by the first one.
-// Operators that watch different namespaces therefore do not block each other, and the rest of a list can change
-// during a rolling update. The Helm chart creates the Lease under the same name.
-std::string LeaseName(const std::vector<std::string>& watched);
+// Returns the name of the Lease. Its default is "dohle-operator" for an operator that watches all namespaces, and
+// otherwise "dohle-operator-" followed by the first one. Operators that watch different namespaces therefore do not
+// block each other.
+std::string LeaseName(const OperatorCommand& command);
 
 }  // namespace dohle

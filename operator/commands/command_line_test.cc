@@ -109,9 +109,10 @@ TEST(OperatorCommandTest, RejectsInvalidArgumentsWithMessage) {
 }
 
 TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
-  EXPECT_EQ(LeaseName({}), "dohle-operator");
-  EXPECT_EQ(LeaseName({"a"}), "dohle-operator-a");
-  EXPECT_EQ(LeaseName({"b", "a", "c"}), "dohle-operator-b");
+  EXPECT_EQ(LeaseName(*Parse({})), "dohle-operator");
+  EXPECT_EQ(LeaseName(*Parse({"--watch-namespace=a"})), "dohle-operator-a");
+  EXPECT_EQ(LeaseName(*Parse({"--watch-namespace=b,a,c"})), "dohle-operator-b");
+  EXPECT_EQ(LeaseName(*Parse({"--watch-namespace=b,a,c", "--lease-name=team"})), "team");
 }
 
 TEST(OperatorCommandTest, ValidatesTheTimingsOfTheElection) {

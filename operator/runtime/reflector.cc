@@ -100,7 +100,7 @@ env::Task<void> Reflector::Follow(Stream* stream) {
       made_progress = ReflectorTime() - began >= kShortWatch;
     }
     if (stop_->stopped()) break;
-    if (absl::IsPermissionDenied(status) && scope_.namespaces.size() > 1) {
+    if (absl::IsPermissionDenied(status) && !scope_.ns.empty()) {
       Ignore(scope_.ns, fmt::format("the operator may not list and watch its {}", scope_.resource.plural),
              k8s::NamespaceShares::Cause::kForbidden);
     }

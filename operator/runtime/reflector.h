@@ -50,8 +50,8 @@ class Reflector {
     k8s::Selector selector;
     bool may_be_missing = false;  // If true, a kind whose CRD is not installed counts as having no objects.
     k8s::NamespaceShares* shares = nullptr;  // If it is null, no namespace is limited or reported as ignored.
-    // The distinct namespaces of a ReflectorGroup. If there are several, one that is forbidden counts as
-    // ignored, because a deleted namespace takes the operator's Role with it and must not stop the others.
+    // The distinct namespaces of a ReflectorGroup. One that is forbidden counts as ignored, because a deleted
+    // namespace takes the operator's Role with it. That must neither stop the others nor keep the operator unready.
     std::vector<std::string> namespaces = {};
     // If it is set, it receives each object that is not cached, at least once in every list. It may be a placeholder.
     std::function<void(const k8s::Json& object)> on_ignored = nullptr;

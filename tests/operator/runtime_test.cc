@@ -10,6 +10,7 @@
 #include "lib/env/sleep.h"
 #include "operator/runtime/informer.h"
 #include "operator/runtime/leader_election.h"
+#include "operator/runtime/standby_mover.h"
 #include "tests/operator/api_fixture.h"
 #include "tests/support/test_scale.h"
 
@@ -182,6 +183,77 @@ TEST_P(RuntimeTest, AForbiddenNamespaceIsIgnoredAndDelaysNoOther) {
   world_.RunFor(absl::Seconds(10));
   EXPECT_EQ(shares.WhyIgnored("b"), "");
   EXPECT_EQ(informer.all().size(), 2U);
+}
+
+TEST_P(RuntimeTest, TheOnlyNamespaceMayBeForbiddenToo) {
+  k8s::NamespaceShares shares(node_.env().clock, SIZE_MAX);
+  runtime::Reflector::Scope scope;
+  scope.resource = k8s::kConfigMaps;
+  scope.shares = &shares;
+  scope.namespaces = {"missing"};
+  runtime::Informer<ConfigMap> informer(*faulty_, node_.env().random, scope, &ReadConfigMap);
+  faulty_->ForbidList(k8s::kConfigMaps, "missing");
+  Do(informer.Run(stop_));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_TRUE(informer.synced() && shares.Ignores("missing", "configmaps"));
+}
+
+env::Task<void> CheckPlacement(runtime::StandbyMover* mover) {
+  const Status checked = co_await mover->Check();
+  EXPECT_TRUE(checked.ok()) << checked;
+}
+
+// Lists the Pods and Nodes that a test has set, and deletes the standby.
+class PlacementClient : public FaultyClient {
+ public:
+  using FaultyClient::FaultyClient;
+  env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource resource, k8s::ListOptions) override {
+    k8s::ListPage page;
+    for (const auto& [name, object] : resource == k8s::kPods ? pods : nodes) page.items.push_back(object);
+    co_return page;
+  }
+  env::Task<Status> Delete(k8s::Resource, k8s::ObjectName name, k8s::DeleteOptions) override {
+    EXPECT_EQ(name.name, "standby");
+    pods.erase(name.name);
+    co_return OkStatus();
+  }
+  void Run(const std::string& name, const std::string& host) {
+    Json& pod = pods[name] = k8s::NewObject(k8s::kPods, {"ns", name});
+    pod["metadata"]["ownerReferences"][0]["uid"] = "revision";
+    pod["spec"]["nodeName"] = host;
+    pod["status"]["phase"] = "Running";
+  }
+  void SetNode(const std::string& name, bool tainted) {
+    Json& node = nodes[name] = k8s::NewObject(k8s::kNodes, {"", name});
+    if (tainted) node["spec"]["taints"][0] = {{"key", "cordoned"}, {"effect", "NoSchedule"}};
+  }
+
+  std::map<std::string, Json> pods, nodes;
+};
+
+TEST_P(RuntimeTest, MovesTheStandbyOnceForEachNodeThatBecomesUsable) {
+  PlacementClient client(*store_, node_.env().random);
+  runtime::StandbyMover mover(client, {"ns", "leader"}, "");
+  const auto moves_from = [&](const std::string& host) {
+    client.Run("standby", host);
+    // The second check sees no standby if the first one has deleted it.
+    for (int i = 0; i < 2; ++i) {
+      Do(CheckPlacement(&mover));
+      world_.RunFor(absl::Seconds(1));
+    }
+    return !client.pods.contains("standby");
+  };
+  client.Run("leader", "a");
+  client.SetNode("a", false);
+  client.SetNode("b", true);
+  EXPECT_FALSE(moves_from("a"));
+  client.SetNode("b", false);
+  EXPECT_TRUE(moves_from("a"));
+  EXPECT_FALSE(moves_from("a")) << "the scheduler has refused the other Node";
+  client.SetNode("c", false);
+  EXPECT_TRUE(moves_from("a"));
+  EXPECT_FALSE(moves_from("c"));
+  EXPECT_TRUE(moves_from("a"));
 }
 
 TEST_P(RuntimeTest, ElectsAtMostOneLeaderAndFailsOverQuickly) {

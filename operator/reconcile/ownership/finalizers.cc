@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/sleep.h"
+#include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
 
@@ -42,6 +43,64 @@ env::Task<std::vector<k8s::ObjectName>> SpareDeletedClaims(k8s::Client* client,
     }
   }
   co_return spared;
+}
+
+// The result of one attempt to remove a finalizer from the objects of one kind.
+struct RemovalPass {
+  size_t attempted = 0;
+  int64_t removed = 0;
+  std::vector<k8s::ObjectName> spared;
+  Status error;
+};
+
+env::Task<RemovalPass> RemoveFinalizersOnce(k8s::Client* client, k8s::Resource kind,
+                                            std::string_view finalizer, std::string ns, bool only_deleted) {
+  std::vector<k8s::ObjectMeta> objects;
+  const auto keep = [&](const k8s::Json& item) {
+    // ReadMeta() refuses the placeholder of an oversized object, whose finalizer must be removed too.
+    k8s::Json readable;
+    if (const k8s::Json* metadata = k8s::Find(item, "metadata")) readable["metadata"] = *metadata;
+    StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(readable);
+    if (!meta.ok() || !meta->HasFinalizer(finalizer) || (only_deleted && !meta->deleting())) return;
+    meta->annotations = {};  // They can be large, and there can be thousands of Topics.
+    objects.push_back(*std::move(meta));
+  };
+  const k8s::ListOptions options{.ns = std::move(ns)};
+  const auto listed = co_await k8s::ListEach(client, kind, options, keep);
+  RemovalPass pass;
+  if (!listed.ok()) {
+    if (!absl::IsNotFound(listed.status())) pass.error = listed.status();
+    co_return pass;
+  }
+  if (finalizer == kClaimFinalizer) pass.spared = co_await SpareDeletedClaims(client, &objects);
+  pass.attempted = objects.size();
+  const auto remove = [&](size_t i) {
+    return RemoveOneFinalizer(client, kind, finalizer, &objects[i], &pass.removed, &pass.error);
+  };
+  co_await env::ForEachBounded(objects.size(), kRemovalsInFlight, remove);
+  co_return pass;
+}
+
+struct FinalizedKind {
+  k8s::Resource resource;
+  std::string_view finalizer;
+};
+
+std::vector<FinalizedKind> FinalizedKinds() {
+  std::vector<FinalizedKind> kinds = {{k8s::kPersistentVolumeClaims, kClaimFinalizer}};
+  for (const api::Kind& kind : api::Kinds()) {
+    if (!kind.finalizer.empty()) kinds.push_back({kind.resource, kind.finalizer});
+  }
+  return kinds;
+}
+
+env::Task<void> RemoveAndLogFinalizers(k8s::Client* client, FinalizedKind kind, std::string ns,
+                                       Status* error) {
+  const StatusOr<int64_t> removed = co_await RemoveFinalizers(client, kind.resource, kind.finalizer, ns);
+  error->Update(removed.status());
+  if (!removed.ok()) co_return;
+  log::Info("operator", "Removed the finalizer from {} {}s in {}.", *removed, kind.resource.kind,
+            ns.empty() ? "all namespaces" : ns);
 }
 
 }  // namespace
@@ -84,35 +143,56 @@ env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::D
 
 env::Task<StatusOr<int64_t>> RemoveFinalizers(k8s::Client* client, k8s::Resource kind,
                                               std::string_view finalizer, std::string ns) {
-  const k8s::ListOptions options{.ns = std::move(ns)};
   int64_t removed = 0;
   Status error = MakeStatus(StatusCode::kAborted, "an operator is still running and adds them again");
   // Only a listing without any finalizer proves success, because patches can conflict with other writers.
-  for (int pass = 0; pass < kMaxRemovalPasses; ++pass) {
-    std::vector<k8s::ObjectMeta> objects;
-    const auto keep = [&](const k8s::Json& item) {
-      StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(item);
-      if (!meta.ok() || !meta->HasFinalizer(finalizer)) return;
-      meta->annotations = {};  // They can be large, and there can be thousands of Topics.
-      objects.push_back(*std::move(meta));
-    };
-    const auto listed = co_await k8s::ListEach(client, kind, options, keep);
-    std::vector<k8s::ObjectName> spared;
-    if (finalizer == kClaimFinalizer) spared = co_await SpareDeletedClaims(client, &objects);
-    if (!listed.ok() && !absl::IsNotFound(listed.status())) {
-      error = listed.status();
-    } else if (objects.empty()) {
-      for (const k8s::ObjectName& name : spared) log::Warning("operator", "{}", AdviceForKeptClaim(name));
+  for (int passes = 0; passes < kMaxRemovalPasses; ++passes) {
+    const RemovalPass pass =
+        co_await RemoveFinalizersOnce(client, kind, finalizer, ns, /*only_deleted=*/false);
+    removed += pass.removed;
+    if (!pass.error.ok()) {
+      error = pass.error;
+    } else if (pass.attempted == 0) {
+      for (const k8s::ObjectName& name : pass.spared)
+        log::Warning("operator", "{}", AdviceForKeptClaim(name));
       co_return removed;
-    } else {
-      const auto remove = [&](size_t i) {
-        return RemoveOneFinalizer(client, kind, finalizer, &objects[i], &removed, &error);
-      };
-      co_await env::ForEachBounded(objects.size(), kRemovalsInFlight, remove);
     }
     co_await env::Sleep(absl::Seconds(1));
   }
   co_return MakeStatus(error.code(), "cannot remove the finalizers of {}s: {}", kind.kind, Message(error));
+}
+
+env::Task<Status> RemoveAllFinalizers(k8s::Client* client, std::vector<std::string> namespaces) {
+  if (namespaces.empty()) namespaces.emplace_back();
+  const std::vector<FinalizedKind> kinds = FinalizedKinds();
+  Status error;
+  const auto remove = [&](size_t i) {
+    return RemoveAndLogFinalizers(client, kinds[i % kinds.size()], namespaces[i / kinds.size()], &error);
+  };
+  co_await env::ForEachBounded(kinds.size() * namespaces.size(), kRemovalsInFlight, remove);
+  co_return error;
+}
+
+env::Task<Status> ReleaseDeletedNamespaces(k8s::Client* client) {
+  const k8s::ListOptions options{.selector = {.fields = "status.phase=Terminating"}};
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<k8s::Json> namespaces,
+                            co_await k8s::ListAll(client, k8s::kNamespaces, options));
+  const std::vector<FinalizedKind> kinds = FinalizedKinds();
+  Status error;
+  for (const k8s::Json& object : namespaces) {
+    if (k8s::FindString(object, "metadata.deletionTimestamp").empty()) continue;
+    const std::string ns = k8s::NameOf(object).name;
+    for (const FinalizedKind& kind : kinds) {
+      const RemovalPass pass =
+          co_await RemoveFinalizersOnce(client, kind.resource, kind.finalizer, ns, /*only_deleted=*/true);
+      // The reconcilers and the other operators release the same objects.
+      if (!absl::IsNotFound(pass.error) && !absl::IsAborted(pass.error)) error.Update(pass.error);
+      if (pass.removed > 0)
+        log::Info("operator", "Released {} {}s of the deleted namespace {}.", pass.removed,
+                  kind.resource.kind, ns);
+    }
+  }
+  co_return error;
 }
 
 }  // namespace dohle::reconcile

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
@@ -37,5 +38,15 @@ std::string AdviceForKeptClaim(const k8s::ObjectName& name);
 // outlive the task, which runs on the client's executor.
 env::Task<StatusOr<int64_t>> RemoveFinalizers(k8s::Client* client, k8s::Resource kind,
                                               std::string_view finalizer, std::string ns);
+
+// Calls RemoveFinalizers() concurrently for each finalizer of the operator in each of `namespaces`, or in all
+// namespaces if that list is empty. It logs the results, and returns the first error.
+env::Task<Status> RemoveAllFinalizers(k8s::Client* client, std::vector<std::string> namespaces);
+
+// Makes one attempt to remove the operator's finalizers from the deleted objects of every namespace that is being
+// deleted. It uses no cache and none of the permissions in the operator's Roles, which are deleted together with those
+// objects. It also covers a namespace that is no longer watched. The operator deletes no topic for such an object and
+// retains no volume (see IsTornDown()), so nothing is skipped. `client` must outlive the task.
+env::Task<Status> ReleaseDeletedNamespaces(k8s::Client* client);
 
 }  // namespace dohle::reconcile
