@@ -8538,7 +8538,7 @@ metadata:
   name: dohle-operator
   namespace: dohle-system
 spec:
-  replicas: 1
+  replicas: 2
   selector:
     matchLabels:
       app.kubernetes.io/instance: dohle
@@ -8553,16 +8553,6 @@ spec:
         app.kubernetes.io/part-of: dohle
         app.kubernetes.io/version: 0.1.0
     spec:
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-          - podAffinityTerm:
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/instance: dohle
-                  app.kubernetes.io/name: dohle-operator
-              topologyKey: kubernetes.io/hostname
-            weight: 100
       automountServiceAccountToken: true
       containers:
       - args:
@@ -8632,6 +8622,17 @@ spec:
         key: node.kubernetes.io/not-ready
         operator: Exists
         tolerationSeconds: 15
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/instance: dohle
+            app.kubernetes.io/name: dohle-operator
+        matchLabelKeys:
+        - pod-template-hash
+        maxSkew: 1
+        nodeTaintsPolicy: Honor
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: DoNotSchedule
 ---
 apiVersion: coordination.k8s.io/v1
 kind: Lease

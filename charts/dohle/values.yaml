@@ -14,8 +14,8 @@ brokerUserIds: auto
 # The Secrets for pulling the operator's image. Each Cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
-# With two replicas, the standby takes over within 20 seconds if the leader fails.
-replicas: 1
+# The second replica is a standby, which takes over within 20 seconds if the leader or its Node fails.
+replicas: 2
 
 leaderElection:
   # A standby takes the Lease if it was not renewed for this time, which must exceed renewDeadlineSeconds.
@@ -29,13 +29,13 @@ leaderElection:
   flowSchema: true
 
 watch:
-  # If false, the operator watches all namespaces and needs a ClusterRole. If true, it watches one namespace and
-  # needs only a Role.
+  # If false, the operator watches all namespaces and needs a ClusterRole. If true, it watches one namespace with
+  # a Role.
   namespaced: false
   # The namespace to watch if `namespaced` is true. An empty value means the release's namespace.
   namespace: ""
-  # Watches these namespaces instead, with a Role in each of them. They must exist. The first one names the Lease, so
-  # add new ones at the end.
+  # Watches these namespaces instead, with a Role in each of them. If you create one of them later, run
+  # `helm upgrade --reuse-values`.
   namespaces: []
 
 # The namespaces whose Topics may use spec.bootstrapServers, or ["*"] for all. The author of such a Topic can make
@@ -52,7 +52,8 @@ crds:
 rbac:
   create: true
   # Adds a ClusterRole that lets the operator read Nodes and get PersistentVolumes. The operator needs it to find the
-  # racks of brokers (spec.rack), to recover from lost Nodes (spec.healing), and to spread brokers that share a Node.
+  # racks of brokers (spec.rack), to recover from lost Nodes (spec.healing), and to spread brokers or its own replicas
+  # that share a Node.
   # The value is true, false or auto.
   # With auto, the chart adds the ClusterRole if the operator watches all namespaces.
   # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
@@ -60,6 +61,10 @@ rbac:
   # Extends that ClusterRole to listing and patching PersistentVolumes. The operator can then save the volume of a
   # claim that was deleted by mistake.
   retainVolumes: true
+  # If the operator watches selected namespaces other than its own, adds a ClusterRole with which it can remove its
+  # finalizers after one of them has been deleted together with its Role. Set it to false if you may not create
+  # cluster-wide objects. You must then remove a namespace from the list, and its finalizers, before you delete it.
+  releaseNamespaces: true
   # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
   # Users, and so gain access to records. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles if the operator watches all namespaces.
@@ -93,8 +98,8 @@ nodeSelector: {}
 tolerations:
   - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
   - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
-# If this is empty, the replicas prefer different nodes.
 affinity: {}
+# If this is empty, the replicas run on different Nodes whenever more than one Node accepts them.
 topologySpreadConstraints: []
 priorityClassName: ""
 

@@ -257,7 +257,7 @@ metadata:
   annotations:
     dohle.dev/lease: dohle-operator
 spec:
-  replicas: 1
+  replicas: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: dohle-operator
@@ -324,16 +324,16 @@ spec:
           key: node.kubernetes.io/not-ready
           operator: Exists
           tolerationSeconds: 15
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: dohle-operator
-                    app.kubernetes.io/instance: dohle
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: dohle-operator
+              app.kubernetes.io/instance: dohle
 ---
 # Source: dohle/templates/leader-election.yaml
 apiVersion: flowcontrol.apiserver.k8s.io/v1

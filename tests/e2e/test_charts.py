@@ -13,7 +13,7 @@ ALL_MONITORING = [
 ]
 VARIANTS = {
     "default": [],
-    "two replicas": ["--set", "replicas=2"],
+    "one replica": ["--set", "replicas=1"],
     "namespaced": ["--set", "watch.namespaced=true", "--set", "watch.namespace=default"],
     "namespaced, with racks": ["--set", "watch.namespaced=true", "--set", "rbac.readNodes=true"],
     "two namespaces": ["--set", f"watch.namespaces={{default,{OPERATOR_NAMESPACE}}}"],
@@ -71,17 +71,15 @@ def test_install_templates_are_accepted(kubernetes):
             accepted.update(documents)
 
 
-def test_install_leases_differ_between_namespaces(kubernetes):
-    """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
+def test_install_lease_is_independent_of_the_selected_namespaces(kubernetes):
     for watch, name in (
         ([], "dohle-operator"),
-        (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
-        (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a"),
-        (["--set", "watch.namespaces={b,a}"], "dohle-operator-b"),
+        (["--set", "watch.namespaced=true"], "team-dohle-operator"),
+        (["--set", "watch.namespaces={b,a}"], "team-dohle-operator"),
     ):
         text = kubernetes.helm(
             "template",
-            RELEASE,
+            "team",
             CHART,
             "-n",
             OPERATOR_NAMESPACE,

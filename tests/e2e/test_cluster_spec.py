@@ -243,4 +243,4 @@ def test_spec_a_second_apply_of_every_example_changes_nothing(world):
             )
     finally:
         examples.kubectl("delete", "dohle-all", "--all", "--wait=false")
-        world.scale_operator(1)
+        world.scale_operator(2)

@@ -92,7 +92,7 @@ def test_status_of_lost_quorum(world):
     contains(_eviction_error(world, SURVIVOR), "disruption budget", "the error of the eviction")
     for pod in (SURVIVOR, "main-broker-2"):
         _check_log(world.kubectl("logs", pod, "-c", "broker")[1])
-    _check_log(world.kubectl("logs", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator")[1])
+    _check_log(world.kubectl("logs", "-n", OPERATOR_NAMESPACE, world.leader()["metadata"]["name"])[1])
 
     # Without a quorum, the survivor does not become ready again after a restart.
     world.signal(world.get("Pod", SURVIVOR), "broker")

@@ -95,18 +95,6 @@ def _delete_tenant(world):
         tenant.ready("Topic", name)
         world.kcat("-P", "-t", name, "-X", "acks=all", stdin="kept\n")
 
-    def set_finalizers_of_role(finalizers):
-        world.kubectl(
-            "patch",
-            "role/dohle-operator",
-            "rolebinding/dohle-operator",
-            "-n",
-            TENANT,
-            "--type=merge",
-            "-p",
-            json.dumps({"metadata": {"finalizers": finalizers}}),
-        )
-
     def used():
         quota = json.loads(world.kubectl("get", "quota", "topics", "-n", TENANT, "-o", "json")[1])
         return quota["status"].get("used", {}).get(f"count/{CRD}")
@@ -128,13 +116,8 @@ def _delete_tenant(world):
         )
         fill("second")
         equal(False, '"first"' in world.kcat("-L")[1], "whether the expired topic exists")
-        # The operator must keep its permissions, or the records would survive without its decision.
-        set_finalizers_of_role(["example.com/keep"])
-        try:
-            tenant.close()
-            tenant.gone("Topic", "second")
-        finally:
-            set_finalizers_of_role(None)
+        tenant.close()
+        tenant.gone("Topic", "second")
     equal(["kept"], world.consume("second"), "the tenant's records")
 
 

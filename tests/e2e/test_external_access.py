@@ -257,7 +257,7 @@ def test_external_routes_follow_scaling(world):
     world.scale_operator(0)
     world.kubectl("scale", f"clusters.dohle.dev/{NAME}", "--replicas=4")
     code = world.kubectl(*wait, "--timeout=0", check=False)[0]
-    world.scale_operator(1)
+    world.scale_operator(2)
     check(code != 0, "kubectl wait has accepted the status from before the edit")
     degraded(world, "RouteRejected", f"a TCP listener on port {FIRST_PORT + 3}")
     check("main-broker-3" not in world.pod_uids(), "the broker has started although clients cannot reach it")

@@ -23,22 +23,10 @@ def _start_producer(world, name):
     return world.start_stream(name, name, 1, group=None, hasty=True)
 
 
-@pytest.fixture(scope="module")
-def two_operators(world):
-    """Runs a second replica of the operator until the end of the module."""
-    world.upgrade_operator("--reuse-values", "--set", "replicas=2")
-    world.await_operators(2)
-    yield
-    world.upgrade_operator("--reuse-values", "--set", "replicas=1")
-    world.await_operators(1)
-
-
 @pytest.fixture
-def leader(world, two_operators):
+def leader(world):
     """Waits until both replicas of the operator are ready, and returns the leader's Pod."""
-    eventually(
-        lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK
-    )
+    world.scale_operator(2)
     return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 

@@ -10,7 +10,7 @@ from harness.scenario import check, contains, equal, eventually
 @pytest.mark.ci
 def test_install_by_helm_runs_an_unprivileged_operator(world):
     pods = world.operator_pods()
-    equal(1, len(pods), "the number of operator Pods")
+    equal(2, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
     equal(
         (True, None),

@@ -10,12 +10,13 @@ from e2e.world import (
     EXTERNAL,
     HELM_WAIT,
     OPERATOR_NAMESPACE,
+    OPERATOR_SELECTOR,
+    SAMPLES,
     client_pod,
     incarnation,
     pod_ready,
     sum_of,
 )
-from harness.process import run
 from harness.scenario import check, contains, equal, eventually
 from harness.world import topic
 
@@ -141,7 +142,26 @@ def test_no_rights_in_other_namespaces(world):
         [r for r in granted("watched") if r.startswith("secrets")],
         "the rights for Secrets",
     )
-    equal(set(), granted(OPERATOR_NAMESPACE), "the rights in another namespace")
+    equal(
+        {"namespaces", "clusters.dohle.dev", "topics.dohle.dev", "persistentvolumeclaims"},
+        {right.split()[0] for right in granted(OPERATOR_NAMESPACE)},
+        "the kinds that the operator may use in another namespace",
+    )
+    # With that permission, the operator could otherwise make another release's brokers mount any Secret.
+    world.apply(topic("foreign"))
+    # Unlike `kubectl patch`, this command does not get the object first, which the operator may not.
+    patch = ["apply", "--server-side", "--field-manager=thief", "--force-conflicts", "-f", "-"]
+    patch += ["--as", "system:serviceaccount:home:one-dohle-operator"]
+    changed = json.dumps(topic("foreign", partitions=9))
+    eventually(
+        lambda: "does not watch this namespace" in world.kubectl(*patch, stdin=changed, check=False)[2],
+        "the admission policy refuses a patch",
+        deadlines.CHANGE_SEEN,
+    )
+    world.helm(
+        "upgrade", "one", CHART, "-n", "home", "--reuse-values", "--set", "rbac.releaseNamespaces=false"
+    )
+    eventually(lambda: not granted(OPERATOR_NAMESPACE), "only the Roles remain", deadlines.CHANGE_SEEN)
     check(
         all(
             r.startswith(("leases", "configmaps [] [dohle-topic-deletions-watched]")) for r in granted("home")
@@ -162,7 +182,7 @@ def _operator_for(home, watched, *values):
         yield
         home.helm("uninstall", "listed", *HELM_WAIT)
     finally:
-        home.scale_operator(1)
+        home.scale_operator(2)
 
 
 def test_an_operator_for_a_list_of_namespaces_needs_only_roles(world):
@@ -175,11 +195,13 @@ def test_an_operator_for_a_list_of_namespaces_needs_only_roles(world):
     servers = f"main-bootstrap.{world.namespace}.svc:9092"
 
     def ignored_kinds():
-        (pod,) = home.objects("Pod")
+        pod = next(filter(pod_ready, home.objects("Pod")))
         scraped = home.scrape(pod["status"]["podIP"])
         return sum_of(scraped, "dohle_operator_namespace_ignored", namespace="lost")
 
-    with _operator_for(home, [world, team, lost], "bootstrapServersNamespaces={team}"):
+    with _operator_for(
+        home, [world, team, lost], "bootstrapServersNamespaces={team}", "rbac.releaseNamespaces=false"
+    ):
         kinds = "clusterroles,clusterrolebindings,flowschemas"
         equal("", home.kubectl("get", kinds, "-l", "app.kubernetes.io/instance=listed")[1], f"the {kinds}")
         team.apply(topic("of-team", bootstrapServers=servers, deletionGracePeriodSeconds=1))
@@ -210,6 +232,69 @@ def test_an_operator_for_a_list_of_namespaces_needs_only_roles(world):
         equal(0, outside.get("Topic", "waiting")["status"]["observedGeneration"], "an unwatched Topic")
         equal(before, world.incarnation(), "the broker")
 
-        upgrade = ["helm", "upgrade", "listed", CHART, "-n", home.namespace, "--reuse-values"]
-        error = run([*upgrade, "--set", "watch.namespaces={team}"], check=False)[2]
-        contains(error, "--replicas=0", "the error for another Lease with a shared namespace")
+
+def _start_quickstart(world):
+    """Gives the namespace a Cluster, a Topic and a claim that each have a finalizer."""
+    cluster, *topics = world.parse((SAMPLES / "quickstart.yaml").read_text())
+    cluster["spec"].setdefault("storage", {})["deletionPolicy"] = "Delete"
+    world.name = "quickstart"
+    world.apply(cluster, *topics)
+    world.ready("Topic", "orders")
+    equal({"Cluster", "Topic", "PersistentVolumeClaim"}, _finalized_kinds(world), "the kinds with finalizers")
+
+
+def _finalized_kinds(world):
+    return {
+        kind
+        for kind in ("Cluster", "Topic", "PersistentVolumeClaim")
+        for found in world.objects(kind)
+        if any(name.startswith("dohle.dev/") for name in found["metadata"].get("finalizers", []))
+    }
+
+
+def test_listed_namespaces_can_come_and_go(world):
+    """Deleting a namespace, upgrading and uninstalling finish in every order."""
+    home, first, dropped = (world.neighbor(name) for name in ("office", "first", "dropped"))
+    late = world.at("late")
+
+    def upgrade(*options):
+        return home.helm("upgrade", "listed", CHART, "--reuse-values", *options, *HELM_WAIT)
+
+    with _operator_for(home, [first, late, dropped]):
+        _start_quickstart(first)
+        _start_quickstart(dropped)
+
+        # The operator returns only after its Role has been deleted.
+        home.kubectl("scale", "deployment/listed-dohle-operator", "--replicas=0")
+        eventually(lambda: not home.objects("Pod"), "the operator has stopped", deadlines.GONE)
+        first.close()
+        first.gone("RoleBinding", "listed-dohle-operator")
+        contains(upgrade(), "no Role there: first, late.", "the notes of the upgrade")
+        first.gone("Namespace", "first")
+
+        first.create()
+        world.neighbor("late")
+        upgrade()
+        _start_quickstart(first)
+        _start_quickstart(late)
+        first.close()
+        first.gone("Namespace", "first")
+        late.add_topic("still-served")
+
+        upgrade("--set", "watch.namespaces={late,never}")
+        equal(set(), _finalized_kinds(dropped), "the kinds with finalizers in the namespace that was removed")
+        dropped.close()
+        dropped.gone("Namespace", "dropped")
+
+        # The release is uninstalled while one namespace is missing, and another is stuck without its Role.
+        home.kubectl("scale", "deployment/listed-dohle-operator", "--replicas=0")
+        home.kubectl("wait", "--for=delete", "pod", "-l", OPERATOR_SELECTOR, f"--timeout={deadlines.GONE}s")
+        late.close()
+        late.gone("RoleBinding", "listed-dohle-operator")
+        home.helm("uninstall", "listed", *HELM_WAIT)
+        late.gone("Namespace", "late")
+
+        # The operator also becomes ready if its only namespace is missing.
+        home.helm(
+            "install", "listed", CHART, "--set", "watch.namespaces={never},crds.install=false", *HELM_WAIT
+        )

@@ -1,4 +1,4 @@
-"""Tests upgrading and uninstalling the chart. Only retained claims and the CRDs may remain afterwards."""
+"""Tests upgrading and uninstalling the chart. Nothing may remain after the guide's clean-up."""
 
 import json
 import re
@@ -27,6 +27,8 @@ EVERYTHING = (
     "poddisruptionbudgets",
     "pods",
     "leases",
+    "secrets",
+    "persistentvolumeclaims",
 )
 
 
@@ -40,7 +42,6 @@ def test_chart_upgraded_over_a_lease(world):
 
     Such a Lease exists in releases from before the chart included one.
     """
-    world.upgrade_operator("--reuse-values", "--set", "replicas=2")
     world.await_operators(2)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
 
@@ -221,36 +222,49 @@ def test_chart_uninstalled_and_manifests_too(world):
     _delete_tenant(world, "manifests-tenant")
 
 
-def test_chart_installed_again_adopts_the_cluster(world):
-    """A new installation takes over the existing Cluster.
+@pytest.mark.parametrize("watches_itself", [False, True])
+def test_chart_uninstalled_with_its_namespace(world, watches_itself):
+    """The operator removes its finalizers while it stops, and deletes no data."""
+    home = world.neighbor("doomed")
+    watch = f"watch.namespaces={{doomed,{world.namespace}}}" if watches_itself else "watch.namespaced=false"
+    home.helm("install", "doomed", CHART, "--set", watch, *HELM_WAIT)
+    home.apply(home.cluster())
+    home.add_topic("inside")
+    eventually(
+        lambda: {OWN_TOPIC, "inside"} <= set(_finalized_topics(world)),
+        "the new operator adds the finalizers",
+        deadlines.TOPIC_READY,
+    )
+    world.kubectl("delete", "namespace", "doomed")
+    equal([], _finalized_topics(world), "Topics with a finalizer")
+    check("still served" in world.consume("orders"), "the records were deleted")
+    kinds = "roles,rolebindings,clusterroles,clusterrolebindings,flowschemas"
+    kinds += ",validatingadmissionpolicies,validatingadmissionpolicybindings" if watches_itself else ""
+    world.kubectl("delete", kinds, "-l", "app.kubernetes.io/instance=doomed")
 
-    After everything is deleted, only the claim remains.
-    """
+
+def test_chart_installed_again_adopts_the_cluster(world):
+    """A new installation takes over the existing Cluster. Nothing remains after the guide's clean-up."""
     before = world.broker_pod()
     world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", *HELM_WAIT)
     world.add_topic("after-the-return")
     equal(incarnation(before), incarnation(world.broker_pod()), "the broker's Pod and container")
-    for kind in ("topics", "clusters"):
-        world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A")
-    world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
-    world.kubectl(
-        "delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"
-    )
+    guide = (ROOT / "docs/getting-started-kubernetes.md").read_text()
+    commands = re.search(r"## Clean up\s+```sh\n(.*?)```", guide, re.S).group(1)
+    world.shell(f"set -e; cd {ROOT}\n{commands}")
 
-    def left():
-        return [
+    def check_nothing_left():
+        left = [
             f"{kind}/{o['metadata']['name']}"
-            for kind in EVERYTHING
+            for kind in (*EVERYTHING, "customresourcedefinitions")
             for o in world.api.list(kind)
-            if o["metadata"].get("labels", {}).get("app.kubernetes.io/part-of") == "dohle"
-            or o["metadata"]["name"].startswith("dohle-operator")
+            if re.search("dohle|quickstart", json.dumps([o["metadata"]["name"], o["metadata"].get("labels")]))
+        ] + [
+            f"persistentvolumes/{volume['metadata']['name']}"
+            for volume in world.api.list("persistentvolumes")
+            if volume["spec"].get("claimRef", {}).get("namespace") == world.namespace
         ]
+        equal([], left, "the objects that remain")
+        return True
 
-    eventually(lambda: not left(), "all objects of Dohle are deleted", deadlines.GONE)
-    eventually(
-        lambda: (
-            [c["metadata"]["name"] for c in world.api.list("persistentvolumeclaims")] == ["data-quickstart-0"]
-        ),
-        "only the quickstart's claim remains",
-        deadlines.GONE,
-    )
+    eventually(check_nothing_left, "all objects of Dohle are deleted", deadlines.GONE)

@@ -10,7 +10,7 @@ import pytest
 
 from e2e import deadlines
 from e2e.test_backup import NAME, Bank
-from e2e.world import LAB_HOST, OPERATOR_NAMESPACE, VERSION, sum_of
+from e2e.world import LAB_HOST, OPERATOR, OPERATOR_NAMESPACE, VERSION, sum_of
 from harness.object_stores import Minio, minio_program
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
@@ -99,7 +99,8 @@ class Shop:
         nodes = [self.world.incarnation(broker) for broker in range(3)]
         with self.step(what):
             install()
-            self.world.await_operators(1)
+            deployment = self.world.at(OPERATOR_NAMESPACE).get("Deployment", OPERATOR)
+            self.world.await_operators(deployment["spec"]["replicas"])
             # Until the new operator has read an edit, the status may be that of its predecessor.
             self.world.patch("Cluster", NAME, {"upgrade": {"soakSeconds": 86400 + len(self.points)}})
         equal(nodes, [self.world.incarnation(broker) for broker in range(3)], f"the brokers after {what}")

@@ -33,10 +33,33 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- else if .Values.watch.namespaced -}}{{ .Values.watch.namespace | default .Release.Namespace }}{{- end -}}
 {{- end -}}
 
-{{/* Returns the name of the operator's Lease. It must match LeaseName() in operator/commands/command_line.h. */}}
+{{/* Returns the name of the operator's Lease. It does not depend on the selected namespaces, so they can change during a
+rolling update. */}}
 {{- define "dohle.lease" -}}
-{{- $watched := include "dohle.watched" . | splitList "," | first -}}
-dohle-operator{{ if $watched }}-{{ $watched }}{{ end }}
+{{- ternary (include "dohle.fullname" .) "dohle-operator" (ne (include "dohle.watched" .) "") -}}
+{{- end -}}
+
+{{/* Returns "yes" if the release may have ClusterRoles for removing the finalizers in the given namespaces. The argument
+has the form (list . "a,b"). They are useless for the release's own namespace, whose deletion also stops the operator. */}}
+{{- define "dohle.releasesNamespaces" -}}
+{{- $root := index . 0 -}}
+{{- $others := without (index . 1 | splitList ",") "" $root.Release.Namespace -}}
+{{- if and $others $root.Values.rbac.create (dig "releaseNamespaces" true $root.Values.rbac) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* Returns the watched namespaces that are missing or terminating, separated by commas. No Role can be created in them.
+The result is empty if Helm cannot look them up, as in `helm template`. */}}
+{{- define "dohle.absent" -}}
+{{- $watched := include "dohle.watched" . -}}
+{{- $absent := list -}}
+{{- if include "dohle.releasesNamespaces" (list . $watched) -}}
+{{- if lookup "v1" "Namespace" "" "kube-system" -}}
+{{- range without (splitList "," $watched) .Release.Namespace -}}
+{{- if ne (lookup "v1" "Namespace" "" . | dig "status" "phase" "") "Active" }}{{ $absent = append $absent . }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- join "," $absent -}}
 {{- end -}}
 
 {{/* Returns "yes" if an optional ClusterRole is enabled. The argument has the form (list . "readNodes"). Values that

@@ -42,6 +42,7 @@ spec:
           args:
             {{- with include "dohle.watched" . }}
             - --watch-namespace={{ . }}
+            - --lease-name={{ include "dohle.lease" $ }}
             {{- end }}
             - --broker-image={{ .Values.brokerImage.repository }}:{{ .Values.brokerImage.tag | default .Chart.AppVersion }}
             - --metrics-port=9404
@@ -80,34 +81,23 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.topologySpreadConstraints }}
-      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
-      affinity:
-        {{- with .Values.affinity }}
+      topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }}
         {{- toYaml . | nindent 8 }}
         {{- else }}
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "dohle.selector" . | nindent 20 }}
+        {{- /* The replicas of one revision share a Node only if no other Node accepts them. They have no disruption budget,
+        which would block the drain of the last Node. */}}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          matchLabelKeys: [pod-template-hash]
+          labelSelector:
+            matchLabels: {{- include "dohle.selector" . | nindent 14 }}
         {{- end }}
-{{- if gt (int .Values.replicas) 1 }}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ include "dohle.fullname" . }}
-  namespace: {{ .Release.Namespace }}
-  labels: {{- include "dohle.labels" . | nindent 4 }}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "dohle.selector" . | nindent 6 }}
-{{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -4,7 +4,9 @@
 {{- /* A ClusterRole has no namespace, so its name includes the namespace of the release. */}}
 {{- $roleName := ternary $name (printf "%s-%s" .Release.Namespace $name) (ne $watched "") }}
 {{- $prefix := ternary "" "Cluster" (ne $watched "") }}
+{{- $absent := include "dohle.absent" . | splitList "," | compact }}
 {{- range $namespace := splitList "," $watched }}
+{{- if has $namespace $absent }}{{ continue }}{{ end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $prefix }}Role

@@ -1,21 +1,29 @@
-{{- /* After `helm uninstall`, no operator removes the finalizers of Topics, so their namespaces could not be deleted. This Job
-removes them. It runs after the operator and its permissions are gone, because a running operator would add the finalizers
-again. It therefore brings its own ServiceAccount and permissions. It never contacts Kafka. */}}
+{{- /* No operator removes the finalizers in a namespace that the release has ceased to watch, so that namespace could not be
+deleted. A Job removes them after `helm uninstall`, and after an upgrade that shortens the list of namespaces. It runs after
+the operator's permissions are gone, because the operator would add the finalizers again. It therefore brings its own
+ServiceAccount and permissions. It never contacts Kafka. */}}
 {{- define "dohle.uninstallMetadata" -}}
 labels: {{- include "dohle.labels" (index . 0) | nindent 2 | replace "name: dohle-operator" "name: dohle-uninstall" }}
 annotations:
-  helm.sh/hook: post-delete
-  helm.sh/hook-weight: {{ index . 1 | quote }}
+  helm.sh/hook: {{ index . 1 }}
+  helm.sh/hook-weight: {{ index . 2 | quote }}
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end }}
-{{- $watched := include "dohle.watched" . }}
-{{- $name := printf "%s-uninstall" (include "dohle.fullname" . | trunc 53 | trimSuffix "-") }}
+{{- /* The argument has the form (list . HOOK SUFFIX NAMESPACES). An empty string stands for all namespaces. */}}
+{{- define "dohle.removeFinalizers" }}
+{{- $root := index . 0 }}
+{{- $hook := index . 1 }}
+{{- $name := printf "%s-%s" (include "dohle.fullname" $root | trunc 53 | trimSuffix "-") (index . 2) }}
+{{- $watched := index . 3 }}
+{{- with $root }}
 {{- /* Without rbac.create, the user has granted the permissions to the name of the operator's ServiceAccount. */}}
 {{- $account := ternary $name (include "dohle.serviceAccount" .) .Values.rbac.create }}
 {{- if .Values.rbac.create }}
-{{- $kind := ternary "Role" "ClusterRole" (ne $watched "") }}
+{{- /* Helm stores the hooks in advance, and could not create a Role in a namespace that has been deleted since. */}}
+{{- $scopes := ternary "" $watched (ne (include "dohle.releasesNamespaces" (list . $watched)) "") }}
+{{- $kind := ternary "Role" "ClusterRole" (ne $scopes "") }}
 {{- $roleName := printf "%s-%s" .Release.Namespace $name }}
-{{- range $namespace := splitList "," $watched }}
+{{- range $namespace := splitList "," $scopes }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}
@@ -24,7 +32,7 @@ metadata:
   {{- with $namespace }}
   namespace: {{ quote . }}
   {{- end }}
-  {{- include "dohle.uninstallMetadata" (list $ 0) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $root $hook 0) | nindent 2 }}
 rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
@@ -45,7 +53,7 @@ metadata:
   {{- with $namespace }}
   namespace: {{ quote . }}
   {{- end }}
-  {{- include "dohle.uninstallMetadata" (list $ 1) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $root $hook 1) | nindent 2 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: {{ $kind }}
@@ -53,7 +61,7 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: {{ $account }}
-    namespace: {{ $.Release.Namespace }}
+    namespace: {{ $root.Release.Namespace }}
 {{- end }}
 {{- end }}
 {{- if or .Values.rbac.create .Values.serviceAccount.create }}
@@ -63,7 +71,7 @@ kind: ServiceAccount
 metadata:
   name: {{ $account }}
   namespace: {{ .Release.Namespace }}
-  {{- include "dohle.uninstallMetadata" (list . 2) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $root $hook 2) | nindent 2 }}
 automountServiceAccountToken: false
 {{- end }}
 ---
@@ -72,7 +80,7 @@ kind: Job
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
-  {{- include "dohle.uninstallMetadata" (list . 3) | nindent 2 }}
+  {{- include "dohle.uninstallMetadata" (list $root $hook 3) | nindent 2 }}
 spec:
   backoffLimit: 2
   activeDeadlineSeconds: 280
@@ -108,3 +116,15 @@ spec:
             {{- end }}
           securityContext: {{- include "dohle.containerSecurity" . | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
+{{- end }}
+{{- end }}
+{{- $watched := include "dohle.watched" . }}
+{{- include "dohle.removeFinalizers" (list . "post-delete" "uninstall" $watched) }}
+{{- if $watched }}
+{{- $running := lookup "apps/v1" "Deployment" .Release.Namespace (include "dohle.fullname" .) }}
+{{- $dropped := dig "metadata" "annotations" "dohle.dev/namespaces" "" $running | splitList "," | compact }}
+{{- range splitList "," $watched }}{{ $dropped = without $dropped . }}{{ end }}
+{{- if include "dohle.releasesNamespaces" (list . (join "," $dropped)) }}
+{{- include "dohle.removeFinalizers" (list . "post-upgrade" "unwatch" (join "," $dropped)) }}
+{{- end }}
+{{- end }}
