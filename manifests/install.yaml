@@ -70,9 +70,14 @@ spec:
             properties:
               authorization:
                 description: 'Lets clients do only what ACLs allow. `authorization:
-                  {}` is sufficient. It requires internal TLS. If omitted, every client
-                  may do everything. A change causes a rolling restart.'
+                  {}` is sufficient. It requires internal TLS. By default, every client
+                  may do everything. Once it is set, it stays in effect if you remove
+                  it. To end it, set `enabled: false`. A change causes a rolling restart.'
                 properties:
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
+                    type: boolean
                   superUsers:
                     description: The user names that may do everything, such as `CN=admin`
                       for a certificate or `admin` for a password. If omitted, only
@@ -2885,8 +2890,9 @@ spec:
                         description: The size of each controller's volume, as a Kubernetes
                           quantity. When you raise it, the volumes grow while they
                           are in use, if their StorageClass allows that. When you
-                          lower it, the operator replaces one volume at a time. If
-                          omitted, the volumes keep their size.
+                          lower it and approve `status.volumePlan`, the operator replaces
+                          one volume at a time. If omitted, the volumes keep their
+                          size.
                         maxLength: 32
                         maximum: 999999999999999
                         minimum: 1
@@ -2897,9 +2903,10 @@ spec:
                           rule: type(self) in [type(0)] || isQuantity(self)
                       storageClassName:
                         description: The StorageClass of the volumes. When you change
-                          it, the operator replaces one volume at a time. If omitted,
-                          the volumes keep their class, and new controllers use the
-                          default class of the Kubernetes cluster.
+                          it and approve `status.volumePlan`, the operator replaces
+                          one volume at a time. If omitted, the volumes keep their
+                          class, and new controllers use the default class of the
+                          Kubernetes cluster.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -2943,9 +2950,10 @@ spec:
                   data.
                 type: boolean
               image:
-                description: The container image of the brokers. If omitted, the brokers
-                  keep the image in `status.upgrade.image`, and a new cluster uses
-                  the operator's default. A change causes a rolling restart.
+                description: The container image of the brokers. If omitted, a new
+                  cluster uses the operator's default. An existing cluster returns
+                  to `status.upgrade.imageIfOmitted`, or else keeps its image. A change
+                  causes a rolling restart.
                 maxLength: 512
                 type: string
               imagePullPolicy:
@@ -2975,14 +2983,22 @@ spec:
                   what it has.
                 type: boolean
               link:
-                description: Copies the topics and group offsets of another Kafka
-                  cluster into read-only mirrors. If omitted, nothing is copied, and
-                  existing mirrors stay read-only.
+                description: 'Copies the topics and group offsets of another Kafka
+                  cluster into read-only mirrors. Without it, nothing is copied, and
+                  existing mirrors stay read-only. A link without mirrors can simply
+                  be removed, as an exception to the following rule. Once it is set,
+                  it stays in effect if you remove it. To end it, set `enabled: false`.'
                 properties:
                   authentication:
-                    description: The credentials for the source. If omitted, the nodes
-                      present none. A change causes a rolling restart.
+                    description: 'The credentials for the source. By default, the
+                      nodes present none. Once it is set, it stays in effect if you
+                      remove it without changing `bootstrapServers`. To end it, set
+                      `enabled: false`. A change causes a rolling restart.'
                     properties:
+                      enabled:
+                        description: If false, this protection ends, and its other
+                          fields are optional and ignored.
+                        type: boolean
                       secretName:
                         description: A Secret in this namespace with the keys `tls.crt`
                           and `tls.key`, or `username` and `password`. A change of
@@ -3002,10 +3018,14 @@ spec:
                         - SCRAMSHA256
                         - SCRAMSHA512
                         type: string
-                    required:
-                    - type
-                    - secretName
                     type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .type
+                      message: type is required, unless enabled is false.
+                      rule: (has(self.enabled) && !self.enabled) || (has(self.type))
+                    - fieldPath: .secretName
+                      message: secretName is required, unless enabled is false.
+                      rule: (has(self.enabled) && !self.enabled) || (has(self.secretName))
                   bootstrapServers:
                     description: The addresses of the source, as `host:port,host:port`.
                       A change causes a rolling restart.
@@ -3015,6 +3035,10 @@ spec:
                     - message: must be a comma-separated list of addresses of the
                         form host:port
                       rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
+                    type: boolean
                   excludeTopics:
                     description: Regular expressions for topics that get no mirror.
                       If omitted, there are none.
@@ -3052,8 +3076,10 @@ spec:
                     - message: must be a size such as 10Gi or 500M
                       rule: type(self) in [type(0)] || isQuantity(self)
                   tls:
-                    description: Encrypts the connections to the source. If omitted,
-                      they are plaintext. A change causes a rolling restart.
+                    description: 'Encrypts the connections to the source. By default,
+                      they are plaintext. Once it is set, it stays in effect if you
+                      remove it without changing `bootstrapServers`. To end it, set
+                      `enabled: false`. A change causes a rolling restart.'
                     properties:
                       caSecretName:
                         description: A Secret in this namespace whose key `ca.crt`
@@ -3065,6 +3091,10 @@ spec:
                         - message: must be the name of a Secret, which consists of
                             lower case letters, digits, dashes and dots
                           rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      enabled:
+                        description: If false, this protection ends, and its other
+                          fields are optional and ignored.
+                        type: boolean
                     type: object
                   topics:
                     default:
@@ -3076,18 +3106,22 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
-                required:
-                - bootstrapServers
                 type: object
                 x-kubernetes-validations:
                 - message: 'The authentication types TLS and Plain require encryption.
                     Add tls: {}.'
-                  rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type
-                    in ['TLS', 'Plain'])
+                  rule: (has(self.enabled) && !self.enabled) || (has(self.tls) ||
+                    !has(self.authentication) || !has(self.authentication.type) ||
+                    !(self.authentication.type in ['TLS', 'Plain']))
+                - fieldPath: .bootstrapServers
+                  message: bootstrapServers is required, unless enabled is false.
+                  rule: (has(self.enabled) && !self.enabled) || (has(self.bootstrapServers))
               listeners:
                 description: The listeners that clients connect to. At least one must
                   have the type `Internal`. If omitted, there is one such listener
-                  with the name `internal` and the port 9092.
+                  with the name `internal` and the port 9092. However, the previous
+                  list stays in effect if one of its listeners has `tls`, `authentication`
+                  or `networkPolicyPeers`.
                 items:
                   properties:
                     advertisedHost:
@@ -3111,8 +3145,10 @@ spec:
                       pattern: ^([0-9]|[{]id[}]|[{]nodePort[}])+$
                       x-kubernetes-int-or-string: true
                     authentication:
-                      description: Requires clients to prove who they are. If omitted,
-                        every client is `ANONYMOUS`. A change causes a rolling restart.
+                      description: 'Requires clients to prove who they are. By default,
+                        every client is `ANONYMOUS`. Once it is set, it stays in effect
+                        if you remove it. To end it, set `enabled: false`. A change
+                        causes a rolling restart.'
                       properties:
                         custom:
                           description: The settings that the type `Custom` requires.
@@ -3136,6 +3172,10 @@ spec:
                               maxItems: 8
                               type: array
                           type: object
+                        enabled:
+                          description: If false, this protection ends, and its other
+                            fields are optional and ignored.
+                          type: boolean
                         oauth:
                           description: The settings that the type `OAuth` requires.
                           properties:
@@ -3191,16 +3231,19 @@ spec:
                           - OAuth
                           - Custom
                           type: string
-                      required:
-                      - type
                       type: object
                       x-kubernetes-validations:
                       - message: The type OAuth requires the field oauth, and no other
                           type accepts it.
-                        rule: has(self.oauth) == (self.type == 'OAuth')
+                        rule: (has(self.enabled) && !self.enabled) || (has(self.oauth)
+                          == (self.type == 'OAuth'))
                       - message: The type Custom requires the field custom, and no
                           other type accepts it.
-                        rule: has(self.custom) == (self.type == 'Custom')
+                        rule: (has(self.enabled) && !self.enabled) || (has(self.custom)
+                          == (self.type == 'Custom'))
+                      - fieldPath: .type
+                        message: type is required, unless enabled is false.
+                        rule: (has(self.enabled) && !self.enabled) || (has(self.type))
                     bootstrapService:
                       description: Metadata for the bootstrap Service of an external
                         listener. It takes precedence over `serviceMetadata`. The
@@ -3331,9 +3374,11 @@ spec:
                       - message: Set either tcpRoutes or tlsRoutes, but not both.
                         rule: has(self.tcpRoutes) != has(self.tlsRoutes)
                     loadBalancerSourceRanges:
-                      description: The networks, such as `192.0.2.0/24`, that may
-                        connect to a listener of type `LoadBalancer`. If omitted,
-                        all networks may connect.
+                      description: 'The networks, such as `192.0.2.0/24`, that may
+                        connect to a listener of type `LoadBalancer`. By default,
+                        all networks may connect. Once it is set, it stays in effect
+                        if you remove it without changing `type`. To end it, set `loadBalancerSourceRanges:
+                        []`.'
                       items:
                         type: string
                       maxItems: 64
@@ -3351,8 +3396,10 @@ spec:
                           Choose another name.
                         rule: self != 'controller' && self != 'metrics'
                     networkPolicyPeers:
-                      description: The peers that may connect to the listener (networking.k8s.io/v1
-                        NetworkPolicyPeer). If omitted, all peers may.
+                      description: 'The peers that may connect to the listener (networking.k8s.io/v1
+                        NetworkPolicyPeer). By default, all peers may. Once it is
+                        set, it stays in effect if you remove it. To end it, set `networkPolicyPeers:
+                        [{}]`.'
                       items:
                         properties:
                           ipBlock:
@@ -3446,8 +3493,9 @@ spec:
                         rule: self != 9404 && self != 9093
                     tls:
                       description: 'Encrypts the listener. `tls: {}` is sufficient.
-                        If omitted, it does not encrypt. Adding or removing it causes
-                        a rolling restart.'
+                        By default, it does not encrypt. Turning it on or off causes
+                        a rolling restart. Once it is set, it stays in effect if you
+                        remove it. To end it, set `enabled: false`.'
                       properties:
                         alternativeNames:
                           description: Further DNS names or IP addresses through which
@@ -3458,6 +3506,10 @@ spec:
                             type: string
                           maxItems: 32
                           type: array
+                        enabled:
+                          description: If false, this protection ends, and its other
+                            fields are optional and ignored.
+                          type: boolean
                         secretName:
                           description: A Secret of type `kubernetes.io/tls` with the
                             certificate and the key of the listener. If omitted, the
@@ -3494,8 +3546,8 @@ spec:
                       ''NodePort'')'
                   - message: 'Authentication of type TLS needs an encrypted listener.
                       Add `tls: {}` to the listener.'
-                    rule: has(self.tls) || !has(self.authentication) || self.authentication.type
-                      != 'TLS'
+                    rule: has(self.tls) || !has(self.authentication) || !has(self.authentication.type)
+                      || self.authentication.type != 'TLS'
                 maxItems: 8
                 minItems: 1
                 type: array
@@ -3511,10 +3563,15 @@ spec:
                     needs one.
                   rule: self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])
               maintenance:
-                description: Limits rolling restarts, upgrades and rebalancing to
-                  maintenance windows. Repairs and scaling never wait. If omitted,
-                  all work starts immediately.
+                description: 'Limits rolling restarts, upgrades and rebalancing to
+                  maintenance windows. Repairs and scaling never wait. By default,
+                  all work starts immediately. Once it is set, it stays in effect
+                  if you remove it. To end it, set `enabled: false`.'
                 properties:
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
+                    type: boolean
                   timeZone:
                     default: UTC
                     description: The IANA time zone of the windows, such as `Europe/Berlin`.
@@ -3572,9 +3629,11 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: atomic
-                required:
-                - windows
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .windows
+                  message: windows is required, unless enabled is false.
+                  rule: (has(self.enabled) && !self.enabled) || (has(self.windows))
               networkPolicy:
                 default: {}
                 description: Configures the NetworkPolicy that protects the nodes.
@@ -3585,8 +3644,10 @@ spec:
                       for the Cluster.
                     type: boolean
                   metricsPeers:
-                    description: The peers that may read the metrics (networking.k8s.io/v1
-                      NetworkPolicyPeer). If omitted, all peers may.
+                    description: 'The peers that may read the metrics (networking.k8s.io/v1
+                      NetworkPolicyPeer). By default, all peers may. Once it is set,
+                      it stays in effect if you remove it. To end it, set `metricsPeers:
+                      [{}]`.'
                     items:
                       properties:
                         ipBlock:
@@ -3663,13 +3724,19 @@ spec:
               objectStorage:
                 description: The object store for the older records of tiered topics
                   and for the backup. If omitted, the previous value stays in effect
-                  for as long as a topic is tiered. A change causes a rolling restart.
+                  for as long as a topic is tiered or the backup is enabled. A change
+                  causes a rolling restart.
                 properties:
                   backup:
-                    description: Backs up all topics, group offsets, settings, Topics
-                      and Users continuously. If omitted, the cluster makes no restore
-                      points.
+                    description: 'Backs up all topics, group offsets, settings, Topics
+                      and Users continuously. By default, the cluster makes no restore
+                      points. Once it is set, it stays in effect if you remove it.
+                      To end it, set `enabled: false`.'
                     properties:
+                      enabled:
+                        description: If false, this protection ends, and its other
+                          fields are optional and ignored.
+                        type: boolean
                       intervalSeconds:
                         default: 5
                         description: The time between two restore points.
@@ -3741,9 +3808,10 @@ spec:
                     - message: must be a URL that begins with https:// or http://
                       rule: self.matches('^https?://[!-~]+$')
                   kmsKey:
-                    description: The KMS key, or Azure's encryption scope, with which
-                      the store encrypts new objects. If omitted, the bucket's default
-                      applies.
+                    description: 'The KMS key, or Azure''s encryption scope, with
+                      which the store encrypts new objects. Without it, the bucket''s
+                      default applies. Once it is set, it stays in effect if you remove
+                      it without changing `url`. To end it, set `kmsKey: ""`.'
                     maxLength: 2048
                     type: string
                   region:
@@ -6099,11 +6167,12 @@ spec:
                 description: Configures rack awareness.
                 properties:
                   topologyKey:
-                    description: The node label whose value becomes a broker's `broker.rack`,
-                      such as `topology.kubernetes.io/zone`. If omitted, brokers have
-                      no rack. A change causes a rolling restart.
+                    description: 'The node label whose value becomes a broker''s `broker.rack`,
+                      such as `topology.kubernetes.io/zone`. By default, brokers have
+                      no rack. Once it is set, it stays in effect if you remove it.
+                      To end it, set `topologyKey: ""`. A change causes a rolling
+                      restart.'
                     maxLength: 317
-                    minLength: 1
                     type: string
                   zones:
                     description: The values of that label over which the operator
@@ -6328,15 +6397,20 @@ spec:
                   brokers keep their volumes.
                 properties:
                   autoGrow:
-                    description: Lets the operator grow each volume that is getting
-                      full. `size` is then the minimum size. If omitted, volumes do
-                      not grow automatically, and those that have already grown keep
-                      their size.
+                    description: 'Lets the operator grow each volume that is getting
+                      full. `size` is then the minimum size. By default, volumes do
+                      not grow automatically. When it ends, the volumes keep their
+                      size. Once it is set, it stays in effect if you remove it. To
+                      end it, set `enabled: false`.'
                     properties:
+                      enabled:
+                        description: If false, this protection ends, and its other
+                          fields are optional and ignored.
+                        type: boolean
                       maxSize:
                         description: The largest size to which a volume grows, as
                           a Kubernetes quantity. A volume that has already grown beyond
-                          this size is replaced by a smaller one.
+                          this size is replaced by a smaller one if you approve `status.volumePlan`.
                         maxLength: 32
                         maximum: 999999999999999
                         minimum: 1
@@ -6361,9 +6435,11 @@ spec:
                         maximum: 99
                         minimum: 1
                         type: integer
-                    required:
-                    - maxSize
                     type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .maxSize
+                      message: maxSize is required, unless enabled is false.
+                      rule: (has(self.enabled) && !self.enabled) || (has(self.maxSize))
                   deletionPolicy:
                     default: Retain
                     description: Selects what happens to the claims and the certificate
@@ -6395,15 +6471,20 @@ spec:
                     items:
                       properties:
                         autoGrow:
-                          description: Overrides `storage.autoGrow` for this volume.
-                            If omitted, `storage.autoGrow` applies, unless its `maxSize`
-                            is lower than that of the removed override. In that case
-                            the override stays in effect.
+                          description: 'Overrides `storage.autoGrow` for this volume.
+                            Without an override, `storage.autoGrow` applies. Once
+                            it is set, it stays in effect if you remove it. To end
+                            it, set `enabled: false`.'
                           properties:
+                            enabled:
+                              description: If false, this protection ends, and its
+                                other fields are optional and ignored.
+                              type: boolean
                             maxSize:
                               description: The largest size to which a volume grows,
                                 as a Kubernetes quantity. A volume that has already
-                                grown beyond this size is replaced by a smaller one.
+                                grown beyond this size is replaced by a smaller one
+                                if you approve `status.volumePlan`.
                               maxLength: 32
                               maximum: 999999999999999
                               minimum: 1
@@ -6426,9 +6507,11 @@ spec:
                               maximum: 99
                               minimum: 1
                               type: integer
-                          required:
-                          - maxSize
                           type: object
+                          x-kubernetes-validations:
+                          - fieldPath: .maxSize
+                            message: maxSize is required, unless enabled is false.
+                            rule: (has(self.enabled) && !self.enabled) || (has(self.maxSize))
                         name:
                           description: The name of the volume. The claim of broker
                             N is called `NAME-CLUSTER-N`. A change causes a rolling
@@ -6443,8 +6526,9 @@ spec:
                           description: The size of the volume, as a Kubernetes quantity.
                             When you raise it, the volumes grow while they are in
                             use, if their StorageClass allows that. When you lower
-                            it, the operator drains one broker at a time and replaces
-                            its volume. If omitted, the volume keeps its size.
+                            it and approve `status.volumePlan`, the operator drains
+                            one broker at a time and replaces its volume. If omitted,
+                            the volume keeps its size.
                           maxLength: 32
                           maximum: 999999999999999
                           minimum: 1
@@ -6455,10 +6539,10 @@ spec:
                             rule: type(self) in [type(0)] || isQuantity(self)
                         storageClassName:
                           description: The StorageClass of the volume. When you change
-                            it, the operator drains one broker at a time and replaces
-                            its volume. If omitted, the volume keeps its class, and
-                            a new volume uses the default class of the Kubernetes
-                            cluster.
+                            it and approve `status.volumePlan`, the operator drains
+                            one broker at a time and replaces its volume. If omitted,
+                            the volume keeps its class, and a new volume uses the
+                            default class of the Kubernetes cluster.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -7122,6 +7206,10 @@ spec:
                     description: The most recent image with which all brokers were
                       ready.
                     type: string
+                  imageIfOmitted:
+                    description: The image that the brokers have run without `spec.image`,
+                      and to which they return if you remove that field.
+                    type: string
                   images:
                     description: The most recent images that all brokers have run.
                       The current image comes last.
@@ -7161,6 +7249,11 @@ spec:
                     description: The version of the broker in that image.
                     type: string
                 type: object
+              volumePlan:
+                description: The id with which the replacement of volumes can be approved.
+                  It is present while a volume is larger than the spec allows or has
+                  another class.
+                type: string
             type: object
         type: object
         x-kubernetes-validations:
@@ -7266,9 +7359,14 @@ spec:
                 - Refuse
                 type: string
               authentication:
-                description: The operator's credentials for `bootstrapServers`. If
-                  omitted, it presents none.
+                description: 'The operator''s credentials for `bootstrapServers`.
+                  By default, it presents none. Once it is set, it stays in effect
+                  if you remove it. To end it, set `enabled: false`.'
                 properties:
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
+                    type: boolean
                   secretName:
                     description: A Secret in this namespace with the keys `tls.crt`
                       and `tls.key`, or `username` and `password`. The Secret of a
@@ -7289,10 +7387,14 @@ spec:
                     - SCRAMSHA256
                     - SCRAMSHA512
                     type: string
-                required:
-                - type
-                - secretName
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .type
+                  message: type is required, unless enabled is false.
+                  rule: (has(self.enabled) && !self.enabled) || (has(self.type))
+                - fieldPath: .secretName
+                  message: secretName is required, unless enabled is false.
+                  rule: (has(self.enabled) && !self.enabled) || (has(self.secretName))
               autoscaling:
                 description: Lets the operator add partitions when the load needs
                   them. The operator never removes partitions. If omitted, the topic
@@ -7397,24 +7499,29 @@ spec:
                 - Retain
                 type: string
               partitions:
-                description: The number of partitions. It can be raised but not lowered,
-                  except to withdraw a growth that `preserveKeyOrder` has refused.
-                  A topic never loses partitions. If omitted, a new topic gets one
-                  partition, and an existing topic keeps its partitions.
+                description: The number of partitions. A topic never loses partitions,
+                  so a lower number only withdraws a growth that has not happened,
+                  and `Ready` reports the reason `ExtraPartitions`. If omitted, a
+                  new topic gets one partition, and an existing topic keeps its partitions.
                 format: int32
                 maximum: 10000
                 minimum: 1
                 type: integer
               preserveKeyOrder:
-                description: Makes consumer groups read the records of each key in
+                description: 'Makes consumer groups read the records of each key in
                   order although the topic grows. The topic can then grow only to
-                  a multiple of its partitions. If omitted, a key that moves to a
-                  new partition may be read out of order.
+                  a multiple of its partitions. Without it, a key that moves to a
+                  new partition may be read out of order. Once it is set, it stays
+                  in effect if you remove it. To end it, set `enabled: false`.'
                 properties:
                   allowFailedSends:
                     default: false
                     description: If true, autoscaling grows the topic even while it
                       has `status.keyOrder.producersAtRisk`.
+                    type: boolean
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
                     type: boolean
                   lateRecords:
                     default: Refuse
@@ -7482,8 +7589,9 @@ spec:
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                 type: object
               tls:
-                description: Encrypts the connections to `bootstrapServers`. If omitted,
-                  they are plaintext.
+                description: 'Encrypts the connections to `bootstrapServers`. By default,
+                  they are plaintext. Once it is set, it stays in effect if you remove
+                  it. To end it, set `enabled: false`.'
                 properties:
                   caSecretName:
                     description: A Secret in this namespace whose key `ca.crt` holds
@@ -7495,6 +7603,10 @@ spec:
                     - message: must be the name of a Secret, which consists of lower
                         case letters, digits, dashes and dots
                       rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                  enabled:
+                    description: If false, this protection ends, and its other fields
+                      are optional and ignored.
+                    type: boolean
                 type: object
               topicName:
                 description: The name of the topic in Kafka. If omitted, it is the
@@ -7536,13 +7648,8 @@ spec:
               rule: has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))
             - message: 'The authentication types TLS and Plain require encryption.
                 Add tls: {}.'
-              rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type
-                in ['TLS', 'Plain'])
-            - fieldPath: .partitions
-              message: partitions cannot be decreased, because Kafka cannot remove
-                partitions. Restore the previous number, or create a new topic.
-              rule: '!has(self.partitions) || !has(oldSelf.partitions) || self.partitions
-                >= oldSelf.partitions || has(self.preserveKeyOrder)'
+              rule: has(self.tls) || !has(self.authentication) || !has(self.authentication.type)
+                || !(self.authentication.type in ['TLS', 'Plain'])
             - message: preserveKeyOrder needs the brokers of a Cluster. Remove it,
                 or use cluster instead of bootstrapServers.
               rule: has(self.cluster) || !has(self.preserveKeyOrder)
@@ -7632,6 +7739,11 @@ spec:
               deletionPolicy:
                 description: The deletion policy that is in effect.
                 type: string
+              effective:
+                description: The values in effect for the fields that keep their value
+                  when they are omitted. The object has the same structure as `spec`.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               keptConfig:
                 additionalProperties:
                   type: string
@@ -8022,40 +8134,44 @@ spec:
                     User.
                   rule: self == oldSelf
               quotas:
-                description: The quotas. For an omitted one, the default for all users
-                  applies.
+                description: The quotas. For one that was never set or is 0, the default
+                  for all users applies.
                 properties:
                   consumerByteRate:
-                    description: The bytes per second that the user may read from
-                      each broker.
+                    description: 'The bytes per second that the user may read from
+                      each broker. Once it is set, it stays in effect if you remove
+                      it. To end it, set `consumerByteRate: 0`.'
                     maxLength: 32
                     maximum: 999999999999999
-                    minimum: 1
+                    minimum: 0
                     pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a size such as 10Gi or 500M
                       rule: type(self) in [type(0)] || isQuantity(self)
                   controllerMutationRate:
-                    description: The number of partitions per second that the user
-                      may create or delete.
+                    description: 'The number of partitions per second that the user
+                      may create or delete. Once it is set, it stays in effect if
+                      you remove it. To end it, set `controllerMutationRate: 0`.'
                     type: number
                   producerByteRate:
-                    description: The bytes per second that the user may write to each
-                      broker.
+                    description: 'The bytes per second that the user may write to
+                      each broker. Once it is set, it stays in effect if you remove
+                      it. To end it, set `producerByteRate: 0`.'
                     maxLength: 32
                     maximum: 999999999999999
-                    minimum: 1
+                    minimum: 0
                     pattern: ^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: must be a size such as 10Gi or 500M
                       rule: type(self) in [type(0)] || isQuantity(self)
                   requestPercentage:
-                    description: The percentage of one thread's time that the user
-                      may take on each broker.
+                    description: 'The percentage of one thread''s time that the user
+                      may take on each broker. Once it is set, it stays in effect
+                      if you remove it. To end it, set `requestPercentage: 0`.'
                     format: int32
-                    minimum: 1
+                    minimum: 0
                     type: integer
                 type: object
               secretName:
@@ -8132,6 +8248,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              effective:
+                description: The values in effect for the fields that keep their value
+                  when they are omitted. The object has the same structure as `spec`.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64

@@ -174,7 +174,7 @@ ApiError ReviewKeyOrderChanges(const DecisionContext& context, const metadata::C
     if (forgets) continue;
     return MakeApiError(ErrorCode::kInvalidConfig,
                         "The topic {} has grown with its partitioner, which therefore cannot change. When no "
-                        "group waits for a partition any more, give up the order of its keys first: remove "
+                        "group waits for a partition any more, give up the order of its keys first: disable "
                         "spec.preserveKeyOrder, or set {}={}.",
                         resource.name, kafka::kPartitionerProperty, kafka::kNoPartitioner);
   }

@@ -5,19 +5,19 @@ annotations: {}
 
 # The spec of the Cluster. docs/crd-reference.md describes every field.
 #
-# The chart has no defaults for `brokers` and `storage.volumes`, so that removing them from your values never shrinks
-# a cluster. A new cluster gets one broker with a volume of 10Gi. With spec.autoscaling, `brokers` is only the initial
-# number.
+# The chart has no defaults for `brokers`, `storage.volumes` and `listeners`, so that removing them from your values never
+# shrinks or exposes a cluster. A new cluster gets one broker with a volume of 10Gi, and a plaintext listener on port 9092.
+# With spec.autoscaling, `brokers` is only the initial number.
 spec:
   # brokers: 3
   storage:
     # volumes:
     #   - {name: data, size: 10Gi}
     deletionPolicy: Retain
-  listeners:
-    - {name: internal, port: 9092, type: Internal}
-    # docs/how-to/secure-cluster.md explains the security settings. For example:
-    # - {name: secure, port: 9094, type: Internal, tls: {}, authentication: {type: SCRAM}}
+  # docs/how-to/secure-cluster.md explains the security settings. For example:
+  # listeners:
+  #   - {name: internal, port: 9092, type: Internal}
+  #   - {name: secure, port: 9094, type: Internal, tls: {}, authentication: {type: SCRAM}}
   # authorization: {superUsers: [admin]}
   # docs/how-to/tiered-storage.md explains how topics keep their older records in a bucket. For example:
   # objectStorage: {url: "s3://BUCKET/PREFIX", credentialsSecretName: store, tierByDefault: true}

@@ -6,6 +6,7 @@
 #include "lib/base/text_list.h"
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/decode.h"
+#include "operator/api/protections.h"
 #include "operator/api/security_fields.h"
 #include "operator/k8s/object.h"
 #include "operator/resources/broker_config.h"
@@ -38,7 +39,7 @@ StatusOr<ChosenListener> ChooseListener(const k8s::Json& cluster,
                                         std::optional<api::AuthenticationType> login) {
   if (!login && k8s::FindString(cluster, "status.internalTls", "Disabled") != "Disabled")
     return ChosenListener{std::string(resources::kInterBrokerListenerName), api::kReplicationPort, true};
-  const api::ClusterSpec spec = api::DecodeClusterSpec(cluster).value;
+  const api::ClusterSpec spec = api::DecodeClusterSpec(api::WithProtections(k8s::kClusters, cluster)).value;
   const api::Listener* best = login ? nullptr : api::FirstPlaintextListener(spec);
   for (const api::Listener& listener : spec.listeners) {
     if (!listener.authentication || listener.authentication->type != login) continue;

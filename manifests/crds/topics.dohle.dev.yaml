@@ -84,8 +84,11 @@ spec:
                     - Refuse
                   type: string
                 authentication:
-                  description: The operator's credentials for `bootstrapServers`. If omitted, it presents none.
+                  description: "The operator's credentials for `bootstrapServers`. By default, it presents none. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
+                      type: boolean
                     secretName:
                       description: A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and `password`. The Secret of a User works too. Its annotation `dohle.dev/bootstrap-servers` must list all addresses in `bootstrapServers`.
                       maxLength: 253
@@ -101,10 +104,14 @@ spec:
                         - SCRAMSHA256
                         - SCRAMSHA512
                       type: string
-                  required:
-                    - type
-                    - secretName
                   type: object
+                  x-kubernetes-validations:
+                    - fieldPath: .type
+                      message: type is required, unless enabled is false.
+                      rule: "(has(self.enabled) && !self.enabled) || (has(self.type))"
+                    - fieldPath: .secretName
+                      message: secretName is required, unless enabled is false.
+                      rule: "(has(self.enabled) && !self.enabled) || (has(self.secretName))"
                 autoscaling:
                   description: Lets the operator add partitions when the load needs them. The operator never removes partitions. If omitted, the topic keeps the partitions that it has.
                   properties:
@@ -175,17 +182,20 @@ spec:
                     - Retain
                   type: string
                 partitions:
-                  description: The number of partitions. It can be raised but not lowered, except to withdraw a growth that `preserveKeyOrder` has refused. A topic never loses partitions. If omitted, a new topic gets one partition, and an existing topic keeps its partitions.
+                  description: The number of partitions. A topic never loses partitions, so a lower number only withdraws a growth that has not happened, and `Ready` reports the reason `ExtraPartitions`. If omitted, a new topic gets one partition, and an existing topic keeps its partitions.
                   format: int32
                   maximum: 10000
                   minimum: 1
                   type: integer
                 preserveKeyOrder:
-                  description: Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. If omitted, a key that moves to a new partition may be read out of order.
+                  description: "Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. Without it, a key that moves to a new partition may be read out of order. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
                     allowFailedSends:
                       default: false
                       description: If true, autoscaling grows the topic even while it has `status.keyOrder.producersAtRisk`.
+                      type: boolean
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
                       type: boolean
                     lateRecords:
                       default: Refuse
@@ -232,7 +242,7 @@ spec:
                           rule: self.matches('^[-._a-zA-Z0-9]+$')
                   type: object
                 tls:
-                  description: Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext.
+                  description: "Encrypts the connections to `bootstrapServers`. By default, they are plaintext. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
                     caSecretName:
                       description: A Secret in this namespace whose key `ca.crt` holds the authorities of the brokers' certificates. If omitted, the authorities in the operator's image are trusted.
@@ -241,6 +251,9 @@ spec:
                       x-kubernetes-validations:
                         - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
                           rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
+                      type: boolean
                   type: object
                 topicName:
                   description: The name of the topic in Kafka. If omitted, it is the name of this resource. It cannot be changed or removed.
@@ -266,10 +279,7 @@ spec:
                 - message: tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own credentials for a Cluster.
                   rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
                 - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
-                  rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
-                - fieldPath: .partitions
-                  message: partitions cannot be decreased, because Kafka cannot remove partitions. Restore the previous number, or create a new topic.
-                  rule: "!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || has(self.preserveKeyOrder)"
+                  rule: has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || !(self.authentication.type in ['TLS', 'Plain'])
                 - message: preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of bootstrapServers.
                   rule: has(self.cluster) || !has(self.preserveKeyOrder)
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
@@ -349,6 +359,10 @@ spec:
                 deletionPolicy:
                   description: The deletion policy that is in effect.
                   type: string
+                effective:
+                  description: The values in effect for the fields that keep their value when they are omitted. The object has the same structure as `spec`.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 keptConfig:
                   additionalProperties:
                     type: string

@@ -200,7 +200,7 @@ struct Upgrade {
 struct ClusterSpec {
   int32_t brokers = 1;
   Controllers controllers;
-  // If empty, the brokers keep their image, and a new cluster uses the operator's default (--broker-image).
+  // If empty, reconcile/upgrading/broker_image.h chooses the image.
   std::string image;
   std::string image_pull_policy = "IfNotPresent";
   Storage storage;
@@ -289,6 +289,8 @@ struct UpgradeStatus {
   int64_t since_ms = 0;  // The Unix time since which all brokers have run that image, or 0 if unknown.
   // The operator's default image, if the brokers run another image and the spec names none.
   std::string available;
+  // The image that all brokers have run while the spec named none. Empty if there is none.
+  std::string image_if_omitted;
   StringPairs levels;  // The level that is in force for each feature.
   // The most recent broker version for which no feature level remained to be raised. It holds the image
   // instead if the version is unknown. While it matches the running brokers, the operator plans no raise.
@@ -401,9 +403,10 @@ struct ClusterStatus {
   std::vector<PendingTopicDeletion> pending_topic_deletions;
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
+  std::string volume_plan;  // See reconcile/volumes/volume_approval.h.
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
   // not shrink the cluster. It covers brokers, controllers, storage.volumes, objectStorage, rack.zones,
-  // autoscaling.minBrokers, and the keys of config that control retention or replication. See
+  // autoscaling.minBrokers, the keys of config that control retention or replication, and the protections. See
   // reconcile/state/omitted_fields.h.
   RawJson effective;
 };

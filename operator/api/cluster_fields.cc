@@ -50,7 +50,8 @@ constexpr CelRule kListenerNameRules[] = {
 constexpr CelRule kListenerRules[] = {
     {"!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')",
      "nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort."},
-    {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'",
+    {"has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
+     "self.authentication.type != 'TLS'",
      "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."}};
 
 std::span<const ForbiddenKey> ForbiddenConfigKeys() {
@@ -157,7 +158,7 @@ void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
             .doc = "The smallest number of brokers that the autoscaler chooses. If omitted, the previous "
                    "minimum stays in effect. If autoscaling is added to an existing cluster without this "
                    "field, the minimum is the current number of brokers.",
-            .kept_if_omitted = true,
+            .if_omitted = IfOmitted::kKept,
             .minimum = 1,
             .maximum = kMaxBrokers},
            a.min_brokers);
@@ -194,9 +195,10 @@ void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "rack", .doc = "Configures rack awareness.", .rules = kRackRules}, [&](FieldVisitor& w) {
     w.Scalar({.name = "topologyKey",
               .doc = "The node label whose value becomes a broker's `broker.rack`, such as "
-                     "`topology.kubernetes.io/zone`. If omitted, brokers have no rack.",
+                     "`topology.kubernetes.io/zone`. By default, brokers have no rack.",
               .restart = Restart::kRolling,
-              .min_length = 1,
+              .if_omitted = IfOmitted::kProtects,
+              .off = R"("")",
               .max_length = 317},
              s.rack_topology_key);
     DescribeNameList(
@@ -205,7 +207,7 @@ void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
          .doc = "The values of that label over which the operator spreads the brokers and the dedicated "
                 "controllers evenly. It replaces nodes that run elsewhere. If omitted, the previous list "
                 "stays in effect. If there is none, or if it is empty, the scheduler chooses the zones.",
-         .kept_if_omitted = true,
+         .if_omitted = IfOmitted::kKept,
          .max_items = 16},
         s.zones);
   });
@@ -331,6 +333,7 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
       {.name = "autoscaling",
        .doc = "Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, "
               "because every apply would reset the number. If omitted, the number of brokers stays as it is.",
+       .if_omitted = IfOmitted::kDefault,
        .rules = kBrokerAutoscalingRules},
       s.autoscaling, DescribeSpecAutoscaling);
   v.Group({.name = "roll",
@@ -365,7 +368,7 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
            "more replicas than the remaining brokers. If omitted, the cluster keeps its brokers, and the "
            "operator writes their number into this field for the scale subresource. A new cluster with "
            "autoscaling starts with `autoscaling.minBrokers`.",
-       .kept_if_omitted = true,
+       .if_omitted = IfOmitted::kKept,
        .minimum = 1,
        .maximum = kMaxBrokers},
       s.brokers);
@@ -373,12 +376,13 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
            .doc = "Configures the voters of the metadata quorum.",
            .rules = kControllersRules},
           s.controllers, DescribeControllers);
-  v.Scalar({.name = "image",
-            .doc = "The container image of the brokers. If omitted, the brokers keep the image in "
-                   "`status.upgrade.image`, and a new cluster uses the operator's default.",
-            .restart = Restart::kRolling,
-            .max_length = 512},
-           s.image);
+  v.Scalar(
+      {.name = "image",
+       .doc = "The container image of the brokers. If omitted, a new cluster uses the operator's default. An "
+              "existing cluster returns to `status.upgrade.imageIfOmitted`, or else keeps its image.",
+       .restart = Restart::kRolling,
+       .max_length = 512},
+      s.image);
   v.TextChoice(
       {.name = "imagePullPolicy", .doc = "The pull policy for the image.", .restart = Restart::kRolling},
       kPullPolicies, s.image_pull_policy);
@@ -397,7 +401,10 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
   DescribeLink(v, s.link);
   v.ListOf({.name = "listeners",
             .doc = "The listeners that clients connect to. At least one must have the type `Internal`. If "
-                   "omitted, there is one such listener with the name `internal` and the port 9092.",
+                   "omitted, there is one such listener with the name `internal` and the port 9092. However, "
+                   "the previous list stays in effect if one of its listeners has `tls`, `authentication` or "
+                   "`networkPolicyPeers`.",
+            .if_omitted = IfOmitted::kDefault,
             .min_items = 1,
             .max_items = 8,
             .list_key = "name",

@@ -84,6 +84,11 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
             .doc = "The operator's default image. It is present if the brokers run another image and "
                    "`spec.image` is not set."},
            u.available);
+  v.Scalar(
+      {.name = "imageIfOmitted",
+       .doc = "The image that the brokers have run without `spec.image`, and to which they return if you "
+              "remove that field."},
+      u.image_if_omitted);
   v.Pairs({.name = "levels", .doc = "The feature levels that are in effect."}, u.levels);
   v.Scalar({.name = "finalizedVersion",
             .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
@@ -244,10 +249,12 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
            s.pending_topic_deletions, DescribePendingTopicDeletion);
   DescribeMaintenanceStatus(v, s.maintenance);
   DescribeAutoscaling(v, s.autoscaling);
-  v.Raw({.name = "effective",
-         .doc = "The values in effect for the fields that keep their value when they are omitted. The object "
-                "has the same structure as `spec`."},
-        s.effective);
+  v.Scalar(
+      {.name = "volumePlan",
+       .doc = "The id with which the replacement of volumes can be approved. It is present while a volume "
+              "is larger than the spec allows or has another class."},
+      s.volume_plan);
+  DescribeEffective(v, s.effective);
 }
 
 }  // namespace

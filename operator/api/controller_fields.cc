@@ -11,20 +11,21 @@ constexpr CelRule kOddRules[] = {{"self % 2 == 1",
                                   "makes it even tolerates no additional failure."}};
 
 void DescribeStorageOfController(FieldVisitor& v, Controllers& controllers) {
-  v.Scalar(
-      {.name = "size",
-       .doc = "The size of each controller's volume, as a Kubernetes quantity. When you raise it, the "
-              "volumes grow while they are in use, if their StorageClass allows that. When you lower it, the "
-              "operator replaces one volume at a time. If omitted, the volumes keep their size.",
-       .kept_if_omitted = true,
-       .max_length = 32,
-       .form = &kSizeFormat},
-      controllers.size);
+  v.Scalar({.name = "size",
+            .doc = "The size of each controller's volume, as a Kubernetes quantity. When you raise it, the "
+                   "volumes grow while they are in use, if their StorageClass allows that. When you lower it "
+                   "and approve `status.volumePlan`, the operator replaces one volume at a time. If omitted, "
+                   "the volumes keep their size.",
+            .if_omitted = IfOmitted::kKept,
+            .max_length = 32,
+            .form = &kSizeFormat},
+           controllers.size);
   v.Scalar({.name = "storageClassName",
-            .doc = "The StorageClass of the volumes. When you change it, the operator replaces one "
+            .doc = "The StorageClass of the volumes. When you change it and approve `status.volumePlan`, the "
+                   "operator replaces one "
                    "volume at a time. If omitted, the volumes keep their class, and new controllers "
                    "use the default class of the Kubernetes cluster.",
-            .kept_if_omitted = true,
+            .if_omitted = IfOmitted::kKept,
             .min_length = 1,
             .max_length = 253},
            controllers.storage_class_name);
@@ -38,7 +39,7 @@ void DescribeControllers(FieldVisitor& v, Controllers& controllers) {
        .doc = "With `Combined`, some of the brokers vote. With `Dedicated`, the quorum runs on separate "
               "nodes, named `NAME-controller-1000` and upwards. When you change the mode, the operator moves "
               "the quorum and restarts the brokers in their new role. If omitted, the mode stays as it is.",
-       .kept_if_omitted = true},
+       .if_omitted = IfOmitted::kKept},
       kControllerModes, controllers.mode);
   v.Scalar(
       {.name = "replicas",
@@ -62,7 +63,8 @@ void DescribeControllers(FieldVisitor& v, Controllers& controllers) {
         controllers.resources);
   v.OptionalObject(
       {.name = "podTemplate",
-       .doc = "Configures the Pods of dedicated controllers. If omitted, they use `spec.podTemplate`."},
+       .doc = "Configures the Pods of dedicated controllers. If omitted, they use `spec.podTemplate`.",
+       .if_omitted = IfOmitted::kDefault},
       controllers.pod_template, DescribePodTemplate);
 }
 

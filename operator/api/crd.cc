@@ -69,6 +69,22 @@ void AddFormatRule(const StringFormat& form, Json& schema) {
   if (!form.hint_rule.empty()) AddRule({form.hint_rule, form.message}, schema);
 }
 
+// Makes the rules and the required fields of a protection apply only while it is enabled, so that
+// `enabled: false` alone is a valid value.
+void ExemptIfDisabled(Json& schema) {
+  for (const Json& required : schema.value("required", Json::array())) {
+    const auto name = required.get<std::string>();
+    AddRule({fmt::format("has(self.{})", name), name + " is required, unless enabled is false.", name},
+            schema);
+  }
+  schema.erase("required");
+  if (!schema.contains("x-kubernetes-validations")) return;
+  for (Json& validation : schema["x-kubernetes-validations"]) {
+    validation["rule"] =
+        fmt::format("(has(self.enabled) && !self.enabled) || ({})", validation["rule"].get<std::string>());
+  }
+}
+
 enum class SchemaPart {
   kSpec,  // The schema includes bounds, validation rules and, outside of lists, defaults.
   // The schema omits them, so that an operator that is newer than the CRD can still write the status.
@@ -105,6 +121,7 @@ class SchemaWriter : public FieldVisitor {
     Json property = {{"type", "string"}};
     if (part_ == SchemaPart::kSpec) {
       if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(*field.form);
+      if (field.off == "0") property["minimum"] = 0;
       if (field.min_length != 0) property["minLength"] = field.min_length;
       if (field.max_length != 0) property["maxLength"] = field.max_length;
     }
@@ -139,6 +156,8 @@ class SchemaWriter : public FieldVisitor {
     Json property = {{"type", "object"}};
     SchemaWriter writer(property, part_, in_list_);
     describe(writer);
+    std::optional<bool> enabled;
+    if (field.if_omitted == IfOmitted::kProtects) writer.Scalar(kEnabledField, enabled);
     // The API server applies the defaults of nested fields only if their parent exists, so the parent
     // defaults to an empty object. An optional object has no default and stays absent.
     const bool defaulted = present && HasDefault(property);
@@ -171,9 +190,10 @@ class SchemaWriter : public FieldVisitor {
     if (part_ == SchemaPart::kSpec) {
       if (field.form != nullptr) AddFormatRule(*field.form, property);
       AddRules(field.rules, property);
+      if (field.if_omitted == IfOmitted::kProtects && field.off.empty()) ExemptIfDisabled(property);
       // `kubectl apply` compares a list as a whole, and so does server-side apply unless the list has a key. A default
       // in a stored item would make the manifest differ from the object forever. Decoding supplies it instead.
-      if (!default_value.is_null() && !field.required && !field.kept_if_omitted && !in_list_)
+      if (!default_value.is_null() && !field.required && field.if_omitted != IfOmitted::kKept && !in_list_)
         property["default"] = default_value;
     }
     if (field.required) schema_["required"].push_back(field.name);

@@ -183,6 +183,8 @@ class Reader : public FieldVisitor {
     if (!json->is_object()) return ReportWrongType(field, "an object", *json);
     present = true;
     Reader reader(*json, PathOf(field.name), unknown_, errors_);
+    std::optional<bool> enabled;
+    if (field.if_omitted == IfOmitted::kProtects) reader.Scalar(kEnabledField, enabled);
     describe(reader);
     reader.ReportUnknownFields();
   }
@@ -220,12 +222,12 @@ class Reader : public FieldVisitor {
   }
 
  private:
-  // Returns the field's value, or null if the field is missing or is JSON null. Reports an error if such a
-  // field is required.
+  // Returns the field's value, or null if the field is missing, is JSON null or ends a protection. Reports an
+  // error if such a field is required.
   const Json* FindField(const Field& field) {
     if (unknown_ == UnknownFields::kRejected) visited_.push_back(field.name);
     const auto found = object_.find(field.name);
-    if (found != object_.end() && !found->is_null()) return &*found;
+    if (found != object_.end() && !found->is_null() && !EndsProtection(field, *found)) return &*found;
     if (field.required) ReportError(field, "is required");
     return nullptr;
   }

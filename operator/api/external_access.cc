@@ -76,12 +76,14 @@ void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
   v.OptionalObject(
       {.name = "tcpRoutes",
        .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
-              "a TCP listener on each of their ports."},
+              "a TCP listener on each of their ports.",
+       .if_omitted = IfOmitted::kDefault},
       gateway.tcp_routes, DescribeTcpRoutes);
   v.OptionalObject(
       {.name = "tlsRoutes",
        .doc = "Creates TLSRoutes instead, which differ by their host names. The Gateway needs one TLS "
-              "listener in the mode `Passthrough`, and this listener needs `tls`."},
+              "listener in the mode `Passthrough`, and this listener needs `tls`.",
+       .if_omitted = IfOmitted::kDefault},
       gateway.tls_routes, DescribeTlsRoutes);
 }
 
@@ -193,7 +195,10 @@ void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
                        kTrafficPolicyNames, access.traffic_policy);
   v.Raw({.name = "loadBalancerSourceRanges",
          .doc = "The networks, such as `192.0.2.0/24`, that may connect to a listener of type "
-                "`LoadBalancer`. If omitted, all networks may connect.",
+                "`LoadBalancer`. By default, all networks may connect.",
+         .if_omitted = IfOmitted::kProtects,
+         .off = "[]",
+         .while_same = "type",
          .max_items = 64,
          .type = "[]string"},
         access.source_ranges);
@@ -208,6 +213,7 @@ void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
   v.OptionalObject({.name = "gateway",
                     .doc = "The Gateway (Gateway API) through which clients reach the brokers. A listener of "
                            "type `Gateway` requires it.",
+                    .if_omitted = IfOmitted::kDefault,
                     .rules = kGatewayRules},
                    access.gateway, DescribeGatewayAccess);
 }

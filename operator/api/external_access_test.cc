@@ -32,7 +32,8 @@ TEST(ExternalAccessTest, ExplainsMistakes) {
   const std::pair<const char*, const char*> cases[] = {
       {R"("brokerServices":{"labels":{"a":"b"}})",
        "brokerServices does not apply to a listener of type Internal"},
-      {R"("type":"NodePort","loadBalancerSourceRanges":[])", "loadBalancerSourceRanges does not apply"},
+      {R"("type":"NodePort","loadBalancerSourceRanges":["10.0.0.0/8"])",
+       "loadBalancerSourceRanges does not apply"},
       {R"("type":"NodePort","nodePort":30105,"firstBrokerNodePort":30100)", "between 30100 and 30199"},
       {R"("type":"NodePort","bootstrapService":{"annotations":{"a":"{id}"}})", "Use brokerServices instead"},
       {R"("type":"NodePort","brokerServices":{"labels":{"dohle.dev/a":"b"}})", "reserved for the operator"},

@@ -1,7 +1,12 @@
 #include "operator/api/fields.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
+#include <nlohmann/json.hpp>
+
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -24,8 +29,20 @@ void DescribeCondition(FieldVisitor& v, Condition& c) {
 
 }  // namespace
 
+bool EndsProtection(const Field& field, const nlohmann::json& value) {
+  if (field.if_omitted != IfOmitted::kProtects) return false;
+  return field.off.empty() ? !k8s::FindBool(value, kEnabledField.name, true)
+                           : value == k8s::ReadJson(field.off);
+}
+
 std::string DescriptionOf(const Field& field) {
   std::string text(field.doc);
+  if (field.if_omitted == IfOmitted::kProtects) {
+    text +=
+        fmt::format(" Once it is set, it stays in effect if you remove it{}. To end it, set `{}`.",
+                    field.while_same.empty() ? "" : fmt::format(" without changing `{}`", field.while_same),
+                    field.off.empty() ? "enabled: false" : fmt::format("{}: {}", field.name, field.off));
+  }
   if (field.restart == Restart::kRolling) text += " A change causes a rolling restart.";
   if (field.restart == Restart::kAfterTrial)
     text += " A change restarts one node first, and the others after its trial.";
@@ -106,6 +123,13 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
         v.Time({.name = "lastScaleTime", .doc = "The time at which the autoscaler last changed the number."},
                s.scaled_ms);
       });
+}
+
+void DescribeEffective(FieldVisitor& visitor, RawJson& effective) {
+  visitor.Raw({.name = "effective",
+               .doc = "The values in effect for the fields that keep their value when they are omitted. The "
+                      "object has the same structure as `spec`."},
+              effective);
 }
 
 std::span<const std::string_view> DeletionPolicyNames() { return kDeletionPolicies; }

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <span>
 #include <string>
@@ -61,6 +62,18 @@ enum class Restart {
   kAfterTrial,  // One of these nodes restarts first, and the others follow if it stays ready.
 };
 
+// States what it means if a field of a spec is omitted or null. Every optional object and list must declare it.
+enum class IfOmitted {
+  kUndeclared,  // The same as kDefault, for a field whose presence is not a switch.
+  kDefault,     // The default applies or the feature ends, which exposes neither data nor clients.
+  // The value in effect stays, by a rule of the field's own (reconcile/state/omitted_fields.h). The CRD has no
+  // default, and the value in the struct applies only to a new resource.
+  kKept,
+  // The field is a protection, which stays and is reported until an explicit value ends it (protections.h). An
+  // optional object gets kEnabledField for that purpose, and any other field needs Field::off.
+  kProtects,
+};
+
 // The description of one field. A maximum length or item count of 0 means that the CRD has no limit. Decoding
 // still rejects such a list or map if it has more than 10,000 items.
 struct Field {
@@ -68,9 +81,11 @@ struct Field {
   std::string_view doc;  // Complete sentences in Markdown.
   Restart restart = Restart::kNone;
   bool required = false;
-  // If true, an omitted field keeps the value that is in effect. The CRD then has no default, and the value
-  // in the struct applies only to a new resource.
-  bool kept_if_omitted = false;
+  IfOmitted if_omitted = IfOmitted::kUndeclared;
+  // The compact JSON of the value that ends a protection. Decoding treats that value like an omitted field.
+  std::string_view off;
+  // If it is set, an omitted protection stays only while this other field of the same object keeps its value.
+  std::string_view while_same;
   std::optional<int64_t> minimum, maximum;  // The bounds of an integer.
   size_t min_length = 0, max_length = 0;    // The bounds of a string, in bytes.
   const StringFormat* form = nullptr;       // The format of a string.
@@ -85,7 +100,15 @@ struct Field {
   std::span<const CelRule> rules, item_rules;    // The rules for the value, and for each item of a list.
 };
 
-// Returns `field.doc`, followed by a sentence about restarts if a change causes any.
+// The additional field of every protection that is an object.
+inline constexpr Field kEnabledField = {
+    .name = "enabled",
+    .doc = "If false, this protection ends, and its other fields are optional and ignored."};
+
+// Returns true if `field` is a protection, and `value` is the explicit value that ends it.
+bool EndsProtection(const Field& field, const nlohmann::json& value);
+
+// Returns `field.doc`, followed by sentences about the end of a protection and about restarts, if they apply.
 std::string DescriptionOf(const Field& field);
 
 struct ListAccess;
@@ -204,6 +227,8 @@ void DescribeControllers(FieldVisitor& v, Controllers& controllers);
 void DescribeMetadata(FieldVisitor& v, Metadata& metadata);
 // Describes status.conditions, which is the same for all kinds.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
+// Describes status.effective, which is the same for all kinds.
+void DescribeEffective(FieldVisitor& visitor, RawJson& effective);
 // Describes a list of strings. An item of another type becomes an empty string, which validation must report.
 void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names);
 // Describes status.autoscaling, which is the same for Cluster and Topic.

@@ -13,7 +13,8 @@ constexpr size_t kMaxLinkPatterns = 256;
 constexpr size_t kMaxLinkPatternBytes = 16'000;  // It limits all patterns of one list together.
 
 constexpr CelRule kLinkRules[] = {
-    {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
+    {"has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
+     "!(self.authentication.type in ['TLS', 'Plain'])",
      "The authentication types TLS and Plain require encryption. Add tls: {}."}};
 
 void DescribeLinkTls(FieldVisitor& v, TopicTls& tls) {
@@ -49,12 +50,16 @@ void DescribeLinkFields(FieldVisitor& v, Link& s) {
             .form = &kBootstrapServersFormat},
            s.bootstrap_servers);
   v.OptionalObject({.name = "tls",
-                    .doc = "Encrypts the connections to the source. If omitted, they are plaintext.",
-                    .restart = Restart::kRolling},
+                    .doc = "Encrypts the connections to the source. By default, they are plaintext.",
+                    .restart = Restart::kRolling,
+                    .if_omitted = IfOmitted::kProtects,
+                    .while_same = "bootstrapServers"},
                    s.tls, DescribeLinkTls);
   v.OptionalObject({.name = "authentication",
-                    .doc = "The credentials for the source. If omitted, the nodes present none.",
-                    .restart = Restart::kRolling},
+                    .doc = "The credentials for the source. By default, the nodes present none.",
+                    .restart = Restart::kRolling,
+                    .if_omitted = IfOmitted::kProtects,
+                    .while_same = "bootstrapServers"},
                    s.authentication, DescribeLinkAuthentication);
   const auto patterns = [&](std::string_view name, std::string_view doc, std::vector<std::string>& list) {
     DescribeNameList(v, {.name = name, .doc = doc, .max_items = kMaxLinkPatterns}, list);
@@ -117,8 +122,10 @@ void CheckLinkPatterns(std::string_view field, const std::vector<std::string>& p
 void DescribeLink(FieldVisitor& v, std::optional<Link>& link) {
   v.OptionalObject(
       {.name = "link",
-       .doc = "Copies the topics and group offsets of another Kafka cluster into read-only mirrors. "
-              "If omitted, nothing is copied, and existing mirrors stay read-only.",
+       .doc = "Copies the topics and group offsets of another Kafka cluster into read-only mirrors. Without "
+              "it, nothing is copied, and existing mirrors stay read-only. A link without mirrors can simply "
+              "be removed, as an exception to the following rule.",
+       .if_omitted = IfOmitted::kProtects,
        .rules = kLinkRules},
       link, DescribeLinkFields);
 }

@@ -76,7 +76,8 @@ void DescribeStoreAccess(FieldVisitor& v, StoreAccess& s) {
   v.OptionalObject({.name = "encryption",
                     .doc = "The keys with which the nodes encrypt and decrypt objects. If omitted, they "
                            "encrypt nothing, and a backup contains neither passwords nor Secrets. A running "
-                           "Cluster keeps its previous keys, however, unless the URL changes."},
+                           "Cluster keeps its previous keys, however, unless the URL changes.",
+                    .if_omitted = IfOmitted::kKept},
                    s.encryption, DescribeStoreEncryption);
 }
 
@@ -87,7 +88,7 @@ void DescribeBackupFields(FieldVisitor& v, Backup& s) {
   v.Scalar({.name = "retentionDays",
             .doc = "The time for which restore points are kept. If omitted, the previous value stays in "
                    "effect, and a new backup keeps them for 7 days.",
-            .kept_if_omitted = true,
+            .if_omitted = IfOmitted::kKept,
             .minimum = 1,
             .maximum = 3650},
            s.retention_days);
@@ -109,7 +110,8 @@ void DescribeClusterRestoreFields(FieldVisitor& v, ClusterRestore& s) {
   v.OptionalObject(
       {.name = "from",
        .doc = "The backup to restore. It is only read, unless `objectStorage` has the same location. If "
-              "omitted, it is `objectStorage`. Omitted fields have their value in `objectStorage`."},
+              "omitted, it is `objectStorage`. Omitted fields have their value in `objectStorage`.",
+       .if_omitted = IfOmitted::kDefault},
       s.from, DescribeStoreAccess);
   DescribePointSelection(v, s.time, s.allow_partial);
   v.Scalar({.name = "takeOverFrom",
@@ -198,8 +200,11 @@ void CheckStoreAccess(const std::string& path, const StoreAccess& storage, std::
 void DescribeStoreFields(FieldVisitor& v, ObjectStorage& s) {
   DescribeStoreAccess(v, s);
   v.Scalar({.name = "kmsKey",
-            .doc = "The KMS key, or Azure's encryption scope, with which the store encrypts new objects. If "
-                   "omitted, the bucket's default applies.",
+            .doc = "The KMS key, or Azure's encryption scope, with which the store encrypts new objects. "
+                   "Without it, the bucket's default applies.",
+            .if_omitted = IfOmitted::kProtects,
+            .off = R"("")",
+            .while_same = "url",
             .max_length = 2048},
            s.kms_key);
   v.Scalar(
@@ -214,8 +219,9 @@ void DescribeStoreFields(FieldVisitor& v, ObjectStorage& s) {
             .max_length = 253},
            s.take_over_from);
   v.OptionalObject({.name = "backup",
-                    .doc = "Backs up all topics, group offsets, settings, Topics and Users continuously. If "
-                           "omitted, the cluster makes no restore points."},
+                    .doc = "Backs up all topics, group offsets, settings, Topics and Users continuously. By "
+                           "default, the cluster makes no restore points.",
+                    .if_omitted = IfOmitted::kProtects},
                    s.backup, DescribeBackupFields);
 }
 
@@ -231,8 +237,9 @@ void DescribeObjectStorage(FieldVisitor& v, std::optional<ObjectStorage>& storag
   v.OptionalObject(
       {.name = "objectStorage",
        .doc = "The object store for the older records of tiered topics and for the backup. If omitted, the "
-              "previous value stays in effect for as long as a topic is tiered.",
-       .restart = Restart::kRolling},
+              "previous value stays in effect for as long as a topic is tiered or the backup is enabled.",
+       .restart = Restart::kRolling,
+       .if_omitted = IfOmitted::kKept},
       storage, DescribeStoreFields);
 }
 
@@ -256,7 +263,8 @@ void DescribeRestore(FieldVisitor& v, std::optional<ClusterRestore>& restore) {
       {.name = "restore",
        .doc =
            "Creates the cluster from a backup, with its Topics, Users and authorities. It applies only to a "
-           "Cluster without volumes, so it can stay in the manifest. If omitted, a new cluster is empty."},
+           "Cluster without volumes, so it can stay in the manifest. If omitted, a new cluster is empty.",
+       .if_omitted = IfOmitted::kDefault},
       restore, DescribeClusterRestoreFields);
 }
 
@@ -264,7 +272,8 @@ void DescribeRestore(FieldVisitor& v, std::optional<TopicRestore>& restore) {
   v.OptionalObject(
       {.name = "restore",
        .doc = "Creates the topic from the backup of its cluster. It never changes an existing topic and "
-              "applies only once, so it can stay in the manifest. If omitted, a new topic is empty."},
+              "applies only once, so it can stay in the manifest. If omitted, a new topic is empty.",
+       .if_omitted = IfOmitted::kDefault},
       restore, DescribeTopicRestoreFields);
 }
 

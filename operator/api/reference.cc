@@ -92,7 +92,7 @@ class ReferenceWriter : public FieldVisitor {
 
   void Row(const Field& field, std::string_view type, std::string value) {
     std::string if_omitted = value.empty() ? "" : "`" + value + "`";
-    if (field.kept_if_omitted)
+    if (field.if_omitted == IfOmitted::kKept || field.if_omitted == IfOmitted::kProtects)
       if_omitted = if_omitted.empty() ? "unchanged" : "unchanged; " + if_omitted + " if new";
     const std::string column = with_defaults_ ? (field.required ? "required" : if_omitted) + " | " : "";
     out_.rows.push_back({fmt::format("{}{}", prefix_, field.name),

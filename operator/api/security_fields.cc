@@ -91,9 +91,13 @@ void DescribeListenerAuthentication(FieldVisitor& v, ListenerAuthentication& aut
               "and `OAuth` a token. With `Custom`, you supply Kafka's properties.",
        .required = true},
       kListenerAuthenticationTypes, authentication.type);
-  v.OptionalObject({.name = "oauth", .doc = "The settings that the type `OAuth` requires."},
+  v.OptionalObject({.name = "oauth",
+                    .doc = "The settings that the type `OAuth` requires.",
+                    .if_omitted = IfOmitted::kDefault},
                    authentication.oauth, DescribeListenerOAuth);
-  v.OptionalObject({.name = "custom", .doc = "The settings that the type `Custom` requires."},
+  v.OptionalObject({.name = "custom",
+                    .doc = "The settings that the type `Custom` requires.",
+                    .if_omitted = IfOmitted::kDefault},
                    authentication.custom, DescribeListenerCustom);
 }
 
@@ -152,13 +156,14 @@ void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
 void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
   v.Scalar({.name = "enabled", .doc = "If false, the operator maintains no NetworkPolicy for the Cluster."},
            policy.enabled);
-  v.Raw(
-      {.name = "metricsPeers",
-       .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
-              "peers may.",
-       .max_items = 32,
-       .type = "[]NetworkPolicyPeer"},
-      policy.metrics_peers);
+  v.Raw({.name = "metricsPeers",
+         .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). By default, "
+                "all peers may.",
+         .if_omitted = IfOmitted::kProtects,
+         .off = "[{}]",
+         .max_items = 32,
+         .type = "[]NetworkPolicyPeer"},
+        policy.metrics_peers);
 }
 
 void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
@@ -185,31 +190,34 @@ void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& na
 }
 
 void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
-  v.OptionalObject(
-      {.name = "tls",
-       .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt. Adding or "
-              "removing it causes a rolling restart."},
-      listener.tls, DescribeListenerTls);
+  v.OptionalObject({.name = "tls",
+                    .doc = "Encrypts the listener. `tls: {}` is sufficient. By default, it does not encrypt. "
+                           "Turning it on or off causes a rolling restart.",
+                    .if_omitted = IfOmitted::kProtects},
+                   listener.tls, DescribeListenerTls);
   v.OptionalObject({.name = "authentication",
-                    .doc = "Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.",
+                    .doc = "Requires clients to prove who they are. By default, every client is `ANONYMOUS`.",
                     .restart = Restart::kRolling,
+                    .if_omitted = IfOmitted::kProtects,
                     .rules = kListenerAuthenticationRules},
                    listener.authentication, DescribeListenerAuthentication);
   v.Raw({.name = "networkPolicyPeers",
-         .doc = "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If "
-                "omitted, all peers may.",
+         .doc = "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). By "
+                "default, all peers may.",
+         .if_omitted = IfOmitted::kProtects,
+         .off = "[{}]",
          .max_items = 32,
          .type = "[]NetworkPolicyPeer"},
         listener.network_policy_peers);
 }
 
 void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
-  v.OptionalObject(
-      {.name = "authorization",
-       .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires "
-              "internal TLS. If omitted, every client may do everything.",
-       .restart = Restart::kRolling},
-      spec.authorization, DescribeClusterAuthorization);
+  v.OptionalObject({.name = "authorization",
+                    .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It "
+                           "requires internal TLS. By default, every client may do everything.",
+                    .restart = Restart::kRolling,
+                    .if_omitted = IfOmitted::kProtects},
+                   spec.authorization, DescribeClusterAuthorization);
   v.Scalar({.name = "internalTls",
             .doc = "If true, the nodes and the operator connect to each other with mutual TLS. "
                    "A change takes up to three rolling restarts. If omitted, a new cluster gets "

@@ -10,13 +10,15 @@ constexpr CelRule kVolumesRules[] = {
      "A volume cannot be renamed, because it holds data. Add it to the list again."}};
 
 void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
-  v.Scalar({.name = "maxSize",
-            .doc = "The largest size to which a volume grows, as a Kubernetes quantity. A volume that has "
-                   "already grown beyond this size is replaced by a smaller one.",
-            .required = true,
-            .max_length = 32,
-            .form = &kSizeFormat},
-           grow.max_size);
+  v.Scalar(
+      {.name = "maxSize",
+       .doc =
+           "The largest size to which a volume grows, as a Kubernetes quantity. A volume that has "
+           "already grown beyond this size is replaced by a smaller one if you approve `status.volumePlan`.",
+       .required = true,
+       .max_length = 32,
+       .form = &kSizeFormat},
+      grow.max_size);
   v.Scalar({.name = "whenUsedPercent",
             .doc = "A volume grows when more than this percentage of it is used.",
             .minimum = 1,
@@ -40,25 +42,28 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
   v.Scalar(
       {.name = "size",
        .doc = "The size of the volume, as a Kubernetes quantity. When you raise it, the volumes grow while "
-              "they are in use, if their StorageClass allows that. When you lower it, the operator drains "
+              "they are in use, if their StorageClass allows that. When you lower it and approve "
+              "`status.volumePlan`, the operator drains "
               "one broker at a time and replaces its volume. If omitted, the volume keeps its size.",
-       .kept_if_omitted = true,
+       .if_omitted = IfOmitted::kKept,
        .max_length = 32,
        .form = &kSizeFormat},
       volume.size);
   v.Scalar({.name = "storageClassName",
-            .doc = "The StorageClass of the volume. When you change it, the operator drains one broker "
+            .doc = "The StorageClass of the volume. When you change it and approve `status.volumePlan`, the "
+                   "operator drains one broker "
                    "at a time and replaces its volume. If omitted, the volume keeps its class, and a "
                    "new volume uses the default class of the Kubernetes cluster.",
-            .kept_if_omitted = true,
+            .if_omitted = IfOmitted::kKept,
             .min_length = 1,
             .max_length = 253},
            volume.storage_class_name);
-  v.OptionalObject({.name = "autoGrow",
-                    .doc = "Overrides `storage.autoGrow` for this volume. If omitted, `storage.autoGrow` "
-                           "applies, unless its `maxSize` is lower than that of the removed override. In "
-                           "that case the override stays in effect."},
-                   volume.auto_grow, DescribeAutoGrow);
+  v.OptionalObject(
+      {.name = "autoGrow",
+       .doc =
+           "Overrides `storage.autoGrow` for this volume. Without an override, `storage.autoGrow` applies.",
+       .if_omitted = IfOmitted::kProtects},
+      volume.auto_grow, DescribeAutoGrow);
 }
 
 }  // namespace
@@ -69,7 +74,7 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
                    "(`log.dirs`). You can add volumes, but you cannot rename them. A volume that you remove "
                    "from the list stays in use, unless none of its claims was ever bound. If omitted, the "
                    "brokers keep their volumes.",
-            .kept_if_omitted = true,
+            .if_omitted = IfOmitted::kKept,
             .min_items = 1,
             .max_items = 16,
             .list_key = "name",
@@ -77,9 +82,9 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
            storage.volumes, DescribeVolume);
   v.OptionalObject(
       {.name = "autoGrow",
-       .doc =
-           "Lets the operator grow each volume that is getting full. `size` is then the minimum size. If "
-           "omitted, volumes do not grow automatically, and those that have already grown keep their size."},
+       .doc = "Lets the operator grow each volume that is getting full. `size` is then the minimum size. By "
+              "default, volumes do not grow automatically. When it ends, the volumes keep their size.",
+       .if_omitted = IfOmitted::kProtects},
       storage.auto_grow, DescribeAutoGrow);
   v.EnumChoice({.name = "deletionPolicy",
                 .doc = "Selects what happens to the claims and the certificate authorities when the Cluster "

@@ -143,6 +143,7 @@ struct TopicStatus : TopicMetrics {
   std::optional<AutoscalingStatus> autoscaling;
   std::optional<KeyOrderStatus> key_order;
   std::optional<RestoreStatus> restore;
+  RawJson effective;  // The protections in effect (protections.h).
 };
 
 }  // namespace dohle::api

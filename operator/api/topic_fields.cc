@@ -37,13 +37,9 @@ constexpr CelRule kSpecRules[] = {
     {"has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))",
      "tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own "
      "credentials for a Cluster."},
-    {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
+    {"has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
+     "!(self.authentication.type in ['TLS', 'Plain'])",
      "The authentication types TLS and Plain require encryption. Add tls: {}."},
-    {"!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || "
-     "has(self.preserveKeyOrder)",
-     "partitions cannot be decreased, because Kafka cannot remove partitions. "
-     "Restore the previous number, or create a new topic.",
-     "partitions"},
     {"has(self.cluster) || !has(self.preserveKeyOrder)",
      "preserveKeyOrder needs the brokers of a Cluster. Remove it, or use cluster instead of "
      "bootstrapServers."},
@@ -156,12 +152,13 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
             .form = &kBootstrapServersFormat},
            s.bootstrap_servers);
   v.OptionalObject({.name = "tls",
-                    .doc = "Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext."},
+                    .doc = "Encrypts the connections to `bootstrapServers`. By default, they are plaintext.",
+                    .if_omitted = IfOmitted::kProtects},
                    s.tls, DescribeTopicTls);
-  v.OptionalObject(
-      {.name = "authentication",
-       .doc = "The operator's credentials for `bootstrapServers`. If omitted, it presents none."},
-      s.authentication, DescribeTopicAuthentication);
+  v.OptionalObject({.name = "authentication",
+                    .doc = "The operator's credentials for `bootstrapServers`. By default, it presents none.",
+                    .if_omitted = IfOmitted::kProtects},
+                   s.authentication, DescribeTopicAuthentication);
   v.Scalar({.name = "topicName",
             .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
                    "cannot be changed or removed.",
@@ -173,13 +170,14 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
 
 void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   DescribeAddress(v, s);
-  v.Scalar({.name = "partitions",
-            .doc = "The number of partitions. It can be raised but not lowered, except to withdraw a "
-                   "growth that `preserveKeyOrder` has refused. A topic never loses partitions. "
-                   "If omitted, a new topic gets one partition, and an existing topic keeps its partitions.",
-            .minimum = 1,
-            .maximum = 10000},
-           s.partitions);
+  v.Scalar(
+      {.name = "partitions",
+       .doc = "The number of partitions. A topic never loses partitions, so a lower number only withdraws a "
+              "growth that has not happened, and `Ready` reports the reason `ExtraPartitions`. "
+              "If omitted, a new topic gets one partition, and an existing topic keeps its partitions.",
+       .minimum = 1,
+       .maximum = 10000},
+      s.partitions);
   v.Scalar(
       {.name = "replicas",
        .doc = "The number of brokers that hold each partition. If omitted, the topic gets the cluster's "
@@ -223,14 +221,15 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   v.OptionalObject({.name = "autoscaling",
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
+                    .if_omitted = IfOmitted::kDefault,
                     .rules = kAutoscalingRules},
                    s.autoscaling, DescribeTopicAutoscaling);
-  v.OptionalObject(
-      {.name = "preserveKeyOrder",
-       .doc = "Makes consumer groups read the records of each key in order although the topic grows. "
-              "The topic can then grow only to a multiple of its partitions. If omitted, a key that moves "
-              "to a new partition may be read out of order."},
-      s.preserve_key_order, DescribePreserveKeyOrder);
+  v.OptionalObject({.name = "preserveKeyOrder",
+                    .doc = "Makes consumer groups read the records of each key in order although the topic "
+                           "grows. The topic can then grow only to a multiple of its partitions. Without it, "
+                           "a key that moves to a new partition may be read out of order.",
+                    .if_omitted = IfOmitted::kProtects},
+                   s.preserve_key_order, DescribePreserveKeyOrder);
   DescribeRestore(v, s.restore);
 }
 
@@ -366,6 +365,7 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
   v.OptionalObject({.name = "keyOrder", .doc = "The state of `spec.preserveKeyOrder`."}, s.key_order,
                    DescribeKeyOrderStatus);
   DescribeRestoreStatus(v, s.restore);
+  DescribeEffective(v, s.effective);
 }
 
 }  // namespace

@@ -75,6 +75,7 @@ struct UserStatus {
   std::string username;               // The name of the principal, without "User:".
   std::string secret;                 // Empty unless the operator has written a Secret.
   int64_t certificate_expiry_ms = 0;  // A Unix time, or 0 if the operator has issued no certificate.
+  RawJson effective;                  // The protections in effect (protections.h).
 };
 
 // Returns the names of the operations in the order of their codes in the Kafka protocol, starting with "All".

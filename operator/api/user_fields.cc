@@ -49,7 +49,8 @@ void DescribeUserAuthentication(FieldVisitor& v, UserAuthentication& a) {
             .max_length = 512},
            a.username);
   v.OptionalObject({.name = "passwordSecret",
-                    .doc = "The source of the password for `SCRAM`. If omitted, the operator generates one."},
+                    .doc = "The source of the password for `SCRAM`. If omitted, the operator generates one.",
+                    .if_omitted = IfOmitted::kDefault},
                    a.password_secret, DescribePasswordSecret);
 }
 
@@ -104,20 +105,28 @@ void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
 void DescribeUserQuotas(FieldVisitor& v, UserQuotaSpec& q) {
   v.Scalar({.name = "producerByteRate",
             .doc = "The bytes per second that the user may write to each broker.",
+            .if_omitted = IfOmitted::kProtects,
+            .off = "0",
             .max_length = 32,
             .form = &kSizeFormat},
            q.producer_byte_rate);
   v.Scalar({.name = "consumerByteRate",
             .doc = "The bytes per second that the user may read from each broker.",
+            .if_omitted = IfOmitted::kProtects,
+            .off = "0",
             .max_length = 32,
             .form = &kSizeFormat},
            q.consumer_byte_rate);
   v.Scalar({.name = "requestPercentage",
             .doc = "The percentage of one thread's time that the user may take on each broker.",
-            .minimum = 1},
+            .if_omitted = IfOmitted::kProtects,
+            .off = "0",
+            .minimum = 0},
            q.request_percentage);
   v.Scalar({.name = "controllerMutationRate",
-            .doc = "The number of partitions per second that the user may create or delete."},
+            .doc = "The number of partitions per second that the user may create or delete.",
+            .if_omitted = IfOmitted::kProtects,
+            .off = "0"},
            q.controller_mutation_rate);
 }
 
@@ -161,10 +170,12 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
           [&](FieldVisitor& w) {
             w.ListOf({.name = "acls",
                       .doc = "All ACLs of the user. The operator deletes any other ACL of this principal.",
+                      .if_omitted = IfOmitted::kDefault,
                       .max_items = 500},
                      s.acls, DescribeUserAcl);
           });
-  v.Group({.name = "quotas", .doc = "The quotas. For an omitted one, the default for all users applies."},
+  v.Group({.name = "quotas",
+           .doc = "The quotas. For one that was never set or is 0, the default for all users applies."},
           s.quotas, DescribeUserQuotas);
   DescribeUserSecret(v, s);
 }
@@ -178,6 +189,7 @@ void DescribeUserStatus(FieldVisitor& v, UserStatus& s) {
   v.Scalar({.name = "secret", .doc = "The name of the Secret with the credentials."}, s.secret);
   v.Time({.name = "certificateExpiry", .doc = "The time at which the certificate in that Secret expires."},
          s.certificate_expiry_ms);
+  DescribeEffective(v, s.effective);
 }
 
 void ValidateUserAcl(const UserAcl& acl, const std::string& path, std::vector<FieldError>& errors) {

@@ -89,12 +89,21 @@ TEST_F(CrdAdmissionTest, UnquotedScalarsAreAccepted) {
   EXPECT_EQ(Refusal(topics_, topic), "");
 }
 
+TEST_F(CrdAdmissionTest, AProtectionNeedsItsFieldsOnlyWhileItIsEnabled) {
+  Json disabled =
+      Object(k8s::kClusters, "c", R"({"maintenance": {"enabled": false}, "link": {"enabled": false},
+    "listeners": [{"name": "a", "authentication": {"enabled": false}, "networkPolicyPeers": [{}]}]})");
+  EXPECT_EQ(Refusal(clusters_, disabled), "");
+  Json enabled = Object(k8s::kClusters, "c", R"({"maintenance": {"enabled": true}})");
+  EXPECT_THAT(Refusal(clusters_, enabled),
+              testing::HasSubstr("windows is required, unless enabled is false"));
+}
+
 TEST_F(CrdAdmissionTest, EnforcesTopicRules) {
   Json topic = Object(k8s::kTopics, "orders", R"({"cluster": "quickstart", "partitions": 3})");
   ASSERT_EQ(Refusal(topics_, topic), "");
   const Json before = topic;
   const std::pair<const char*, const char*> changes[] = {
-      {R"({"spec": {"partitions": 2}})", "spec.partitions: Invalid value: 2: partitions cannot be decreased"},
       {R"({"spec": {"cluster": "other"}})", "cluster cannot be changed"},
       {R"({"spec": {"topicName": "x"}})", "topicName cannot be changed"},
       {R"({"spec": {"cluster": null}})", "Set either cluster"},

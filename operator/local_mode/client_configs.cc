@@ -1,4 +1,5 @@
 #include "operator/local_mode/client_configs.h"
+#include "operator/api/protections.h"
 
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -54,7 +55,8 @@ class ConfigPlanner {
         tool_(tool) {}
 
   ClientConfigs Plan() {
-    for (const Json& listener : k8s::FindList(cluster_, "spec.listeners")) {
+    const Json resolved = api::WithProtections(k8s::kClusters, cluster_);
+    for (const Json& listener : k8s::FindList(resolved, "spec.listeners")) {
       for (const Json& status : k8s::FindList(cluster_, "status.listeners")) {
         if (FindString(status, "name") == FindString(listener, "name")) PlanListener(listener, status);
       }
@@ -78,7 +80,8 @@ class ConfigPlanner {
       settings.ForJava("ssl.truststore.location", PathOf(bundle, "ca.crt"));
       settings.ForKcat("ssl.ca.location", PathOf(bundle, "ca.crt"));
     }
-    const std::string type = FindString(listener, "authentication.type");
+    const bool authenticates = k8s::FindBool(listener, "authentication.enabled", true);
+    const std::string type = authenticates ? FindString(listener, "authentication.type") : "";
     if (type == "OAuth") AddOAuth(settings);
     const bool for_users = type == "TLS" || type == "SCRAM";
     const std::string stem = for_users ? AddUsers(name, type, settings) : AddFiles(name, settings);

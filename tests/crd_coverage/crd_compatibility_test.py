@@ -12,9 +12,11 @@ from crd_schemas import CURRENT, HERE, nodes, read_schemas
 # nothing that was valid, for example because it only concerns a new field.
 REVIEWED = {
     "has(self.cluster) || !has(self.preserveKeyOrder)",
-    # This is a weaker form of an earlier rule of spec.partitions.
-    "!has(self.partitions) || !has(oldSelf.partitions) || self.partitions >= oldSelf.partitions || "
-    "has(self.preserveKeyOrder)",
+    # These are weaker forms of earlier rules, for an authentication that is disabled and has no type.
+    "has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
+    "self.authentication.type != 'TLS'",
+    "has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || "
+    "!(self.authentication.type in ['TLS', 'Plain'])",
     "!has(self.zones) || has(self.topologyKey)",
     "has(self.tcpRoutes) != has(self.tlsRoutes)",  # tcpRoutes was required.
     # These are earlier rules that now spell out the defaults of a listener.
@@ -39,7 +41,14 @@ def _add_defaults_in_lists(schema):
 
 
 def _rules(validations):
-    return {validation["rule"] for validation in validations or []}
+    """Returns the rules without the exemption of a disabled protection, which only weakens a rule."""
+    exempted = re.compile(r"^\(has\(self\.enabled\) && !self\.enabled\) \|\| \((.*)\)$")
+    return {exempted.sub(r"\1", validation["rule"]) for validation in validations or []}
+
+
+def _required_as_rules(schema):
+    """Returns the rules that are equivalent to the keyword `required`, as a protection states it."""
+    return [{"rule": f"has(self.{name})"} for name in schema.get("required", [])]
 
 
 def _is_compatible(keyword, old, new):
@@ -72,7 +81,10 @@ def incompatibilities(released, current):
         for keyword in sorted(old.keys() | new.keys()):
             if keyword == "default" and path in REMOVED_DEFAULTS and keyword not in new:
                 continue
-            if not _is_compatible(keyword, old.get(keyword), new.get(keyword)):
+            before = old.get(keyword)
+            if keyword == "x-kubernetes-validations":
+                before = (before or []) + _required_as_rules(old)
+            if not _is_compatible(keyword, before, new.get(keyword)):
                 yield f"{keyword} of {path} changed from {old.get(keyword)} to {new.get(keyword)}"
         if old.get("x-kubernetes-preserve-unknown-fields"):
             for name in sorted(new.get("properties", {}).keys() - old.get("properties", {}).keys()):

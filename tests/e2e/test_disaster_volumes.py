@@ -90,6 +90,8 @@ def test_storage_mistakes_cost_no_claim(world):
         (_storage(storageClassName="rationed"), "StepFailed", "quota"),
     ):
         world.change(storage=storage)
+        if storage is not added:
+            world.approve_volumes()
         contains(world.degraded(reason), text, "the message")
         world.change(storage=_storage())
         world.healthy()
@@ -161,6 +163,7 @@ def test_quota_and_rewritten_class_cost_no_pod_and_no_claim(world):
             deadlines.CHANGE_SEEN,
         )
         world.change(storage=_storage(storageClassName="wanted"))
+        world.approve_volumes()
         contains(world.degraded("StepFailed"), '"other" instead of "wanted"', "the message")
         world.change(storage=_storage())
         disaster.recovered(world)

@@ -182,7 +182,8 @@ def test_external_load_balancers_enforce_source_ranges(world):
 
     before = world.pod_uids()
     node_ports, public, *gateways = _listeners(world)
-    del public["loadBalancerSourceRanges"], public["brokerServices"]
+    public["loadBalancerSourceRanges"] = []
+    del public["brokerServices"]
     _set_listeners(world, node_ports, public, *gateways)
     eventually(lambda: connects(NODES[0]), "every client connects", deadlines.CHANGE_SEEN)
     check(

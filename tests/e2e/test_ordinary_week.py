@@ -12,7 +12,7 @@ import pytest
 
 from e2e import deadlines
 from e2e.pod_clients import PodClients
-from e2e.world import CLUSTER_CHART, HELM_WAIT, OPERATOR_NAMESPACE, RELEASE, VERSION, pod_ready
+from e2e.world import CLUSTER_CHART, HELM_WAIT, OPERATOR_NAMESPACE, RELEASE, VERSION
 from harness.local_operator import ready
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
@@ -126,8 +126,6 @@ def images(pods):
 
 @pytest.fixture(scope="module")
 def week(world):
-    if len(world.lab.nodes) < 3:
-        pytest.skip("The lab has fewer than three nodes.")
     for image in (BROKER_IMAGE, OPERATOR_IMAGE):
         world.lab.tag_image(f"{image}:{VERSION}", f"{image}:{NEXT}")
     return Week(world)
@@ -152,13 +150,6 @@ def test_week_upgrades_every_node(world, week):
             world.lab.restart(f"containerd-{node}")
             world.lab.restart(f"kubelet-{node}")
             world.uncordon_all_nodes()
-        eventually(
-            lambda: (
-                len({pod["spec"].get("nodeName") for pod in world.pods().values() if pod_ready(pod)}) == 3
-            ),
-            "the operator has spread the brokers over three Nodes again",
-            deadlines.ROLLED,
-        )
 
 
 def test_week_upgrades_the_operator(world, week):

@@ -57,8 +57,6 @@ def test_files_mistakes_are_reported_with_their_line(world):
     world.wait_for_log(rf"quickstart.yaml:{line}: spec.partitons: .*did you mean partitions")
     world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: many"))
     world.wait_for_log(rf"quickstart.yaml:{line}: spec.partitions: ")
-    world.write("quickstart.yaml", good.replace("partitions: 3", "partitions: 2"))
-    world.wait_for_log(rf"quickstart.yaml:{line}: spec.partitions: .*cannot be decreased")
     world.write("quickstart.yaml", good.replace("kind: Topic", "kind: Topics"))
     world.wait_for_log(r"quickstart.yaml:\d+: kind: ")
     since = len(world.operator.lines)

@@ -27,12 +27,11 @@ def test_topic_partitions_grow(world):
     contains(world.event("growing", "PartitionsGrown"), "from 2 to 5", "the event")
 
 
-def test_topic_shrinking_is_refused(world):
+def test_topic_invalid_edits_are_refused(world):
     world.write("firm.yaml", topic("firm", partitions=3, topicName="Firm_Name"))
     world.ready("Topic", "firm")
     world.await_partitions("Firm_Name", 3)
     for spec, words in (
-        ({"partitions": 2}, r"spec\.partitions: .*cannot be decreased"),
         ({"topicName": "Other"}, r"topicName cannot be changed"),
         ({"partitions": 0}, r"spec\.partitions: "),
     ):

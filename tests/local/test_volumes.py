@@ -106,8 +106,9 @@ def test_volumes_grow_when_full(world):
     )
     equal("True", condition(world.get("Cluster", "main")).get("status"), "the Ready condition")
     equal(16_000, len(world.consume("ledger")), "the number of records")
-    # The volumes keep their grown size after autoGrow is removed.
-    world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
+    # The volumes keep their grown size after autoGrow has ended.
+    ended = {**_storage("12Mi"), "autoGrow": {"enabled": False}}
+    world.write("cluster.yaml", world.cluster(brokers=3, storage=ended))
     world.cluster_until(
         lambda c: condition(c, "Degraded").get("status") == "False", "the Cluster is no longer Degraded"
     )
@@ -141,7 +142,11 @@ def test_volumes_move_to_another_class(world):
     before, first = _uids(world), world.ready("Cluster", "main", LONG)["status"]["clusterId"]
     stream = world.start_stream("refitted", "moved", 6)
     since = len(world.operator.lines)
-    world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
+    moved = world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast"))
+    world.write("cluster.yaml", moved)
+    waiting = world.cluster_until(lambda c: "volumePlan" in c["status"], "the volumes wait for approval")
+    moved["metadata"]["annotations"] = {"dohle.dev/approve": waiting["status"]["volumePlan"]}
+    world.write("cluster.yaml", moved)
     unavailable_counts = []
 
     def renewed():

@@ -10,3 +10,8 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ toYaml . }}
 {{- end }}
 {{- end -}}
+
+{{/* Renders "true" if the argument is a protection that is stated and not disabled, and otherwise nothing. */}}
+{{- define "dohle-cluster.enabled" -}}
+{{- if kindIs "map" . }}{{ if dig "enabled" true . }}true{{ end }}{{ end }}
+{{- end }}

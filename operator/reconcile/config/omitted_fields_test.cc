@@ -109,13 +109,14 @@ TEST_F(OmittedFieldsTest, AVolumeThatWasNeverListedIsNotRemoved) {
   EXPECT_EQ(spec.storage.volumes[0].name, "data");
 }
 
-TEST_F(OmittedFieldsTest, AVolumeDoesNotFallBackToALowerGrowthLimit) {
+TEST_F(OmittedFieldsTest, AVolumeKeepsItsOwnGrowthLimitUntilItIsDisabled) {
   const auto has_own_limit = [this](const char* storage) {
     return Apply(fmt::format(R"({{"storage":{}}})", storage)).storage.volumes.at(0).auto_grow.has_value();
   };
   EXPECT_TRUE(has_own_limit(R"({"volumes":[{"name":"data","autoGrow":{"maxSize":"1Ti"}}]})"));
   EXPECT_TRUE(has_own_limit("{}"));
   EXPECT_TRUE(has_own_limit(R"({"volumes":[{"name":"data"}],"autoGrow":{"maxSize":"20Gi"}})"));
+  EXPECT_FALSE(has_own_limit(R"({"volumes":[{"name":"data","autoGrow":{"enabled":false}}]})"));
   EXPECT_FALSE(has_own_limit(R"({"volumes":[{"name":"data"}]})"));
 }
 

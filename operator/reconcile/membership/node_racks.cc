@@ -22,7 +22,7 @@ bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding&
   if (absl::IsPermissionDenied(node.status())) {
     finding.problem =
         "The brokers have no rack, because the operator may not read Nodes. Grant it `get` on Nodes "
-        "(rbac.readNodes in the Helm chart), or remove spec.rack.";
+        "(rbac.readNodes in the Helm chart), or set spec.rack.topologyKey to \"\".";
     return true;
   }
   if (!node.ok()) {

@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "operator/api/cluster.h"
 #include "operator/api/field_error.h"
+#include "operator/api/protections.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
 
@@ -21,6 +22,7 @@ struct ClusterResource {
   api::RawJson stated_spec;      // The spec as it is stored in the API server.
   bool brokers_omitted = false;  // True if `stated_spec` has no `brokers`.
   api::StringPairs kept_config;  // The entries of `spec.config` that `stated_spec` no longer contains.
+  api::Protections protections;  // The protections in `spec`, and those that `stated_spec` omits.
   api::ClusterStatus status;     // The status without status.autoscaling.
   // The autoscaler (scalers/broker_scaler.h) owns this part of the status, and the reconciler owns the
   // rest.

@@ -8,7 +8,7 @@
 #include "lib/base/text_list.h"
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
-#include "operator/api/quantity.h"
+#include "operator/api/security_fields.h"
 #include "operator/reconcile/state/kept_config.h"
 #include "operator/resources/quorum.h"
 
@@ -61,19 +61,11 @@ void KeepVoters(const Json& earlier, Json* spec) {
     CopyIfOmitted(earlier, "controllers.replicas", spec);
 }
 
-int64_t GrowthLimitBytes(const Json& owner, int64_t fallback) {
-  const Json* limit = k8s::Find(owner, "autoGrow.maxSize");
-  if (limit == nullptr) return fallback;
-  return api::ParseQuantity(limit->is_string() ? limit->get<std::string>() : limit->dump())
-      .value_or(fallback);
-}
-
 void KeepVolumes(const Json& earlier, Json* spec) {
   CopyIfOmitted(earlier, "storage.volumes", spec);
   const Json* before = k8s::Find(earlier, "storage.volumes");
   const Json* stated = k8s::Find(*spec, "storage.volumes");
   if (before == nullptr || !before->is_array() || stated == nullptr || !stated->is_array()) return;
-  const int64_t shared_limit = GrowthLimitBytes((*spec)["storage"], INT64_MAX);
   Json& volumes = (*spec)["storage"]["volumes"];
   for (size_t i = 0; i < before->size(); ++i) {
     const Json& old = (*before)[i];
@@ -87,9 +79,22 @@ void KeepVolumes(const Json& earlier, Json* spec) {
     }
     CopyIfOmitted(old, "size", &*volume);
     CopyIfOmitted(old, "storageClassName", &*volume);
-    // Falling back to a lower limit would shrink a volume that has grown beyond that limit.
-    if (GrowthLimitBytes(old, 0) > shared_limit) CopyIfOmitted(old, "autoGrow", &*volume);
   }
+}
+
+api::Protections KeepClusterProtections(Json earlier, const api::ClusterStatus& status, Json* spec) {
+  // A link without mirrors protects nothing, and removing it is the last step of every migration.
+  if (earlier.is_object() && !IsStated(*spec, "link") && status.link && status.link->mirrors == 0)
+    earlier.erase("link");
+  return api::KeepProtections(k8s::kClusters, earlier, spec);
+}
+
+// A manifest from before a protection may also turn off the internal TLS that this protection needs.
+void KeepInternalTls(Json* object, ClusterResource* cluster) {
+  if (cluster->protections.kept.empty() || k8s::FindBool(*object, "spec.internalTls", true)) return;
+  if (api::CheckWithoutInternalTls(api::DecodeClusterSpec(*object).value).empty()) return;
+  (*object)["spec"]["internalTls"] = true;
+  cluster->protections.kept += " Until then, internal TLS stays on although spec.internalTls is false.";
 }
 
 resources::ConfigValues EarlierConfig(const Json& earlier) {
@@ -114,12 +119,14 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
   Json& spec = object["spec"];
   if (!cluster->stated_spec.empty()) spec = k8s::ReadJson(cluster->stated_spec);
   cluster->brokers_omitted = !IsStated(spec, "brokers");
-  const bool omits_storage = IsStated(earlier, "objectStorage") && !IsStated(spec, "objectStorage");
-  cluster->omitted_object_storage = omits_storage ? k8s::WriteJson(earlier["objectStorage"]) : "";
+  cluster->omitted_object_storage.clear();
   if (spec.is_object() || spec.is_null()) {
     KeepBrokers(earlier, &spec);
     KeepVoters(earlier, &spec);
     KeepVolumes(earlier, &spec);
+    cluster->protections = KeepClusterProtections(earlier, cluster->status, &spec);
+    if (IsStated(earlier, "objectStorage") && !IsStated(spec, "objectStorage"))
+      cluster->omitted_object_storage = k8s::WriteJson(earlier["objectStorage"]);
     if (k8s::FindString(spec, "rack.topologyKey") == k8s::FindString(earlier, "rack.topologyKey"))
       CopyIfOmitted(earlier, "rack.zones", &spec);
     if (IsStated(spec, "objectStorage.backup"))
@@ -129,6 +136,7 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
         k8s::FindString(spec, "objectStorage.url") == k8s::FindString(earlier, "objectStorage.url"))
       CopyIfOmitted(earlier, "objectStorage.encryption", &spec);
     if (!IsRemovingObjectStorage(cluster->status)) CopyIfOmitted(earlier, "objectStorage", &spec);
+    KeepInternalTls(&object, cluster);
   }
   api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
   cluster->spec = std::move(decoded.value);
@@ -157,7 +165,10 @@ api::RawJson EffectiveSettings(const ClusterResource& cluster) {
   for (const auto& [key, value] : cluster.spec.config) {
     if (MayBeKept(key)) effective["config"][key] = value;
   }
-  return k8s::WriteJson(effective);
+  if (cluster.protections.in_effect.empty()) return k8s::WriteJson(effective);
+  Json with_protections = k8s::ReadJson(cluster.protections.in_effect);
+  with_protections.merge_patch(effective);
+  return k8s::WriteJson(with_protections);
 }
 
 }  // namespace dohle::reconcile

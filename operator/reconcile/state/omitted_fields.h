@@ -1,7 +1,8 @@
 // Resolves the fields that a Cluster's spec omits. An omitted field must never reduce brokers, voters,
 // storage or retention, so these fields have no default in the CRD and keep their earlier value instead. The
 // usual default applies only if there is no earlier value. Code that reads ClusterResource::spec sees the
-// result and does not need to know which fields were omitted.
+// result and does not need to know which fields were omitted. The protections (api/protections.h) are resolved
+// here too.
 //
 // The earlier values are stored in `status.effective`, so they survive a restart of the operator. The
 // functions are pure and may be called on any thread.

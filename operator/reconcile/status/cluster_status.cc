@@ -20,6 +20,7 @@
 #include "operator/reconcile/status/loss_report.h"
 #include "operator/reconcile/status/platform_conditions.h"
 #include "operator/reconcile/status/progress.h"
+#include "operator/reconcile/volumes/volume_approval.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
@@ -439,7 +440,9 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.upgrade = s.plan.upgrade;
   status.quorum_recovery = s.plan.quorum_recovery;
   status.effective = EffectiveSettings(*s.cluster);
-  SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
+  const VolumeApproval volumes = ReviewVolumes(*s.cluster, s.membership.members, s.membership.nodes);
+  status.volume_plan = volumes.plan;
+  SetConfigWarnings(*s.cluster, volumes.kept, now_ms, &status.conditions);
   SetWarning(*s.cluster, kThrottleOverriddenCondition, kReasonForeignThrottle, s.plan.throttle_warning,
              now_ms, &status.conditions);
   SetWarning(*s.cluster, kRewrittenCondition, kReasonDiffersFromRequest, s.plan.rewrite_warning, now_ms,

@@ -42,12 +42,16 @@ std::string KeptKeysMessage(const api::StringPairs& kept) {
 
 }  // namespace
 
-void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
+void SetConfigWarnings(const ClusterResource& cluster, const std::string& kept_volumes, int64_t now_ms,
                        std::vector<api::Condition>* conditions) {
   SetWarning(cluster, kUnknownConfigCondition, kReasonUnknownConfigKey, UnknownKeysMessage(cluster.spec),
              now_ms, conditions);
-  SetWarning(cluster, kConfigKeptCondition, kReasonRemovedKeyKept, KeptKeysMessage(cluster.kept_config),
-             now_ms, conditions);
+  std::vector<std::string> kept = {cluster.protections.kept, KeptKeysMessage(cluster.kept_config),
+                                   kept_volumes};
+  std::erase(kept, "");
+  SetWarning(cluster, kConfigKeptCondition,
+             kept_volumes.empty() ? kReasonRemovedKeyKept : kReasonWaitingForApproval,
+             fmt::format("{}", fmt::join(kept, " ")), now_ms, conditions);
 }
 
 void SetWarning(const ClusterResource& cluster, const char* type, const char* reason,

@@ -1,4 +1,4 @@
-// Warns about a Cluster's `config` with conditions and events. The conditions exist only while there is
+// Warns about a Cluster's spec with conditions and events. The conditions exist only while there is
 // something to report, and they affect neither the phase nor the other conditions.
 #pragma once
 
@@ -14,9 +14,9 @@
 
 namespace dohle::reconcile {
 
-// Adds, updates or removes the first two conditions in `conditions`. `now_ms` is the wall clock time. The function
-// is pure.
-void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
+// Adds, updates or removes UnknownConfig and ConfigKept in `conditions`. `kept_volumes` is VolumeApproval::kept, and
+// `now_ms` is the wall clock time. The function is pure.
+void SetConfigWarnings(const ClusterResource& cluster, const std::string& kept_volumes, int64_t now_ms,
                        std::vector<api::Condition>* conditions);
 
 // Sets the condition `type` with the message `warning`, or removes it if that is empty. The function is pure.

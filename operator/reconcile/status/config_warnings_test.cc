@@ -21,7 +21,7 @@ class ConfigWarningsTest : public testing::Test, public EventSink {
 
   void Report(const ClusterResource& cluster) {
     const std::vector<api::Condition> before = conditions_;
-    SetConfigWarnings(cluster, 1, &conditions_);
+    SetConfigWarnings(cluster, "", 1, &conditions_);
     EmitConfigWarnings(cluster, before, conditions_, this);
   }
 

@@ -11,6 +11,7 @@
 #include "lib/kafka/key_order.h"
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/controller/kept_protections.h"
 #include "operator/reconcile/topic/growth_review.h"
 #include "operator/reconcile/topic/key_order_plan.h"
 #include "operator/reconcile/topic/topic_deletion.h"
@@ -223,7 +224,7 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   if (observed.cluster.tiering.enabled)
     std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
   // Removing the partitioner forgets the barriers forever, so a restored or adopted topic keeps it. The user gives up
-  // the order by removing spec.preserveKeyOrder.
+  // the order by disabling spec.preserveKeyOrder.
   if (!input.resource->spec.preserve_key_order && !input.status->key_order &&
       input.configs->contains(kafka::kGrowthsProperty)) {
     std::erase_if(plan.changes, [](const auto& change) {
@@ -460,6 +461,7 @@ TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observ
     DecideExisting(decision, input, observed);
   }
   RecordDeletionPolicy(input.resource->spec, decision.status);
+  ReportProtections(*input.resource, observed.now_ms, &decision.status);
   WithdrawUnsupportedClaims(decision, input, observed);
   CheckDecision(decision, input, observed);
   return decision;
@@ -492,6 +494,7 @@ void Fail(TopicDecision& decision, const TopicInput& input, const ObservedCluste
   decision.status = *input.status;
   if (responded) decision.status.observed_generation = resource.meta.generation;
   RecordDeletionPolicy(resource.spec, decision.status);
+  ReportProtections(resource, observed.now_ms, &decision.status);
   ReportNotReady(decision, input, observed, responded ? reason::kKafkaError : reason::kBrokerUnreachable,
                  api::ExplainTopicConfigError(Message(cause)));
 }

@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/topic_resource.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "lib/base/parse_number.h"
@@ -13,8 +14,9 @@ bool HaveSameAddress(const TopicResource& a, const TopicResource& b) {
          (!a.spec.cluster || a.meta.name.ns == b.meta.name.ns);
 }
 
-StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
+StatusOr<TopicResource> ReadTopicResource(const k8s::Json& stored) {
   TopicResource resource;
+  const k8s::Json object = api::WithProtections(k8s::kTopics, stored, &resource.protections);
   DOHLE_ASSIGN_OR_RETURN(resource.meta, k8s::ReadMeta(object));
   resource.annotated_id = resource.meta.Annotation(kTopicIdAnnotation);
   resource.approved_partitions =

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "lib/base/status.h"
+#include "operator/api/protections.h"
 #include "operator/api/topic.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
@@ -20,7 +21,8 @@ inline constexpr std::string_view kApprovePartitionsAnnotation = "dohle.dev/appr
 
 struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
-  api::TopicSpec spec;
+  api::TopicSpec spec;   // It includes the protections that the stored spec omits.
+  api::Protections protections;
   api::TopicStatus status;
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
   std::string annotated_id;         // The value of kTopicIdAnnotation. The author of the Topic can forge it.
@@ -36,8 +38,8 @@ using TopicRef = std::shared_ptr<const TopicResource>;
 // Returns true if both Topics name the same Cluster or the same bootstrap servers.
 bool HaveSameAddress(const TopicResource& a, const TopicResource& b);
 
-// Parses a Topic. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
+// Parses a Topic. Returns kInvalidArgument if `stored` is not a Kubernetes object at all. An invalid spec is
 // not an error and is reported in `errors` instead.
-StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object);
+StatusOr<TopicResource> ReadTopicResource(const k8s::Json& stored);
 
 }  // namespace dohle::reconcile

@@ -1,8 +1,9 @@
 // Pure functions that choose the image of a Cluster's brokers.
 //
 // A Cluster without spec.image keeps its current image when the operator's default image changes, so that an
-// upgrade of the operator restarts no broker. The status records the "proven" image, which is the last one
-// with which all brokers were ready. A user can therefore roll back a broken image by removing spec.image.
+// upgrade of the operator restarts no broker. The status records the "proven" image, with which all brokers
+// were ready while the spec named none. Removing spec.image, as a rollback does, returns to that image. A Cluster
+// that has always named its image keeps the last one with which all brokers were ready.
 #pragma once
 
 #include <span>
@@ -16,7 +17,7 @@ namespace dohle::reconcile {
 struct ImageSources {
   std::string from_spec;         // spec.image, or "" if it is not set.
   bool follow_operator = false;  // True if spec.upgrade.defaultImage is Follow.
-  std::string proven;            // status.upgrade.image, or "" if no image has been recorded.
+  std::string proven;            // The proven image, or "" if no image has been recorded.
   std::string operator_default;  // The operator's default image. It is never empty.
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "operator/api/condition.h"
@@ -19,10 +20,21 @@ int64_t HealthySinceMs(const api::ClusterStatus& status) {
   return degraded == nullptr || degraded->status != "False" ? -1 : degraded->last_transition_time_ms;
 }
 
+// Returns status.upgrade.imageIfOmitted, unless that image is so old that its feature levels are no longer known.
+std::string ImageIfOmitted(const api::UpgradeStatus& status) {
+  const bool known = std::ranges::count(status.images, status.image_if_omitted, &api::ImageRecord::image) > 0;
+  return known ? status.image_if_omitted : "";
+}
+
+bool FollowsOperator(const ClusterResource& cluster) {
+  return cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
+}
+
 std::string RequestedImage(const ClusterResource& cluster, std::span<const PodState> pods,
                            const resources::Options& options) {
-  const bool follow_operator = cluster.spec.upgrade.default_image == api::DefaultImage::kFollow;
-  return ImageToRun({cluster.spec.image, follow_operator, cluster.status.upgrade.image, options.broker_image},
+  const std::string earlier = ImageIfOmitted(cluster.status.upgrade);
+  return ImageToRun({cluster.spec.image, FollowsOperator(cluster),
+                     earlier.empty() ? cluster.status.upgrade.image : earlier, options.broker_image},
                     pods);
 }
 
@@ -64,12 +76,15 @@ UpgradeSteps PlanUpgradeSteps(const ClusterResource& cluster, const resources::O
   const bool kept =
       cluster.spec.image.empty() && !plan.status.image.empty() && plan.status.image != options.broker_image;
   planned.status.available = kept ? options.broker_image : "";
+  std::string& if_omitted = planned.status.image_if_omitted = ImageIfOmitted(plan.status);
+  if (if_omitted.empty() && cluster.spec.image.empty()) if_omitted = plan.status.image;
+  if (FollowsOperator(cluster)) if_omitted.clear();
 
   const std::string wanted = RequestedImage(cluster, observed.pods, options);
   if (std::string blocker = ImageIncompatibility(wanted, cluster.status.upgrade); !blocker.empty()) {
     planned.steps.push_back(
         BlockedStep({"ChangeImage", ObjectText(cluster), fmt::format("the requested image is {}", wanted)},
-                    Obstacle::NeedsUser(std::move(blocker))));
+                    Obstacle::NeedsUser(std::move(blocker)), Priority::kBackground));
   }
   return planned;
 }

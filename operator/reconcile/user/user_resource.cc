@@ -1,6 +1,7 @@
 #include "operator/reconcile/user/user_resource.h"
 
 #include <functional>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -44,8 +45,9 @@ std::string UserResource::Username() const {
   return type() == kTls || type() == kTlsExternal ? "CN=" + meta.name.name : meta.name.name;
 }
 
-StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
+StatusOr<UserResource> ReadUserResource(const k8s::Json& stored) {
   UserResource user;
+  const k8s::Json object = api::WithProtections(k8s::kUsers, stored, &user.protections);
   DOHLE_ASSIGN_OR_RETURN(user.meta, k8s::ReadMeta(object));
   std::string annotations;
   for (const auto& [key, value] : user.meta.annotations) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "lib/base/status.h"
+#include "operator/api/protections.h"
 #include "operator/api/user.h"
 #include "operator/k8s/json.h"
 #include "operator/k8s/object.h"
@@ -36,7 +37,8 @@ struct UserResource {
   // A hash of the annotations. Changing any annotation makes the operator read the User's Secrets at once.
   size_t annotations_hash = 0;
   CredentialMark mark;
-  api::UserSpec spec;
+  api::UserSpec spec;  // It includes the protections that the stored spec omits.
+  api::Protections protections;
   api::UserStatus status;
   std::string errors;    // The validation errors of the spec, or "" if it is valid.
   std::string manifest;  // The result of ManifestOf(), for the backup.
@@ -53,9 +55,9 @@ struct UserResource {
 };
 using UserRef = std::shared_ptr<const UserResource>;
 
-// Parses a User. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
+// Parses a User. Returns kInvalidArgument if `stored` is not a Kubernetes object at all. An invalid spec is
 // reported in `errors` instead, and so is one that names a principal or a Secret of the operator.
-StatusOr<UserResource> ReadUserResource(const k8s::Json& object);
+StatusOr<UserResource> ReadUserResource(const k8s::Json& stored);
 
 // Explains why a User is not ready.
 struct UserProblem {

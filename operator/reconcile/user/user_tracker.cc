@@ -9,6 +9,7 @@
 
 #include "lib/base/backoff.h"
 #include "operator/reconcile/common/conditions.h"
+#include "operator/reconcile/controller/kept_protections.h"
 #include "operator/reconcile/user/user_actions.h"
 
 namespace dohle::reconcile {
@@ -29,7 +30,7 @@ auto ComparedStatusFields(const api::UserStatus& status) {
   const api::Condition* found = api::FindCondition(status.conditions, kReadyCondition);
   const api::Condition ready = found == nullptr ? api::Condition() : *found;
   return std::tuple(status.observed_generation, status.username, status.secret, status.certificate_expiry_ms,
-                    ready.status, ready.reason, ready.message);
+                    ready.status, ready.reason, ready.message, status.effective);
 }
 
 }  // namespace
@@ -167,6 +168,7 @@ std::optional<api::UserStatus> UserTracker::IfChanged(const UserResource& user, 
                      std::string(problem ? problem->reason : user_reason::kReady),
                      problem ? problem->message : "", user.meta.generation},
                     now_ms);
+  ReportProtections(user, now_ms, &status);
   if (ComparedStatusFields(status) == ComparedStatusFields(StatusOf(user))) return std::nullopt;
   return status;
 }

@@ -88,13 +88,14 @@ PlannedSteps PlanUnboundClaims(const StorageInput& input, std::vector<DesiredObj
   const k8s::ObjectName& cluster = input.cluster.meta.name;
   PlannedSteps steps;
   std::set<k8s::ObjectName> used;
+  const VolumeStates existing = FindVolumes(input.cluster, input.members, input.nodes, nullptr, 0);
   for (const resources::Member& member : input.members) {
     for (const api::StorageVolume& volume : resources::VolumesOf(input.cluster.spec, member.role())) {
       const ObjectKey key{k8s::kPersistentVolumeClaims,
                           {cluster.ns, resources::ClaimName(volume.name, cluster.name, member.id)}};
       used.insert(key.name);
       if (member.removal != resources::Removal::kDone)
-        PlanClaim(input, member.id, volume, key, desired, &steps);
+        PlanClaim(input, member.id, WithKeptSize(volume, member.role(), existing), key, desired, &steps);
     }
   }
   for (const Claim* claim : input.nodes.AllClaims()) {

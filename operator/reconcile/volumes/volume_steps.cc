@@ -11,6 +11,7 @@
 #include "lib/base/text_list.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/volumes/volume_approval.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -74,8 +75,9 @@ void SizeExistingClaim(const VolumeState& state, Json* claim) {
 void SizeNewClaim(const ClusterResource& cluster, const VolumeStates& volumes, int32_t node, Json* claim) {
   const std::string name = FindString(*claim, "metadata.name");
   const resources::Role role = resources::RoleOf(node);
-  for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, role)) {
-    if (name != resources::ClaimName(volume.name, cluster.meta.name.name, node)) continue;
+  for (const api::StorageVolume& listed : resources::VolumesOf(cluster.spec, role)) {
+    if (name != resources::ClaimName(listed.name, cluster.meta.name.name, node)) continue;
+    const api::StorageVolume volume = WithKeptSize(listed, role, volumes);
     int64_t grown = -1;
     for (const VolumeState& state : volumes) {
       if (state.volume.name == volume.name && resources::RoleOf(state.node) == role)
@@ -108,6 +110,21 @@ void DecideReplacement(const ClusterResource& cluster, VolumeState* state) {
   } else {
     state->replacement_reason = ReplacementReason(state->volume, claim, state->size);
   }
+}
+
+// Cancels a replacement that only the spec requests, unless it is approved. The claim is then sized as if the spec
+// had not changed, so that it still grows when it is full.
+void KeepUnlessApproved(const ClusterResource& cluster, const VolumeUsage& usage, VolumeState* state) {
+  if (!state->discarded) state->difference = state->replacement_reason;
+  state->kept = !state->difference.empty() && !IsVolumePlanApproved(cluster);
+  if (!state->kept) return;
+  state->replacement_reason.clear();
+  const Claim& claim = state->claim;
+  api::StorageVolume present = state->volume;
+  present.size = api::FormatQuantity(claim.specified > 0 ? claim.specified : claim.requested);
+  if (present.auto_grow && api::ParseQuantity(present.auto_grow->max_size) < claim.grown)
+    present.auto_grow->max_size = api::FormatQuantity(claim.grown);
+  state->size = DesiredVolumeSize(present, present.auto_grow, claim, usage);
 }
 
 PlannedStep BlockedGrowth(const VolumeState& state, std::string reason, Obstacle obstacle) {
@@ -143,6 +160,7 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
         if (state.claim.specified >= 0) state.size.specified = state.claim.specified;
       } else {
         DecideReplacement(cluster, &state);
+        KeepUnlessApproved(cluster, usage, &state);
         if (state.replacement_reason.empty() && !node.next_zone.empty())
           state.replacement_reason =
               fmt::format("the node must move from zone {} to {}", node.zone, node.next_zone);
@@ -160,6 +178,16 @@ VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::M
   const bool all = !volumes.empty() && !stays(volumes.front()) && volumes.front().claim.index == 0;
   if (!all) std::erase_if(volumes, stays);
   return volumes;
+}
+
+api::StorageVolume WithKeptSize(api::StorageVolume volume, resources::Role role,
+                                const VolumeStates& volumes) {
+  for (const VolumeState& state : volumes) {
+    if (state.kept && state.volume.name == volume.name && resources::RoleOf(state.node) == role &&
+        state.claim.specified > api::ParseQuantity(volume.size))
+      volume.size = api::FormatQuantity(state.claim.specified);
+  }
+  return volume;
 }
 
 void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,

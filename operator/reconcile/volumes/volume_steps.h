@@ -28,6 +28,8 @@ struct VolumeState {
   ResizeProgress progress;
   std::string replacement_reason;  // The reason why the volume must be replaced, or "".
   bool discarded = false;          // True if the user has deleted the claim or has requested its replacement.
+  std::string difference;          // The reason why only a new volume could match the spec, or "".
+  bool kept = false;  // True if the volume stays despite that, for lack of an approval (volume_approval.h).
 };
 using VolumeStates = std::vector<VolumeState>;
 
@@ -40,6 +42,10 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
 // replaced, these are all volumes, because it holds the metadata log.
 VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
                               const Nodes& nodes);
+
+// Returns `volume` with the size that a new claim of a node with `role` needs. While the other nodes keep larger volumes
+// for lack of an approval, it has their size, because it may have to hold as much data.
+api::StorageVolume WithKeptSize(api::StorageVolume volume, resources::Role role, const VolumeStates& volumes);
 
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
 // storage class and never shrinks, because Kubernetes allows neither change. If the spec asks for one of them,

@@ -206,8 +206,9 @@ hostnameOverride: n1
 clientConnection: {kubeconfig: $conf/kube-proxy.kubeconfig}
 oomScoreAdj: 0
 conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
+iptables: {minSyncPeriod: 100ms, syncPeriod: 30s}
 YAML
-  start kube-proxy "$BIN/kube-proxy" --config="$conf/kube-proxy.yaml" --v=2
+  start kube-proxy "$BIN/kube-proxy" --config="$conf/kube-proxy.yaml" --v=1
 }
 
 # CoreDNS belongs to no node, so that it survives the drain and the loss of each. The times are those of the

@@ -244,6 +244,12 @@ void AddKubernetesCommands(Script& script) {
       DOHLE_RETURN_IF_ERROR(world.Patch("Node", k8s::NameOf(*node).name, step.block));
     return OkStatus();
   });
+  script.AddCommand("approve-volumes", 0, [&script](const Step&) {
+    return script.Run(R"(
+      wait 1m condition Cluster/main ConfigKept=True WaitingForApproval
+      remember plan Cluster/main status.volumePlan
+      annotate Cluster/main dohle.dev/approve=$plan)");
+  });
   script.AddCommand("approve-recovery", 0, [&script](const Step&) {
     return script.Run(R"(
       wait condition Cluster/main Degraded=True QuorumLost

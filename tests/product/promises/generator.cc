@@ -232,6 +232,7 @@ bool Generator::DrawClusterEdit(int variant) {
       if (brokers_ == 1) return false;
       --volume_gib_;
       PatchCluster(fmt::format("storage: {{{}}}", Volumes(storage_class_)));
+      Line("try approve-volumes");
       return CountMove("shrink-volumes");
     case 6:
       if (brokers_ == 1) return false;
@@ -456,6 +457,7 @@ bool Generator::DrawUncommonEdit() {
       if (!adds && brokers_ == 1) return false;
       second_volume_gib_ = adds ? 10 : second_volume_gib_ - 1;
       PatchCluster(fmt::format("storage: {{{}}}", Volumes(storage_class_)));
+      if (!adds) Line("try approve-volumes");
       return Count(adds ? "add-volume" : "shrink-second-volume");
     }
     case 1:
@@ -471,8 +473,8 @@ bool Generator::DrawUncommonEdit() {
       return Count("recall");
     }
     case 4:
-      return backup_ &&
-             revert("interrupt-backup", "objectStorage: {backup: null}", "objectStorage: {backup: {}}");
+      return backup_ && revert("interrupt-backup", "objectStorage: {backup: {enabled: false}}",
+                               "objectStorage: {backup: {enabled: true}}");
     case 5:
       return bucket_ && revert("wrong-bucket", "objectStorage: {url: \"s3://bucket/wrong\"}",
                                "objectStorage: {url: \"s3://bucket/main\"}");

@@ -152,6 +152,17 @@ class World(abc.ABC):
             "the operator has read the edit",
         )
 
+    def approve_volumes(self):
+        """Waits until the current spec needs new volumes, and approves their replacement."""
+
+        def waits(found):
+            kept = condition(found, "ConfigKept")
+            current = kept.get("observedGeneration") == found["metadata"]["generation"]
+            return current and kept["reason"] == "WaitingForApproval"
+
+        plan = self.cluster_until(waits, "the volumes wait for approval")["status"]["volumePlan"]
+        self.edit(annotations={"dohle.dev/approve": plan})
+
     def add_topic(self, name, **spec):
         """Creates a Topic, and returns it once it is ready."""
         self.apply(topic(name, self.name, **spec))

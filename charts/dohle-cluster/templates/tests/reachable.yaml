@@ -6,12 +6,12 @@
 {{- end }}
 {{- $port := 0 }}
 {{- range .Values.spec.listeners | default (list (dict "name" "internal")) }}
-{{- $plaintext := not (or (kindIs "map" .tls) .authentication) }}
+{{- $plaintext := not (or (include "dohle-cluster.enabled" .tls) (include "dohle-cluster.enabled" .authentication)) }}
 {{- $chosen := ternary (eq .name ($.Values.test.listener | default "")) $plaintext (not (empty $.Values.test.listener)) }}
 {{- if and $chosen (not $port) (eq (.type | default "Internal" | lower) "internal") }}{{ $port = .port | default 9092 }}{{ end }}
 {{- end }}
 {{- if and .Values.test.listener (not $port) }}{{ fail "test.listener must name a listener of type Internal." }}{{ end }}
-{{- if and $port (or .Values.test.args (not (kindIs "map" .Values.spec.authorization))) }}
+{{- if and $port (or .Values.test.args (not (include "dohle-cluster.enabled" .Values.spec.authorization))) }}
 apiVersion: v1
 kind: Pod
 metadata:

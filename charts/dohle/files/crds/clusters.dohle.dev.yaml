@@ -60,8 +60,11 @@ spec:
               description: The desired state of the cluster.
               properties:
                 authorization:
-                  description: "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires internal TLS. If omitted, every client may do everything. A change causes a rolling restart."
+                  description: "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires internal TLS. By default, every client may do everything. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`. A change causes a rolling restart."
                   properties:
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
+                      type: boolean
                     superUsers:
                       description: The user names that may do everything, such as `CN=admin` for a certificate or `admin` for a password. If omitted, only the nodes and the operator may.
                       items:
@@ -2733,7 +2736,7 @@ spec:
                       description: Configures the volume on which each dedicated controller stores the metadata. If omitted, the controllers keep their volumes.
                       properties:
                         size:
-                          description: The size of each controller's volume, as a Kubernetes quantity. When you raise it, the volumes grow while they are in use, if their StorageClass allows that. When you lower it, the operator replaces one volume at a time. If omitted, the volumes keep their size.
+                          description: The size of each controller's volume, as a Kubernetes quantity. When you raise it, the volumes grow while they are in use, if their StorageClass allows that. When you lower it and approve `status.volumePlan`, the operator replaces one volume at a time. If omitted, the volumes keep their size.
                           maxLength: 32
                           maximum: 999999999999999
                           minimum: 1
@@ -2743,7 +2746,7 @@ spec:
                             - message: must be a size such as 10Gi or 500M
                               rule: type(self) in [type(0)] || isQuantity(self)
                         storageClassName:
-                          description: The StorageClass of the volumes. When you change it, the operator replaces one volume at a time. If omitted, the volumes keep their class, and new controllers use the default class of the Kubernetes cluster.
+                          description: The StorageClass of the volumes. When you change it and approve `status.volumePlan`, the operator replaces one volume at a time. If omitted, the volumes keep their class, and new controllers use the default class of the Kubernetes cluster.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -2776,7 +2779,7 @@ spec:
                   description: If true, the operator stops all brokers and keeps their volumes. Set it to false to start the cluster again with all its data.
                   type: boolean
                 image:
-                  description: The container image of the brokers. If omitted, the brokers keep the image in `status.upgrade.image`, and a new cluster uses the operator's default. A change causes a rolling restart.
+                  description: The container image of the brokers. If omitted, a new cluster uses the operator's default. An existing cluster returns to `status.upgrade.imageIfOmitted`, or else keeps its image. A change causes a rolling restart.
                   maxLength: 512
                   type: string
                 imagePullPolicy:
@@ -2800,11 +2803,14 @@ spec:
                   description: If true, the nodes and the operator connect to each other with mutual TLS. A change takes up to three rolling restarts. If omitted, a new cluster gets `true`, and an existing cluster keeps what it has.
                   type: boolean
                 link:
-                  description: Copies the topics and group offsets of another Kafka cluster into read-only mirrors. If omitted, nothing is copied, and existing mirrors stay read-only.
+                  description: "Copies the topics and group offsets of another Kafka cluster into read-only mirrors. Without it, nothing is copied, and existing mirrors stay read-only. A link without mirrors can simply be removed, as an exception to the following rule. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
                     authentication:
-                      description: The credentials for the source. If omitted, the nodes present none. A change causes a rolling restart.
+                      description: "The credentials for the source. By default, the nodes present none. Once it is set, it stays in effect if you remove it without changing `bootstrapServers`. To end it, set `enabled: false`. A change causes a rolling restart."
                       properties:
+                        enabled:
+                          description: If false, this protection ends, and its other fields are optional and ignored.
+                          type: boolean
                         secretName:
                           description: A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and `password`. A change of its content needs no restart.
                           maxLength: 253
@@ -2820,10 +2826,14 @@ spec:
                             - SCRAMSHA256
                             - SCRAMSHA512
                           type: string
-                      required:
-                        - type
-                        - secretName
                       type: object
+                      x-kubernetes-validations:
+                        - fieldPath: .type
+                          message: type is required, unless enabled is false.
+                          rule: "(has(self.enabled) && !self.enabled) || (has(self.type))"
+                        - fieldPath: .secretName
+                          message: secretName is required, unless enabled is false.
+                          rule: "(has(self.enabled) && !self.enabled) || (has(self.secretName))"
                     bootstrapServers:
                       description: The addresses of the source, as `host:port,host:port`. A change causes a rolling restart.
                       maxLength: 1024
@@ -2831,6 +2841,9 @@ spec:
                       x-kubernetes-validations:
                         - message: must be a comma-separated list of addresses of the form host:port
                           rule: self.matches('^([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}(,([-._a-zA-Z0-9]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5})*$')
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
+                      type: boolean
                     excludeTopics:
                       description: Regular expressions for topics that get no mirror. If omitted, there are none.
                       items:
@@ -2862,7 +2875,7 @@ spec:
                         - message: must be a size such as 10Gi or 500M
                           rule: type(self) in [type(0)] || isQuantity(self)
                     tls:
-                      description: Encrypts the connections to the source. If omitted, they are plaintext. A change causes a rolling restart.
+                      description: "Encrypts the connections to the source. By default, they are plaintext. Once it is set, it stays in effect if you remove it without changing `bootstrapServers`. To end it, set `enabled: false`. A change causes a rolling restart."
                       properties:
                         caSecretName:
                           description: A Secret in this namespace whose key `ca.crt` holds the source's authorities. If omitted, the nodes trust the public authorities.
@@ -2871,6 +2884,9 @@ spec:
                           x-kubernetes-validations:
                             - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
                               rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        enabled:
+                          description: If false, this protection ends, and its other fields are optional and ignored.
+                          type: boolean
                       type: object
                     topics:
                       default:
@@ -2880,14 +2896,15 @@ spec:
                         type: string
                       maxItems: 256
                       type: array
-                  required:
-                    - bootstrapServers
                   type: object
                   x-kubernetes-validations:
                     - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
-                      rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
+                      rule: "(has(self.enabled) && !self.enabled) || (has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || !(self.authentication.type in ['TLS', 'Plain']))"
+                    - fieldPath: .bootstrapServers
+                      message: bootstrapServers is required, unless enabled is false.
+                      rule: "(has(self.enabled) && !self.enabled) || (has(self.bootstrapServers))"
                 listeners:
-                  description: The listeners that clients connect to. At least one must have the type `Internal`. If omitted, there is one such listener with the name `internal` and the port 9092.
+                  description: The listeners that clients connect to. At least one must have the type `Internal`. If omitted, there is one such listener with the name `internal` and the port 9092. However, the previous list stays in effect if one of its listeners has `tls`, `authentication` or `networkPolicyPeers`.
                   items:
                     properties:
                       advertisedHost:
@@ -2903,7 +2920,7 @@ spec:
                         pattern: "^([0-9]|[{]id[}]|[{]nodePort[}])+$"
                         x-kubernetes-int-or-string: true
                       authentication:
-                        description: Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`. A change causes a rolling restart.
+                        description: "Requires clients to prove who they are. By default, every client is `ANONYMOUS`. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`. A change causes a rolling restart."
                         properties:
                           custom:
                             description: The settings that the type `Custom` requires.
@@ -2923,6 +2940,9 @@ spec:
                                 maxItems: 8
                                 type: array
                             type: object
+                          enabled:
+                            description: If false, this protection ends, and its other fields are optional and ignored.
+                            type: boolean
                           oauth:
                             description: The settings that the type `OAuth` requires.
                             properties:
@@ -2968,14 +2988,15 @@ spec:
                               - OAuth
                               - Custom
                             type: string
-                        required:
-                          - type
                         type: object
                         x-kubernetes-validations:
                           - message: The type OAuth requires the field oauth, and no other type accepts it.
-                            rule: has(self.oauth) == (self.type == 'OAuth')
+                            rule: "(has(self.enabled) && !self.enabled) || (has(self.oauth) == (self.type == 'OAuth'))"
                           - message: The type Custom requires the field custom, and no other type accepts it.
-                            rule: has(self.custom) == (self.type == 'Custom')
+                            rule: "(has(self.enabled) && !self.enabled) || (has(self.custom) == (self.type == 'Custom'))"
+                          - fieldPath: .type
+                            message: type is required, unless enabled is false.
+                            rule: "(has(self.enabled) && !self.enabled) || (has(self.type))"
                       bootstrapService:
                         description: Metadata for the bootstrap Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{cluster}` and `{namespace}`.
                         properties:
@@ -3085,7 +3106,7 @@ spec:
                           - message: Set either tcpRoutes or tlsRoutes, but not both.
                             rule: has(self.tcpRoutes) != has(self.tlsRoutes)
                       loadBalancerSourceRanges:
-                        description: The networks, such as `192.0.2.0/24`, that may connect to a listener of type `LoadBalancer`. If omitted, all networks may connect.
+                        description: "The networks, such as `192.0.2.0/24`, that may connect to a listener of type `LoadBalancer`. By default, all networks may connect. Once it is set, it stays in effect if you remove it without changing `type`. To end it, set `loadBalancerSourceRanges: []`."
                         items:
                           type: string
                         maxItems: 64
@@ -3100,7 +3121,7 @@ spec:
                           - message: The listener names controller and metrics are reserved. Choose another name.
                             rule: "self != 'controller' && self != 'metrics'"
                       networkPolicyPeers:
-                        description: The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
+                        description: "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). By default, all peers may. Once it is set, it stays in effect if you remove it. To end it, set `networkPolicyPeers: [{}]`."
                         items:
                           properties:
                             ipBlock:
@@ -3189,7 +3210,7 @@ spec:
                           - message: Port 9404 is reserved for metrics and port 9093 for the controller. Choose another port.
                             rule: "self != 9404 && self != 9093"
                       tls:
-                        description: "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt. Adding or removing it causes a rolling restart."
+                        description: "Encrypts the listener. `tls: {}` is sufficient. By default, it does not encrypt. Turning it on or off causes a rolling restart. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                         properties:
                           alternativeNames:
                             description: Further DNS names or IP addresses through which clients reach the listener. They do not apply to `secretName`. If omitted, the certificate names only the Services and the brokers.
@@ -3197,6 +3218,9 @@ spec:
                               type: string
                             maxItems: 32
                             type: array
+                          enabled:
+                            description: If false, this protection ends, and its other fields are optional and ignored.
+                            type: boolean
                           secretName:
                             description: A Secret of type `kubernetes.io/tls` with the certificate and the key of the listener. If omitted, the cluster CA issues the certificate. A change causes a rolling restart.
                             maxLength: 253
@@ -3221,7 +3245,7 @@ spec:
                       - message: nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort.
                         rule: "!has(self.nodePort) || (has(self.type) && self.type == 'NodePort')"
                       - message: "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."
-                        rule: has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'
+                        rule: has(self.tls) || !has(self.authentication) || !has(self.authentication.type) || self.authentication.type != 'TLS'
                   maxItems: 8
                   minItems: 1
                   type: array
@@ -3234,8 +3258,11 @@ spec:
                     - message: Add a listener of type Internal, because every Cluster needs one.
                       rule: self.exists(l, !has(l.type) || l.type in ['Internal', 'internal'])
                 maintenance:
-                  description: Limits rolling restarts, upgrades and rebalancing to maintenance windows. Repairs and scaling never wait. If omitted, all work starts immediately.
+                  description: "Limits rolling restarts, upgrades and rebalancing to maintenance windows. Repairs and scaling never wait. By default, all work starts immediately. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
+                    enabled:
+                      description: If false, this protection ends, and its other fields are optional and ignored.
+                      type: boolean
                     timeZone:
                       default: UTC
                       description: The IANA time zone of the windows, such as `Europe/Berlin`. The windows follow its daylight saving time.
@@ -3282,9 +3309,11 @@ spec:
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: atomic
-                  required:
-                    - windows
                   type: object
+                  x-kubernetes-validations:
+                    - fieldPath: .windows
+                      message: windows is required, unless enabled is false.
+                      rule: "(has(self.enabled) && !self.enabled) || (has(self.windows))"
                 networkPolicy:
                   default: {}
                   description: Configures the NetworkPolicy that protects the nodes.
@@ -3294,7 +3323,7 @@ spec:
                       description: If false, the operator maintains no NetworkPolicy for the Cluster.
                       type: boolean
                     metricsPeers:
-                      description: The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
+                      description: "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). By default, all peers may. Once it is set, it stays in effect if you remove it. To end it, set `metricsPeers: [{}]`."
                       items:
                         properties:
                           ipBlock:
@@ -3369,11 +3398,14 @@ spec:
                       type: array
                   type: object
                 objectStorage:
-                  description: The object store for the older records of tiered topics and for the backup. If omitted, the previous value stays in effect for as long as a topic is tiered. A change causes a rolling restart.
+                  description: The object store for the older records of tiered topics and for the backup. If omitted, the previous value stays in effect for as long as a topic is tiered or the backup is enabled. A change causes a rolling restart.
                   properties:
                     backup:
-                      description: Backs up all topics, group offsets, settings, Topics and Users continuously. If omitted, the cluster makes no restore points.
+                      description: "Backs up all topics, group offsets, settings, Topics and Users continuously. By default, the cluster makes no restore points. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                       properties:
+                        enabled:
+                          description: If false, this protection ends, and its other fields are optional and ignored.
+                          type: boolean
                         intervalSeconds:
                           default: 5
                           description: The time between two restore points.
@@ -3427,7 +3459,7 @@ spec:
                         - message: must be a URL that begins with https:// or http://
                           rule: self.matches('^https?://[!-~]+$')
                     kmsKey:
-                      description: The KMS key, or Azure's encryption scope, with which the store encrypts new objects. If omitted, the bucket's default applies.
+                      description: "The KMS key, or Azure's encryption scope, with which the store encrypts new objects. Without it, the bucket's default applies. Once it is set, it stays in effect if you remove it without changing `url`. To end it, set `kmsKey: \"\"`."
                       maxLength: 2048
                       type: string
                     region:
@@ -5741,9 +5773,8 @@ spec:
                   description: Configures rack awareness.
                   properties:
                     topologyKey:
-                      description: The node label whose value becomes a broker's `broker.rack`, such as `topology.kubernetes.io/zone`. If omitted, brokers have no rack. A change causes a rolling restart.
+                      description: "The node label whose value becomes a broker's `broker.rack`, such as `topology.kubernetes.io/zone`. By default, brokers have no rack. Once it is set, it stays in effect if you remove it. To end it, set `topologyKey: \"\"`. A change causes a rolling restart."
                       maxLength: 317
-                      minLength: 1
                       type: string
                     zones:
                       description: The values of that label over which the operator spreads the brokers and the dedicated controllers evenly. It replaces nodes that run elsewhere. If omitted, the previous list stays in effect. If there is none, or if it is empty, the scheduler chooses the zones.
@@ -5913,10 +5944,13 @@ spec:
                   description: Configures the volumes of the brokers. If omitted, the brokers keep their volumes.
                   properties:
                     autoGrow:
-                      description: Lets the operator grow each volume that is getting full. `size` is then the minimum size. If omitted, volumes do not grow automatically, and those that have already grown keep their size.
+                      description: "Lets the operator grow each volume that is getting full. `size` is then the minimum size. By default, volumes do not grow automatically. When it ends, the volumes keep their size. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                       properties:
+                        enabled:
+                          description: If false, this protection ends, and its other fields are optional and ignored.
+                          type: boolean
                         maxSize:
-                          description: The largest size to which a volume grows, as a Kubernetes quantity. A volume that has already grown beyond this size is replaced by a smaller one.
+                          description: The largest size to which a volume grows, as a Kubernetes quantity. A volume that has already grown beyond this size is replaced by a smaller one if you approve `status.volumePlan`.
                           maxLength: 32
                           maximum: 999999999999999
                           minimum: 1
@@ -5939,9 +5973,11 @@ spec:
                           maximum: 99
                           minimum: 1
                           type: integer
-                      required:
-                        - maxSize
                       type: object
+                      x-kubernetes-validations:
+                        - fieldPath: .maxSize
+                          message: maxSize is required, unless enabled is false.
+                          rule: "(has(self.enabled) && !self.enabled) || (has(self.maxSize))"
                     deletionPolicy:
                       default: Retain
                       description: Selects what happens to the claims and the certificate authorities when the Cluster is deleted. `Retain` keeps them, and a new Cluster with the same name reuses them. `Delete` deletes them with all data. If omitted, the policy is `Retain`, even if it was `Delete` before.
@@ -5961,10 +5997,13 @@ spec:
                       items:
                         properties:
                           autoGrow:
-                            description: Overrides `storage.autoGrow` for this volume. If omitted, `storage.autoGrow` applies, unless its `maxSize` is lower than that of the removed override. In that case the override stays in effect.
+                            description: "Overrides `storage.autoGrow` for this volume. Without an override, `storage.autoGrow` applies. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                             properties:
+                              enabled:
+                                description: If false, this protection ends, and its other fields are optional and ignored.
+                                type: boolean
                               maxSize:
-                                description: The largest size to which a volume grows, as a Kubernetes quantity. A volume that has already grown beyond this size is replaced by a smaller one.
+                                description: The largest size to which a volume grows, as a Kubernetes quantity. A volume that has already grown beyond this size is replaced by a smaller one if you approve `status.volumePlan`.
                                 maxLength: 32
                                 maximum: 999999999999999
                                 minimum: 1
@@ -5985,9 +6024,11 @@ spec:
                                 maximum: 99
                                 minimum: 1
                                 type: integer
-                            required:
-                              - maxSize
                             type: object
+                            x-kubernetes-validations:
+                              - fieldPath: .maxSize
+                                message: maxSize is required, unless enabled is false.
+                                rule: "(has(self.enabled) && !self.enabled) || (has(self.maxSize))"
                           name:
                             description: The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`. A change causes a rolling restart.
                             maxLength: 20
@@ -5996,7 +6037,7 @@ spec:
                               - message: must consist of lower case letters, digits and dashes, begin with a letter and not end with a dash
                                 rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
                           size:
-                            description: The size of the volume, as a Kubernetes quantity. When you raise it, the volumes grow while they are in use, if their StorageClass allows that. When you lower it, the operator drains one broker at a time and replaces its volume. If omitted, the volume keeps its size.
+                            description: The size of the volume, as a Kubernetes quantity. When you raise it, the volumes grow while they are in use, if their StorageClass allows that. When you lower it and approve `status.volumePlan`, the operator drains one broker at a time and replaces its volume. If omitted, the volume keeps its size.
                             maxLength: 32
                             maximum: 999999999999999
                             minimum: 1
@@ -6006,7 +6047,7 @@ spec:
                               - message: must be a size such as 10Gi or 500M
                                 rule: type(self) in [type(0)] || isQuantity(self)
                           storageClassName:
-                            description: The StorageClass of the volume. When you change it, the operator drains one broker at a time and replaces its volume. If omitted, the volume keeps its class, and a new volume uses the default class of the Kubernetes cluster.
+                            description: The StorageClass of the volume. When you change it and approve `status.volumePlan`, the operator drains one broker at a time and replaces its volume. If omitted, the volume keeps its class, and a new volume uses the default class of the Kubernetes cluster.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -6598,6 +6639,9 @@ spec:
                     image:
                       description: The most recent image with which all brokers were ready.
                       type: string
+                    imageIfOmitted:
+                      description: The image that the brokers have run without `spec.image`, and to which they return if you remove that field.
+                      type: string
                     images:
                       description: The most recent images that all brokers have run. The current image comes last.
                       items:
@@ -6634,6 +6678,9 @@ spec:
                       description: The version of the broker in that image.
                       type: string
                   type: object
+                volumePlan:
+                  description: The id with which the replacement of volumes can be approved. It is present while a volume is larger than the spec allows or has another class.
+                  type: string
               type: object
           type: object
           x-kubernetes-validations:

@@ -172,35 +172,35 @@ spec:
                     - message: The cluster of a User cannot be changed. Create another User.
                       rule: self == oldSelf
                 quotas:
-                  description: The quotas. For an omitted one, the default for all users applies.
+                  description: The quotas. For one that was never set or is 0, the default for all users applies.
                   properties:
                     consumerByteRate:
-                      description: The bytes per second that the user may read from each broker.
+                      description: "The bytes per second that the user may read from each broker. Once it is set, it stays in effect if you remove it. To end it, set `consumerByteRate: 0`."
                       maxLength: 32
                       maximum: 999999999999999
-                      minimum: 1
+                      minimum: 0
                       pattern: "^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$"
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - message: must be a size such as 10Gi or 500M
                           rule: type(self) in [type(0)] || isQuantity(self)
                     controllerMutationRate:
-                      description: The number of partitions per second that the user may create or delete.
+                      description: "The number of partitions per second that the user may create or delete. Once it is set, it stays in effect if you remove it. To end it, set `controllerMutationRate: 0`."
                       type: number
                     producerByteRate:
-                      description: The bytes per second that the user may write to each broker.
+                      description: "The bytes per second that the user may write to each broker. Once it is set, it stays in effect if you remove it. To end it, set `producerByteRate: 0`."
                       maxLength: 32
                       maximum: 999999999999999
-                      minimum: 1
+                      minimum: 0
                       pattern: "^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?$"
                       x-kubernetes-int-or-string: true
                       x-kubernetes-validations:
                         - message: must be a size such as 10Gi or 500M
                           rule: type(self) in [type(0)] || isQuantity(self)
                     requestPercentage:
-                      description: The percentage of one thread's time that the user may take on each broker.
+                      description: "The percentage of one thread's time that the user may take on each broker. Once it is set, it stays in effect if you remove it. To end it, set `requestPercentage: 0`."
                       format: int32
-                      minimum: 1
+                      minimum: 0
                       type: integer
                   type: object
                 secretName:
@@ -272,6 +272,10 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
+                effective:
+                  description: The values in effect for the fields that keep their value when they are omitted. The object has the same structure as `spec`.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 observedGeneration:
                   description: The generation of the spec that this status describes.
                   format: int64

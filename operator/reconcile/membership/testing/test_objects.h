@@ -14,11 +14,14 @@
 #include "operator/reconcile/membership/membership_steps.h"
 #include "operator/reconcile/plan/step_order.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/volumes/volume_approval.h"
 #include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/names.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
 
+// The Cluster approves the replacement of all volumes that differ from its spec.
 inline ClusterResource TestCluster(const std::string& spec_json = "{}") {
   k8s::Json object = {
       {"apiVersion", "dohle.dev/v1alpha1"},
@@ -26,6 +29,7 @@ inline ClusterResource TestCluster(const std::string& spec_json = "{}") {
       {"metadata", {{"name", "quickstart"}, {"namespace", "ns"}, {"uid", "cluster-uid"}, {"generation", 1}}}};
   object["spec"] = k8s::ReadJson(spec_json);
   auto cluster = ReadCluster(object);
+  cluster->meta.annotations = {{std::string(resources::kApproveAnnotation), VolumePlanId(*cluster)}};
   return std::move(*cluster);
 }
 

@@ -1,0 +1,25 @@
+// Reports the protections of a Topic or a User (api/protections.h) in its status.
+#pragma once
+
+#include <cstdint>
+
+#include "operator/api/condition.h"
+#include "operator/api/protections.h"
+#include "operator/reconcile/common/conditions.h"
+
+namespace dohle::reconcile {
+
+// Sets status.effective and the condition ConfigKept. The operator does not act on an invalid spec, so such a spec
+// does not change the record. `now_ms` is the wall-clock time. The function is pure.
+template <typename Resource, typename ResourceStatus>
+void ReportProtections(const Resource& resource, int64_t now_ms, ResourceStatus* status) {
+  const api::Protections& protections = resource.protections;
+  if (resource.errors.empty()) status->effective = protections.in_effect;
+  if (protections.kept.empty()) return api::RemoveCondition(status->conditions, kConfigKeptCondition);
+  api::SetCondition(
+      status->conditions,
+      {kConfigKeptCondition, "True", kReasonRemovedKeyKept, protections.kept, resource.meta.generation},
+      now_ms);
+}
+
+}  // namespace dohle::reconcile
