@@ -428,7 +428,7 @@ TEST_F(ActiveControllerTest, LegacyAlterConfigsRefusesAPermitThatEndangersTheQuo
   resource.resource_name = "1";
   auto& config = resource.configs.emplace_back();
   config.name = std::string(kRestartPermit);
-  config.value = kafka::Text(std::to_string(WallTimeMs() + 60'000));
+  config.value = kafka::Text(std::to_string(60'000));
   const auto error_code = [&] {
     return Await(controller().AlterConfigs(request)).value().responses.at(0).error_code;
   };

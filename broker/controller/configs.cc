@@ -43,7 +43,7 @@ ApiError CheckExists(const MetadataImage& image, const ConfigResource& resource)
 
 // A permit must name one existing node. It cannot be a cluster-wide default.
 ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource& resource,
-                           std::string_view until_ms) {
+                           std::string_view duration_ms) {
   if (resource.name.empty()) {
     return MakeApiError(ErrorCode::kInvalidConfig,
                         "{} can only be set for an individual broker or controller.", kRestartPermit);
@@ -51,7 +51,7 @@ ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource&
   DOHLE_RETURN_IF_API_ERROR(CheckExists(context.image, resource));
   const std::optional<int32_t> id = ParseNumber<int32_t>(resource.name);
   DOHLE_CHECK(id.has_value());  // CheckExists() has accepted the name.
-  return CheckPermit(context, NodeId(*id), until_ms);
+  return CheckPermit(context, NodeId(*id), duration_ms);
 }
 
 bool RequestsPermit(const RecordList& records) {

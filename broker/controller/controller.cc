@@ -118,6 +118,7 @@ env::Task<Status> Controller::Activate(LeaderEpoch epoch, NodeId former) {
     sessions_->Reset(context.image, context.now_ms, former, config_.controller_quorum_fetch_timeout_ms);
     sessions_->ForgetDeletions(context.next_offset - 1);
     periodic_tasks_->Reset(context);
+    runner_->permits() = PermitTimers();
     Changes changes;
     AppendOwnRegistration(context, &changes.records);
     WithdrawAnnouncedReplacements(context.image, &changes.records);
@@ -360,7 +361,12 @@ env::Task<Status> Controller::FenceBroker(NodeId broker, BrokerEpoch epoch, Fenc
 env::Task<StatusOr<absl::Duration>> Controller::RunPeriodicTasks() {
   for (;;) {
     ResponseDecision<PeriodicResult> decide = [this](const DecisionContext& context) {
-      return periodic_tasks_->DecideNext(context, *sessions_);
+      Decision<PeriodicResult> decision;
+      const std::optional<int64_t> expiry_ms = runner_->permits().Expire(context, &decision.records);
+      if (decision.records.empty()) decision = periodic_tasks_->DecideNext(context, *sessions_);
+      if (expiry_ms)
+        decision.response.wait_ms = std::min(decision.response.wait_ms, *expiry_ms - context.now_ms);
+      return decision;
     };
     const StatusOr<PeriodicResult> done = co_await runner_->Run<PeriodicResult>(std::move(decide));
     if (!done.ok()) co_return done.status();

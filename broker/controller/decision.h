@@ -47,7 +47,7 @@ struct DecisionContext {
   Offset next_offset;
   // The time on the monotonic clock.
   int64_t now_ms = 0;
-  // The time since the Unix epoch. It is used only for restart permits and delegation tokens.
+  // The time since the Unix epoch. No timeout may depend on it.
   int64_t wall_ms = 0;
   // The voters of the quorum. They are set only for AlterConfigs and IncrementalAlterConfigs, which check
   // restart permits, and for CreatePartitions.

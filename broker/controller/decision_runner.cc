@@ -202,6 +202,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, const std::string*
         DOHLE_RETURN_IF_ERROR(limits_.Admit(write.image, after, changes.records, *client, &additions));
       }
       NoteDeletions(context, changes.records, sessions_);
+      permits_.OnRecords(context, changes.records);
       // Many decisions can elect a leader. The same batch records what that loses, so no failure can separate them.
       if (config_.rules.record_election_losses)
         AppendLosses(context, LossesOfElections(context, changes.records), &additions);

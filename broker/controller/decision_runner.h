@@ -16,6 +16,7 @@
 #include "broker/controller/decision.h"
 #include "broker/controller/metadata_limits.h"
 #include "broker/controller/request_limits.h"
+#include "broker/controller/restart_permits.h"
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
@@ -98,6 +99,8 @@ class DecisionRunner {
   LogReports& log_reports() { return log_reports_; }
   // Returns the sessions of the brokers. Only decisions may use them.
   BrokerSessions& sessions() { return sessions_; }
+  // Returns the timers of the restart permits. Only decisions may use them.
+  PermitTimers& permits() { return permits_; }
 
  private:
   using Encode = absl::AnyInvocable<StatusOr<metadata::EncodedRecords>(const metadata::WriteContext&)>;
@@ -120,6 +123,7 @@ class DecisionRunner {
   const TopicReservations* reservations_ = nullptr;
   LogReports log_reports_;
   BrokerSessions sessions_{config_.broker_session_timeout_ms, config_.patient_sessions};
+  PermitTimers permits_;
   MetadataLimits limits_;  // The metadata lane guards it.
   std::atomic<int32_t> active_epoch_ = kNotActive;
   const std::shared_ptr<ClientRequestQueue> client_requests_ = std::make_shared<ClientRequestQueue>();

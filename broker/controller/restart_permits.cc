@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
@@ -89,28 +90,30 @@ ApiError CheckVoters(const DecisionContext& context, const UnavailableNodes& una
                   unavailable.Text(), left, voters));
 }
 
+// Returns the duration of the permit of `node`, or 0 if it has none.
+int64_t PermitDurationMs(const MetadataImage& image, NodeId node) {
+  const auto& configs = image.configs.Find(ConfigResourceType::kBroker, std::to_string(node.value()));
+  const auto found = configs.find(kRestartPermit);
+  if (found == configs.end()) return 0;
+  return std::clamp<int64_t>(ParseNumber<int64_t>(found->second).value_or(0), 0, kMaxPermitMs);
+}
+
 }  // namespace
 
 bool HoldsPermit(const DecisionContext& context, NodeId broker) {
-  const auto& configs =
-      context.image.configs.Find(ConfigResourceType::kBroker, std::to_string(broker.value()));
-  const auto found = configs.find(kRestartPermit);
-  return found != configs.end() && ParseNumber<int64_t>(found->second).value_or(0) > context.wall_ms;
+  return PermitDurationMs(context.image, broker) > 0;
 }
 
-ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view until_ms) {
-  const std::optional<int64_t> until = ParseNumber<int64_t>(until_ms);
-  if (!until.has_value()) {
-    return MakeApiError(ErrorCode::kInvalidConfig, "{} must be a timestamp in milliseconds, but it is '{}'.",
-                        kRestartPermit, until_ms);
+ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view duration_ms) {
+  const std::optional<int64_t> duration = ParseNumber<int64_t>(duration_ms);
+  if (!duration.has_value()) {
+    return MakeApiError(ErrorCode::kInvalidConfig, "{} must be a duration in milliseconds, but it is '{}'.",
+                        kRestartPermit, duration_ms);
   }
-  if (*until <= 0) return ApiError();  // The client releases the permit.
-  if (*until <= context.wall_ms || *until > context.wall_ms + kMaxPermitMs) {
+  if (*duration <= 0) return ApiError();  // The client releases the permit.
+  if (*duration > kMaxPermitMs)
     return Refused(
-        fmt::format("A restart permit must expire within the next {} s, but by the controller's clock this "
-                    "one would expire in {} s. Check that the clocks are synchronized.",
-                    kMaxPermitMs / 1000, (*until - context.wall_ms) / 1000));
-  }
+        fmt::format("A restart permit can last at most {} ms, not {} ms.", kMaxPermitMs, *duration));
   const UnavailableNodes unavailable(context, broker);
   DOHLE_RETURN_IF_API_ERROR(CheckVoters(context, unavailable, broker));
   ApiError error;
@@ -126,6 +129,32 @@ void AppendEndOfPermit(const MetadataImage& image, NodeId broker, RecordList* re
   const std::string name = std::to_string(broker.value());
   if (!image.configs.Find(ConfigResourceType::kBroker, name).contains(kRestartPermit)) return;
   records->push_back(ConfigChange({ConfigResourceType::kBroker, name}, kRestartPermit, std::nullopt));
+}
+
+void PermitTimers::OnRecords(const DecisionContext& context, const RecordList& records) {
+  for (const VersionedRecord& each : records) {
+    const auto* record = std::get_if<kafka::ConfigRecord>(&each.record);
+    if (record != nullptr && record->name.view() == kRestartPermit)
+      granted_ms_[std::string(record->resource_name.view())] = context.now_ms;
+  }
+}
+
+std::optional<int64_t> PermitTimers::Expire(const DecisionContext& context, RecordList* records) {
+  std::map<std::string, int64_t> before = std::exchange(granted_ms_, {});
+  std::optional<int64_t> next_ms;
+  const auto check = [&](NodeId node) {
+    const int64_t duration_ms = PermitDurationMs(context.image, node);
+    if (duration_ms == 0) return;
+    const auto granted = *before.try_emplace(std::to_string(node.value()), context.now_ms).first;
+    // A node can be both a broker and a controller.
+    if (!granted_ms_.insert(granted).second) return;
+    const int64_t expiry_ms = granted.second + duration_ms;
+    if (expiry_ms <= context.now_ms) return AppendEndOfPermit(context.image, node, records);
+    next_ms = std::min(next_ms.value_or(expiry_ms), expiry_ms);
+  };
+  for (const auto& [id, registration] : context.image.cluster.brokers) check(id);
+  for (const auto& [id, registration] : context.image.cluster.controllers) check(id);
+  return next_ms;
 }
 
 }  // namespace dohle::controller

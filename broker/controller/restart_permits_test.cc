@@ -23,7 +23,13 @@ class RestartPermitsTest : public ::testing::Test {
     cluster_.SetConfig(ConfigResourceType::kTopic, "t", "min.insync.replicas", "2");
   }
 
-  int64_t Minute() const { return cluster_.wall_ms + 60'000; }
+  int64_t Minute() const { return 60'000; }
+  void Advance(int64_t ms) {
+    cluster_.now_ms += ms;
+    RecordList records;
+    timers_.Expire(cluster_.Context(), &records);
+    cluster_.Replay(records);
+  }
   void Add(kafka::IncrementalAlterConfigsRequest* request, std::string broker, std::string value,
            int8_t op = 0) {
     auto& resource = request->resources.emplace_back();
@@ -35,10 +41,11 @@ class RestartPermitsTest : public ::testing::Test {
     config.value = kafka::Text(std::move(value));
   }
   // Requests a permit. Returns an empty string if it is granted, or else the error code and the message.
-  std::string RequestPermit(int broker, int64_t until_ms) {
+  std::string RequestPermit(int broker, int64_t duration_ms) {
     kafka::IncrementalAlterConfigsRequest request;
-    Add(&request, std::to_string(broker), std::to_string(until_ms));
+    Add(&request, std::to_string(broker), std::to_string(duration_ms));
     const auto decision = IncrementalAlterConfigs(cluster_.Context(), request);
+    timers_.OnRecords(cluster_.Context(), decision.records);
     cluster_.Replay(decision.records);
     return Text(decision.response.responses.at(0));
   }
@@ -65,6 +72,7 @@ class RestartPermitsTest : public ::testing::Test {
   }
 
   TestCluster cluster_;
+  PermitTimers timers_;
 };
 
 TEST_F(RestartPermitsTest, GrantsOnePermitPerPartition) {
@@ -80,9 +88,24 @@ TEST_F(RestartPermitsTest, GrantsOnePermitPerPartition) {
 
 TEST_F(RestartPermitsTest, Expires) {
   EXPECT_EQ(RequestPermit(0), "");
-  cluster_.wall_ms += 60'000;
+  Advance(60'000);
   EXPECT_FALSE(Holds(0));
   EXPECT_EQ(RequestPermit(1), "");
+}
+
+TEST_F(RestartPermitsTest, AnExtensionAndANewControllerStartTheDurationAgain) {
+  EXPECT_EQ(RequestPermit(0), "");
+  Advance(59'000);
+  EXPECT_EQ(RequestPermit(0), "");
+  cluster_.wall_ms += 600'000;
+  Advance(59'000);
+  EXPECT_TRUE(Holds(0));
+  timers_ = PermitTimers();
+  Advance(0);
+  Advance(59'999);
+  EXPECT_TRUE(Holds(0));
+  Advance(1);
+  EXPECT_FALSE(Holds(0));
 }
 
 TEST_F(RestartPermitsTest, CanBeReleased) {
@@ -154,11 +177,11 @@ TEST_F(RestartPermitsTest, TheQuorumKeepsItsMajority) {
             "POLICY_VIOLATION: Restarting broker 3 while other nodes (0) hold restart permits would leave "
             "the metadata quorum without a majority: only 1 of 3 voters would be available and caught up.");
   EXPECT_EQ(RequestPermit(4), "");
-  cluster_.wall_ms += 60'000;
+  Advance(60'000);
   cluster_.voters[1].caught_up = false;
   EXPECT_NE(RequestPermit(5), "");
   EXPECT_EQ(RequestPermit(3), "") << "the majority does not depend on the lagging voter";
-  cluster_.wall_ms += 60'000;
+  Advance(60'000);
   cluster_.voters = {{NodeId(0), true}};
   EXPECT_EQ(RequestPermit(0), "");
 }
@@ -190,19 +213,17 @@ TEST_F(RestartPermitsTest, RequestMustNameExactlyOneExistingNode) {
   for (const auto& result : decision.response.responses) answers += Text(result) + "\n";
   EXPECT_EQ(answers,
             "\nINVALID_REQUEST: A request can acquire only one restart permit.\nINVALID_CONFIG: "
-            "dohle.restart.permit.until.ms can only be set for an individual broker or "
+            "dohle.restart.permit.ms can only be set for an individual broker or "
             "controller.\nBROKER_ID_NOT_REGISTERED: No node with id 7 found.\n");
   EXPECT_EQ(decision.records.size(), 1u);
 }
 
-TEST_F(RestartPermitsTest, RejectsInvalidExpiryTimes) {
-  EXPECT_NE(RequestPermit(0, cluster_.wall_ms - 1), "");
-  EXPECT_NE(RequestPermit(0, cluster_.wall_ms + kMaxPermitMs + 1), "");
+TEST_F(RestartPermitsTest, RejectsInvalidDurations) {
+  EXPECT_NE(RequestPermit(0, kMaxPermitMs + 1), "");
   kafka::IncrementalAlterConfigsRequest request;
   Add(&request, "0", "soon");
-  EXPECT_EQ(
-      Text(IncrementalAlterConfigs(cluster_.Context(), request).response.responses.at(0)),
-      "INVALID_CONFIG: dohle.restart.permit.until.ms must be a timestamp in milliseconds, but it is 'soon'.");
+  EXPECT_EQ(Text(IncrementalAlterConfigs(cluster_.Context(), request).response.responses.at(0)),
+            "INVALID_CONFIG: dohle.restart.permit.ms must be a duration in milliseconds, but it is 'soon'.");
 }
 
 TEST_F(RestartPermitsTest, AlterConfigsKeepsPermit) {

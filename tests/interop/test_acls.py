@@ -338,7 +338,7 @@ def test_growth_announcements_and_restart_permits(secured):
                 {
                     "resourceType": 4,
                     "resourceName": "2",
-                    "configs": [{"name": "dohle.restart.permit.until.ms", "value": "0"}],
+                    "configs": [{"name": "dohle.restart.permit.ms", "value": "0"}],
                 }
             ],
         )["responses"][0]["errorCode"]

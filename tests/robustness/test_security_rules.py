@@ -237,7 +237,7 @@ def test_only_the_operators_listener_changes_its_state(new_node):
         (BROKER, "", {"max.connections.per.ip": "99"}),
         (BROKER, "", {"unclean.leader.election.enable": "true"}),
         (BROKER, "1", {"log.retention.ms": "1"}),
-        (BROKER, "1", {"dohle.restart.permit.until.ms": None}, DELETE),
+        (BROKER, "1", {"dohle.restart.permit.ms": None}, DELETE),
     ):
         equal(
             [CLUSTER_AUTHORIZATION_FAILED, 0],

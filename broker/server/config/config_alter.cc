@@ -235,7 +235,7 @@ bool NamesUnknownListener(const ListenersConfig& listeners, std::string_view key
 }  // namespace
 
 bool IsRestartPermit(std::span<const ConfigChange> changes) {
-  return changes.size() == 1 && changes.front().name == "dohle.restart.permit.until.ms";
+  return changes.size() == 1 && changes.front().name == "dohle.restart.permit.ms";
 }
 
 ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource_name, int32_t node_id,

@@ -146,7 +146,7 @@ TEST_F(ConfigAlter, Requests) {
   EXPECT_EQ(check("1", {{"a", kSet, "1"}}), "OK");
   EXPECT_EQ(check("", {{"a", kDelete, std::nullopt}}), "OK");
   EXPECT_EQ(check("2", {}), "42: Unexpected broker id, expected 1, but received 2");
-  const ConfigChange permit = {"dohle.restart.permit.until.ms", kSet, "1"};
+  const ConfigChange permit = {"dohle.restart.permit.ms", kSet, "1"};
   EXPECT_EQ(check("2", {permit}), "OK") << "The active controller validates the permit.";
   EXPECT_EQ(check("2", {permit, {"a", kSet, "1"}}), "42: Unexpected broker id, expected 1, but received 2");
   EXPECT_EQ(check("x", {}), "42: Node id must be an integer, but it is: x");

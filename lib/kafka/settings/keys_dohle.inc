@@ -18,8 +18,8 @@ DOHLE_SETTING(dohle_cluster_id, kString, "", kLow, kReadOnly, Any(), kHonoured, 
 DOHLE_SETTING(dohle_cluster_id_enforced, kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPlain,
  "If true, the node refuses to start with data whose cluster id differs from dohle.cluster.id. Directories that "
  "were formatted with another id but have never held any data are formatted again.")
-DOHLE_KEY(dohle_restart_permit_until_ms, kLong, "0", kLow, kPerBroker, AtLeast("0"), kHonoured, kInternal | kStoredOnly,
- "The time, in milliseconds since the epoch, until which this broker may be stopped. The active controller grants "
+DOHLE_KEY(dohle_restart_permit_ms, kLong, "0", kLow, kPerBroker, AtLeast("0"), kHonoured, kInternal | kStoredOnly,
+ "The duration, in milliseconds, for which this broker may be stopped. The active controller grants "
  "the permit only if partitions keep min.insync.replicas and the quorum keeps its majority. The permit ends when "
  "the broker has restarted.")
 DOHLE_SETTING(dohle_initial_controllers, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,

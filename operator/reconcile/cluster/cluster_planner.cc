@@ -269,7 +269,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
                   .certificates = AwaitCertificates(observation.certificates),
                   .deferred_restarts = needed.deferred},
                  OrderContextOf(observation, desired, dependencies_.expected),
-                 {cluster.spec, membership.nodes, topology, now_ms});
+                 {cluster.spec, membership.nodes, topology});
   addresses_.Hold(&plan.steps);
   rewrites_.Hold(live, MonotonicMs(), &plan.steps);
   plan.rewrite_warning = rewrites_.Warning(desired.objects, live, membership.nodes);

@@ -256,15 +256,15 @@ std::optional<Obstacle> ForcedDeletionObstacle(const Node& node, const Topology&
 }
 
 // Returns the request with which the active controller confirms that `node` may stop. Its key exists only in Dohle.
-AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec, int64_t now_ms) {
+AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec) {
   // A permit lasts for a minute longer than the grace period. The controller grants at most 15 minutes.
   const api::PodTemplate& pod = resources::PodTemplateOf(spec, resources::RoleOf(node.value()));
   const int64_t seconds = std::min<int64_t>(int64_t{60} + pod.termination_grace_period_seconds, 14 * 60);
   AlterConfigs permit;
   permit.changes.push_back({.kind = AlterConfigs::Kind::kBroker,
                             .name = fmt::format("{}", node.value()),
-                            .key = "dohle.restart.permit.until.ms",
-                            .value = fmt::format("{}", now_ms + seconds * 1000),
+                            .key = "dohle.restart.permit.ms",
+                            .value = fmt::format("{}", seconds * 1000),
                             .forward_to_controller = resources::IsDedicated(node.value())});
   return permit;
 }
@@ -360,7 +360,7 @@ void GrantWishes(const SafetyInput& input, PlannedSteps* steps) {
     if (is_pod || rule.unobserved != nullptr) stopping.push_back(wish.node);
     const bool conditional = rule.pod == PodRule::kPermitOrGraceful || rule.pod == PodRule::kPermitOrShort;
     if (is_pod && (rule.pod == PodRule::kPermit || (conditional && node.serving && node.pod.started))) {
-      deletion.permit_ = RestartPermit(wish.node, input.spec, input.now_ms);
+      deletion.permit_ = RestartPermit(wish.node, input.spec);
     } else if (is_pod && (rule.pod == PodRule::kPermitOrShort || rule.pod == PodRule::kForced)) {
       deletion.options_.grace_period_s = rule.pod == PodRule::kForced ? 0 : kHungGraceSeconds;
     }

@@ -53,7 +53,6 @@ struct SafetyInput {
   const api::ClusterSpec& spec;
   const Nodes& nodes;
   const Topology* topology = nullptr;
-  int64_t now_ms = 0;  // The wall-clock time.
 };
 
 // Judges the wishes in `steps` together and in their order, so that each one counts the nodes of the earlier ones as

@@ -28,7 +28,7 @@ class ClusterRollTest : public testing::Test {
   std::string Applied(const RollPlan& roll) const {
     RestartSteps steps = StepsOfRoll(roll, Pending(), cluster_);
     const Topology topology = RollTestTopology(3, 0);
-    GrantWishes({cluster_.spec, ObserveNodes(cluster_, live_), &topology, 1'000'000}, &steps.restarts);
+    GrantWishes({cluster_.spec, ObserveNodes(cluster_, live_), &topology}, &steps.restarts);
     std::string text;
     for (const PlannedStep& step : Concatenate(steps.elections, steps.restarts)) {
       text +=
@@ -66,14 +66,14 @@ TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   EXPECT_EQ(Applied(roll),
             "RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config "
             "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds; two at once | "
-            "dohle.restart.permit.until.ms "
-            "of broker 0: 1090000\n"
+            "dohle.restart.permit.ms "
+            "of broker 0: 90000\n"
             "RestartBroker Pod/quickstart-broker-1: these settings changed after the Pod was created: config "
             "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds | its turn comes\n"
             "RestartBroker Pod/quickstart-broker-2: these settings changed after the Pod was created: config "
             "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds; two at once | "
-            "dohle.restart.permit.until.ms "
-            "of broker 2: 1090000\n");
+            "dohle.restart.permit.ms "
+            "of broker 2: 90000\n");
 }
 
 TEST_F(ClusterRollTest, OrdersStepsLikeWave) {

@@ -135,7 +135,7 @@ env::Task<Status> CompareCordons(ClusterClient* client, std::string expected) {
 
 // A permit ends with the restart, so only the ConfigRecord in the metadata log shows that it was granted.
 Status CheckPermits(const World& world, const Step& step) {
-  constexpr std::string_view kKey = "dohle.restart.permit.until.ms";
+  constexpr std::string_view kKey = "dohle.restart.permit.ms";
   const auto compact = [](std::string_view text) {
     return static_cast<char>(text.size() + 1) + std::string(text);
   };

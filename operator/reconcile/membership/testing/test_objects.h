@@ -75,7 +75,7 @@ inline PlannedSteps InOrder(ConcernSteps steps, const std::vector<DesiredObject>
                             const Nodes& nodes = Nodes(), const Topology* topology = nullptr) {
   OrderContext context;
   for (const DesiredObject& object : desired) context.creation_order.push_back(KeyOf(object));
-  return OrderSteps(std::move(steps), context, {api::ClusterSpec(), nodes, topology, 1'000'000});
+  return OrderSteps(std::move(steps), context, {api::ClusterSpec(), nodes, topology});
 }
 
 // Returns the steps that turn `live` into `desired`.
