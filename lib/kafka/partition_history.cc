@@ -26,6 +26,10 @@ int64_t ReadInRange(Reader& reader, int64_t min, int64_t max) {
   return reader.ok() ? value : 0;
 }
 
+int64_t Shifted(int64_t time_ms, int64_t delta_ms) {
+  return std::clamp<int64_t>(time_ms + delta_ms, 0, kMaxHistoryTimeMs);
+}
+
 }  // namespace
 
 void ArrivalTimes::Add(int64_t new_end, std::optional<int64_t> first_ms, int64_t last_ms) {
@@ -167,16 +171,39 @@ OffsetLookups OffsetLookups::Read(Reader& reader) {
   return result;
 }
 
-std::string PartitionHistory::Encode() const {
+void ArrivalTimes::Shift(int64_t delta_ms) {
+  for (Span& span : spans_) {
+    if (span.first_ms >= 0) span.first_ms = Shifted(span.first_ms, delta_ms);
+    span.last_ms = Shifted(span.last_ms, delta_ms);
+  }
+}
+
+void OffsetLookups::Shift(int64_t delta_ms) {
+  for (Lookup& lookup : lookups_) lookup.time_ms = Shifted(lookup.time_ms, delta_ms);
+}
+
+std::string PartitionHistory::Encode(std::optional<int64_t> now_ms) const {
   Writer writer;
   arrivals.Write(writer);
   lookups.Write(writer);
+  if (now_ms) writer.Varlong(*now_ms);
   return writer.Finish().bytes;
 }
 
 std::optional<PartitionHistory> PartitionHistory::Parse(std::string_view bytes) {
+  return ParseResponse(bytes, 0, kMaxHistoryTimeMs);
+}
+
+std::optional<PartitionHistory> PartitionHistory::ParseResponse(std::string_view bytes, int64_t sent_ms,
+                                                                int64_t received_ms) {
   Reader reader(bytes);
   PartitionHistory history{ArrivalTimes::Read(reader), OffsetLookups::Read(reader)};
+  if (reader.ok() && !reader.empty()) {
+    const int64_t encoded_ms = ReadInRange(reader, 0, kMaxHistoryTimeMs);
+    const int64_t delta_ms = std::min(std::max(encoded_ms, sent_ms), received_ms) - encoded_ms;
+    history.arrivals.Shift(delta_ms);
+    history.lookups.Shift(delta_ms);
+  }
   if (!reader.ok() || !reader.empty()) return std::nullopt;
   return history;
 }

@@ -47,6 +47,8 @@ class ArrivalTimes {
   std::optional<Arrival> Of(int64_t offset) const;
   // Returns the first offset that may have arrived after `time_ms`, or end() if there is none.
   int64_t FirstAfter(int64_t time_ms) const;
+  // Moves all times by `delta_ms`.
+  void Shift(int64_t delta_ms);
 
   // Read() reports malformed input through `reader`.
   void Write(Writer& writer) const;
@@ -78,6 +80,8 @@ class OffsetLookups {
   // Returns the offset that one of `clients` looked up after its assignment at `assigned_ms`, if there is one.
   // `clients` must be sorted.
   std::optional<int64_t> StartOf(std::span<const uint32_t> clients, int64_t assigned_ms) const;
+  // Moves all times by `delta_ms`.
+  void Shift(int64_t delta_ms);
 
   // Read() reports malformed input through `reader`.
   void Write(Writer& writer) const;
@@ -97,9 +101,14 @@ struct PartitionHistory {
   // A ListOffsets request names this format to get the result of Encode().
   static constexpr std::string_view kFormat = "1";
 
-  std::string Encode() const;
+  // A history for another machine must include `now_ms`, which is the time on the clock of the history.
+  std::string Encode(std::optional<int64_t> now_ms = std::nullopt) const;
   // Accepts untrusted input. Returns nothing if it is empty or malformed.
   static std::optional<PartitionHistory> Parse(std::string_view bytes);
+  // Does the same, and converts the times to the caller's clock. On that clock, the history was requested at `sent_ms`
+  // and arrived at `received_ms`. The error is at most the time between them, and zero if the clocks agree.
+  static std::optional<PartitionHistory> ParseResponse(std::string_view bytes, int64_t sent_ms,
+                                                       int64_t received_ms);
 
   ArrivalTimes arrivals;
   OffsetLookups lookups;

@@ -276,13 +276,16 @@ env::Task<void> ReplicaFetcher::CopyArrivalTimes([[maybe_unused]] std::shared_pt
     }
     const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
     const kafka::VersionRange only_version{version, version};
+    const int64_t sent_ms = executor_.clock().WallTimeMs();
     const auto reply = co_await leader_.Call<kafka::ListOffsetsResponse>(std::move(request), only_version);
     if (!reply.ok()) break;
+    const int64_t received_ms = executor_.clock().WallTimeMs();
     for (const auto& topic : reply->message.topics) {
       for (const auto& result : topic.partitions) {
         const auto copy =
             copies.find({std::string(topic.name.view()), PartitionIndex(result.partition_index)});
-        auto history = kafka::PartitionHistory::Parse(result.history ? result.history->view() : "");
+        auto history = kafka::PartitionHistory::ParseResponse(result.history ? result.history->view() : "",
+                                                              sent_ms, received_ms);
         if (copy == copies.end() || !history) continue;
         const int64_t now_ms = executor_.clock().WallTimeMs();
         (co_await AdoptArrivalTimes(*copy->second, std::move(history->arrivals), now_ms)).IgnoreError();

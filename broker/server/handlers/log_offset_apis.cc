@@ -207,7 +207,7 @@ env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const
   storage::DeferredRecordSearch deferred;
   auto use_history = [&](storage::Log& log, Offset) {
     if (request.history_format && request.history_format->view() == kafka::PartitionHistory::kFormat)
-      result.history = kafka::Text(log.history().Encode());
+      result.history = kafka::Text(log.history().Encode(clock.WallTimeMs()));
     const bool refused = check->high_watermark_lags && requested.timestamp == kLatest;
     if (request.replica_id == kConsumer && result.offset >= 0 && !refused && !MeasuresLag(context.client_id))
       log.history().lookups.Add(kafka::OffsetLookups::HashClientId(context.client_id), result.offset,

@@ -154,10 +154,13 @@ env::Task<void> LagMeter::ReadLeader(std::shared_ptr<Round> round, NodeId leader
       if (state.tracker.NeedsHistory(partitions[next])) wanted.push_back(partitions[next]);
     }
     if (wanted.empty()) break;
+    const int64_t sent_ms = state.clock.WallTimeMs();
     const std::vector<std::optional<std::string>> histories =
         co_await round->reader->ReadHistories(leader, wanted);
     for (size_t i = 0; i < wanted.size(); ++i) {
-      if (histories[i]) state.tracker.SetHistory(wanted[i], PartitionHistory::Parse(*histories[i]));
+      if (histories[i])
+        state.tracker.SetHistory(
+            wanted[i], PartitionHistory::ParseResponse(*histories[i], sent_ms, state.clock.WallTimeMs()));
     }
   }
   std::vector<RecordSearch> searches = state.tracker.PendingSearches(partitions, state.clock.WallTimeMs());

@@ -325,6 +325,10 @@ TEST(PartitionHistoryTest, AWeekOfBurstsFitsIntoAKilobyteWithAnErrorProportional
   EXPECT_LT(bytes.size(), 1024u);
   for (size_t size = 0; size < bytes.size(); ++size)
     EXPECT_FALSE(PartitionHistory::Parse(bytes.substr(0, size)));
+  // The receiver's clock is ten minutes behind.
+  history =
+      PartitionHistory::ParseResponse(history.Encode(now_ms), now_ms - 600'100, now_ms - 600'000).value();
+  EXPECT_EQ(history.arrivals.Of(history.arrivals.end() - 1).value().time_ms, now_ms - 600'000);
   history = PartitionHistory::Parse(bytes).value();
   for (const auto& [offset, time_ms] : arrivals)
     ASSERT_LE(std::abs(history.arrivals.Of(offset).value().time_ms - time_ms), (now_ms - time_ms) / 3)
