@@ -9,6 +9,7 @@
 #include "lib/base/byte_size_text.h"
 #include "operator/api/cluster.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::plugin {
 namespace {
@@ -22,6 +23,7 @@ constexpr int64_t kMaxHeartbeatAgeMs = 2 * api::kHeartbeatIntervalMs;
 // Below this size, the number of replicas describes the progress better than their bytes do.
 constexpr int64_t kSignificantBytes = 1 << 20;
 constexpr int kBarWidth = 20;
+constexpr const char* kLocalHeartbeatField = "localHeartbeatMs";
 
 // Turns "RollingRestart" into "Rolling restart".
 std::string InWords(std::string_view camel_case) {
@@ -46,10 +48,24 @@ Amount AmountOf(const Json& progress, std::string_view total_field, std::string_
 
 bool HasStaleHeartbeat(const Json& cluster, int64_t now_ms) {
   const std::string heartbeat = FindString(cluster, "status.lastHeartbeatTime");
-  return now_ms - k8s::ParseTime(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs;
+  const int64_t written_ms =
+      FindInt(cluster, kLocalHeartbeatField, k8s::ParseTime(heartbeat).value_or(now_ms));
+  return written_ms < now_ms - kMaxHeartbeatAgeMs;
 }
 
 }  // namespace
+
+Json WithLocalHeartbeat(Json cluster, std::optional<int64_t> offset_ms) {
+  std::optional<int64_t> written_ms;
+  for (const Json& entry : k8s::FindList(cluster, "metadata.managedFields")) {
+    const StatusOr<int64_t> time_ms = k8s::ParseTime(FindString(entry, "time"));
+    if (time_ms.ok() && FindString(entry, "manager") == k8s::kFieldManager &&
+        k8s::Find(entry, "fieldsV1.f:status.f:lastHeartbeatTime") != nullptr)
+      written_ms = *time_ms;
+  }
+  if (written_ms && offset_ms) cluster[kLocalHeartbeatField] = *written_ms - *offset_ms;
+  return cluster;
+}
 
 Json WithoutStaleValues(Json cluster, int64_t now_ms) {
   if (!HasStaleHeartbeat(cluster, now_ms)) return cluster;
@@ -97,7 +113,7 @@ std::vector<std::string> StalenessWarnings(const Json& cluster, int64_t now_ms) 
   if (HasStaleHeartbeat(cluster, now_ms)) {
     warnings.push_back(
         fmt::format("The status is stale, because the operator has not confirmed it since {}. Check that the "
-                    "operator is running, and that your clock is right.",
+                    "operator is running.",
                     FindString(cluster, "status.lastHeartbeatTime")));
   }
   if (const int64_t generation = FindInt(cluster, "metadata.generation", 0); generation > observed) {

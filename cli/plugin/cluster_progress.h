@@ -11,6 +11,11 @@
 
 namespace dohle::plugin {
 
+// The heartbeat in the status comes from the operator's clock, but the API server records on its own clock when it was
+// written. Returns `cluster` with that time on the local clock, which the next two functions then use. `offset_ms` is
+// k8s::Client::ServerClockOffsetMs(). If either is unknown, as in local mode, the clocks are assumed to agree.
+k8s::Json WithLocalHeartbeat(k8s::Json cluster, std::optional<int64_t> offset_ms);
+
 // Returns one warning for each reason why the status may be out of date at the Unix time `now_ms`. The
 // warnings depend only on the Cluster, so they also work for users who cannot see the operator's namespace.
 // Their texts do not change as time passes.

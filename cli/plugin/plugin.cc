@@ -192,10 +192,11 @@ env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand comm
   const k8s::ObjectName name{ns, command.cluster};
   StatusOr<Json> cluster = co_await GetCluster(client, name);
   if (!cluster.ok()) co_return cluster.status();
-  if (command.action == Action::kStatus) co_return StatusText(*cluster, now_ms);
+  const Json timed = WithLocalHeartbeat(*cluster, client->ServerClockOffsetMs());
+  if (command.action == Action::kStatus) co_return StatusText(timed, now_ms);
   if (command.action == Action::kRestart || command.action == Action::kReplaceVolumes)
     co_return co_await RequestForNode(client, command, name);
-  if (command.action == Action::kPlan) co_return PlanText(WithoutStaleValues(*cluster, now_ms));
+  if (command.action == Action::kPlan) co_return PlanText(WithoutStaleValues(timed, now_ms));
   if (command.action == Action::kReport) co_return co_await Report(client, *std::move(cluster), name);
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*cluster);
   if (!meta.ok()) co_return meta.status();

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/plugin/cluster_progress.h"
 #include "cli/plugin/plugin.h"
 #include "lib/env/sleep.h"
 #include "operator/k8s/object.h"
@@ -48,7 +49,8 @@ class StatusWatcher {
 
  private:
   void Show(const std::string& problem) {
-    const std::string text = display_.Update(cluster_, problem, clock_.WallTimeMs(), output_.screen());
+    const Json cluster = WithLocalHeartbeat(cluster_, client_.ServerClockOffsetMs());
+    const std::string text = display_.Update(cluster, problem, clock_.WallTimeMs(), output_.screen());
     if (!text.empty() && !output_.write(text)) output_closed_ = true;
   }
 

@@ -34,6 +34,15 @@ class WatchDisplayTest : public ::testing::Test {
   WatchDisplay display_;
 };
 
+TEST_F(WatchDisplayTest, TheAgeOfTheHeartbeatDependsOnlyOnTheClockOfTheApiServer) {
+  // The server's clock is ten minutes ahead of the operator's, and ten minutes behind the local one.
+  cluster_["metadata"]["managedFields"] = k8s::Json::parse(R"([{"manager":"dohle-operator",
+      "time":"1970-01-01T00:10:00Z","fieldsV1":{"f:status":{"f:lastHeartbeatTime":{}}}}])");
+  cluster_ = WithLocalHeartbeat(cluster_, -600'000);
+  EXPECT_THAT(StalenessWarnings(cluster_, 1'320'000), IsEmpty());
+  EXPECT_THAT(StalenessWarnings(cluster_, 1'321'000), ElementsAre(HasSubstr("is stale")));
+}
+
 TEST_F(WatchDisplayTest, AStatusIsStaleIfItsGenerationOrItsHeartbeatIsOld) {
   EXPECT_THAT(StalenessWarnings(cluster_, 120'000), IsEmpty());
   EXPECT_THAT(StalenessWarnings(cluster_, 121'000), ElementsAre(HasSubstr("since 1970-01-01T00:00:00Z")));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/link/link_status.h"
+#include "cli/plugin/cluster_progress.h"
 #include "cli/plugin/events.h"
 #include "cli/plugin/plugin.h"
 #include "cli/ui/snapshot.h"
@@ -121,7 +122,8 @@ env::Task<std::string> Collector::CollectOperator() {
     key_order_json_ = topics.ok() ? KeyOrderJson(*topics, name.name) : "null";
     if (topics.ok()) topics_due_ = env_.clock.Now() + kListPausePerTopic * std::ssize(*topics);
   }
-  co_return OperatorJson(*cluster, events, env_.clock.WallTimeMs(), key_order_json_);
+  co_return OperatorJson(plugin::WithLocalHeartbeat(*cluster, api_->client->ServerClockOffsetMs()), events,
+                         env_.clock.WallTimeMs(), key_order_json_);
 }
 
 env::Task<std::string> Collector::Records(RecordQuery query) {

@@ -131,6 +131,10 @@ class Client {
                                                Subresource subresource) = 0;
   // Requests the deletion of the object. After a successful call, finalizers may still keep the object alive.
   virtual env::Task<Status> Delete(Resource resource, ObjectName name, DeleteOptions options) = 0;
+
+  // Returns by how many milliseconds the server's clock was ahead of the local one in the last response, with an error of
+  // about a second. Returns nothing if that is unknown.
+  virtual std::optional<int64_t> ServerClockOffsetMs() const { return std::nullopt; }
 };
 
 // Returns the retry delay that the server sent with an HTTP 429 or 503 error, if there was one.

@@ -91,6 +91,7 @@ struct RestClient::Parts {
   TokenSource tokens;
   std::optional<RotatingFile> authority;
   std::string trusted;
+  std::optional<int64_t> server_clock_offset_ms;
   std::unique_ptr<HttpChannel> calls;  // Null after the client has been destroyed.
   std::unique_ptr<HttpChannel> watches;
   absl::flat_hash_set<Call*> pending_calls;
@@ -241,6 +242,9 @@ env::Task<StatusOr<Json>> RestClient::Perform(std::shared_ptr<Parts> parts, Requ
                          absl::FormatDuration(parts->options.request_timeout));
   }
   DOHLE_CO_RETURN_IF_ERROR(parts->InvalidateCredentialsOnError(response->status()));
+  if (const std::optional<absl::Time> date = (*response)->head.date)
+    parts->server_clock_offset_ms =
+        absl::ToUnixMillis(*date) - env::Executor::Current()->clock().WallTimeMs();
   StatusOr<Json> object = ParseResponse((*response)->head, std::move((*response)->body));
   static_cast<void>(parts->InvalidateCredentialsOnError(object.status()));
   if (const Status whole = object.ok() && needs_object ? CheckNotPlaceholder(*object) : OkStatus();
@@ -334,5 +338,7 @@ env::Task<StatusOr<Json>> RestClient::MergePatch(Resource resource, ObjectName n
 env::Task<Status> RestClient::Delete(Resource resource, ObjectName name, DeleteOptions options) {
   return Remove(parts_, Request::Make("DELETE", ObjectPath(resource, name), {}, kJson, BodyOf(options)));
 }
+
+std::optional<int64_t> RestClient::ServerClockOffsetMs() const { return parts_->server_clock_offset_ms; }
 
 }  // namespace dohle::k8s

@@ -40,6 +40,7 @@ class RestClient : public Client {
   env::Task<StatusOr<Json>> MergePatch(Resource resource, ObjectName name, Json patch,
                                        Subresource subresource) override;
   env::Task<Status> Delete(Resource resource, ObjectName name, DeleteOptions options) override;
+  std::optional<int64_t> ServerClockOffsetMs() const override;
 
  private:
   struct Parts;

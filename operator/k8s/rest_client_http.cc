@@ -150,6 +150,10 @@ HttpResponseHead HeadOf(const http::http_response& response) {
   if (response.headers().match("Retry-After", retry_after_s) && retry_after_s > 0) {
     head.retry_after = absl::Seconds(std::min(retry_after_s, kMaxRetryAfterS));
   }
+  std::string date;
+  if (absl::Time time; response.headers().match("Date", date) &&
+                       absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", date, &time, nullptr))
+    head.date = time;
   return head;
 }
 

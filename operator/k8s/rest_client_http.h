@@ -28,6 +28,7 @@ struct HttpResponseHead {
   int code = 0;
   std::optional<uint64_t> content_length;
   std::optional<absl::Duration> retry_after;
+  std::optional<absl::Time> date;  // The time of the response on the server's clock.
 };
 
 // Receives the response to one request. The observer may be destroyed at any time, and the remaining
