@@ -81,7 +81,7 @@ class Steps {
         reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
       Add("ReassignPartitions", std::move(reason), std::move(moves));
     } else if (wave.waiting > 0) {
-      Wait(reason, wave.wait_reason);
+      Wait(reason, wave.wait_reason).obstacle->intended = wave.in_progress == 0;
     }
   }
   void Elect(const BalanceWave& wave) {
@@ -97,7 +97,8 @@ class Steps {
     Wait("all planned moves have started",
          fmt::format("the brokers are still copying {} with a total size of {}",
                      CountText(wave.in_progress, "partition"),
-                     BytesText(static_cast<double>(wave.bytes_in_progress))));
+                     BytesText(static_cast<double>(wave.bytes_in_progress))))
+        .obstacle->intended = false;
   }
 
   // `left` is the number of replicas that remain on the drained brokers.
@@ -163,9 +164,10 @@ class Steps {
   std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
 
  private:
+  // The condition Balanced explains why balancing waits. Only a copy that does not advance is a fault.
   PlannedStep& Wait(std::string reason, std::string blocker) {
     return steps_.emplace_back(BlockedStep({"ReassignPartitions", ObjectText(cluster_), std::move(reason)},
-                                           Obstacle::Brief(std::move(blocker)), Priority::kBackground));
+                                           Obstacle::Intended(std::move(blocker)), Priority::kBackground));
   }
 
   void Add(std::string action, std::string reason, KafkaAction request) {

@@ -58,7 +58,8 @@ absl::Duration UntilNextChange(const api::ClusterStatus& status, const Certifica
                                 : absl::Milliseconds(std::max<int64_t>(change_ms - now_ms, 1));
 }
 
-// Returns true if a step has failed because of the Lease, or because of the API server while all nodes serve.
+// Returns true if a step has failed because of the Lease, or because of the API server while all nodes serve. The
+// status shows such a failure only after a minute (see stall_tracker.h).
 bool IsOnlyDelayed(const ClusterObservation& observation) {
   if (absl::IsCancelled(observation.step_failure)) return true;
   const auto failed = std::ranges::find_if(observation.plan.steps, &PlannedStep::runnable);
@@ -124,8 +125,10 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     resolved.errors = resources::CheckArchiveDirectory(resolved.spec, dependencies_.options);
   const auto effective = std::make_shared<ClusterResource>(std::move(resolved));
   cluster = effective;
-  DOHLE_CO_ASSIGN_OR_RETURN(const bool prepared, co_await Prepare(cluster, &live));
-  if (!prepared) co_return std::optional(kClusterPoll);
+  if (!context_.is_leader()) reporter_.ForgetWaits(name);
+  const StatusOr<bool> prepared = co_await Prepare(cluster, &live);
+  if (!prepared.ok()) co_return co_await FailWithoutPlan(cluster, prepared.status());
+  if (!*prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
   if (cluster->brokers_omitted && cluster->errors.empty()) {
     const Status stored = co_await WriteBrokerCount(&context_.client, cluster);
@@ -146,6 +149,19 @@ env::Task<Status> ClusterReconciler::ReportIgnored(Ref cluster, std::string why)
   co_await StateOf(*cluster).certificates.Load(cluster);
   StateOf(*cluster).due_steps = 0;
   co_return co_await WriteStatus(cluster, reporter_.ReportIgnored(*cluster, std::move(why)));
+}
+
+env::Task<Status> ClusterReconciler::FailWithoutPlan(Ref cluster, Status error) {
+  const Status own = context_.is_leader() ? error : OkStatus();
+  if (!StateOf(*cluster).unplanned.Record(own, context_.env.clock.Now().nanoseconds() / 1'000'000))
+    co_return error;
+  const std::string why = AsSentence(fmt::format(
+      "The operator has been unable to read or adopt the Cluster's objects for more than a minute: {}",
+      Message(error)));
+  const Status written =
+      co_await WriteStatus(cluster, reporter_.ReportIgnored(*cluster, why, kReasonStepFailed));
+  written.IgnoreError();  // The pass is repeated in any case.
+  co_return error;
 }
 
 env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObjects* live) {
@@ -197,7 +213,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   if (latest == nullptr || latest->meta.uid != cluster->meta.uid || latest->meta.deleting())
     co_return std::optional(kRollPoll);
   // Without its certificate, the operator would mistake a healthy Cluster for an unreachable one.
-  if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread)) co_return unread;
+  if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread))
+    co_return co_await FailWithoutPlan(cluster, unread);
+  state.unplanned = FailureTimer();
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
   // An empty plan means that the step is no longer needed.
   if (observation.plan.steps.empty()) state.step_failure = OkStatus();
@@ -284,7 +302,8 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State*
 }
 
 absl::Duration ClusterReconciler::Poll(const ClusterObservation& observation) const {
-  return rolls_.IsRolling(observation.cluster->meta.name) && observation.plan.roll_halted.empty()
+  return rolls_.IsRolling(observation.cluster->meta.name) && observation.plan.roll_halted.empty() &&
+                 observation.stalled.empty()
              ? RollPollInterval(observation.topology)
              : kClusterPoll;
 }

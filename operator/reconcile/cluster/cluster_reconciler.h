@@ -17,6 +17,7 @@
 #include "operator/reconcile/cluster/cluster_planner.h"
 #include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/cluster/step_executor.h"
+#include "operator/reconcile/common/failure_timer.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
@@ -94,12 +95,15 @@ class ClusterReconciler {
     int64_t due_steps = 0;
     KafkaAddress bootstrap;              // The broker that responded in the previous pass, if any.
     std::optional<PlannedStep> awaited;  // It is set while the objects of a backup are missing.
+    FailureTimer unplanned;              // Measures the passes that fail before they have a plan.
   };
 
   // Returns the state of `cluster`, which is created for its first pass.
   State& StateOf(const ClusterResource& cluster);
   // Replaces a pass while the namespace is ignored. It changes nothing but the status.
   env::Task<Status> ReportIgnored(Ref cluster, std::string why);
+  // Ends a pass that has failed before it had a plan. Returns `error`, which the status shows after a minute.
+  env::Task<Status> FailWithoutPlan(Ref cluster, Status error);
   // Adopts objects and maintains the restore record. Returns false if the pass must wait for the informers.
   env::Task<StatusOr<bool>> Prepare(Ref cluster, const LiveObjects* live);
   // Plans the steps, publishes them in the status and executes them.

@@ -6,7 +6,6 @@
 
 #include "lib/base/check.h"
 #include "lib/base/error_cause.h"
-#include "lib/base/log.h"
 #include "lib/base/status.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/client/kafka_status.h"
@@ -89,15 +88,8 @@ env::Task<Status> StepExecutor::Execute(std::shared_ptr<const ClusterResource> c
       steps->erase(next);
       continue;
     }
-    if (IsRefusedPermit(*next, result)) {
-      log::Info("operator", "Cluster {}: The restart of {} is postponed: {}", ToString(cluster->meta.name),
-                next->description.object, Message(result));
-      next->obstacle = Obstacle::Brief(std::string(Message(result)));
-    } else {
-      // The Degraded condition and its event report the failure if it persists.
-      log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
-                ToString(cluster->meta.name), next->description.action, next->description.object,
-                Message(result));
+    dependencies_.reporter.StepFailed(*cluster, *next, result);
+    if (!IsRefusedPermit(*next, result)) {
       Status failure = MakeStatus(result.code(), CauseOf(result), "The step {} on {} failed: {}",
                                   next->description.action, next->description.object, Message(result));
       if (!CanContinueAfter(*next, result)) {

@@ -26,7 +26,7 @@ class StepExecutor {
     k8s::Client& client;
     KafkaControl& kafka;
     Expectations& expected;    // The executor records each write to Kubernetes in it.
-    StatusReporter& reporter;  // The executor reports each completed step to it.
+    StatusReporter& reporter;  // The executor reports the result of each step to it.
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader;
     // See ClusterObserver::IsQuorumStopping(). It must be set.

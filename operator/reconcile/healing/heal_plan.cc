@@ -90,8 +90,8 @@ class HealPlanner {
     }
     if (plan_.restarted != kNoNode) return Obstacle::Brief("another hung node is restarted first");
     if (broker.back_off_ms <= 0) return std::nullopt;
-    return Obstacle::Brief(fmt::format("the operator waits {} before it restarts the node again",
-                                       RoughDuration(broker.back_off_ms)));
+    return Obstacle::Intended(fmt::format("the operator waits {} before it restarts the node again",
+                                          RoughDuration(broker.back_off_ms)));
   }
 
   void Restart(const HealNode& broker) {
@@ -172,7 +172,7 @@ class HealPlanner {
                       broker.zone, input_.cluster.meta.name.name, broker.id.value()));
     }
     if (may_recover)
-      return Obstacle::Brief(
+      return Obstacle::Intended(
           fmt::format("the volume is given {} s to recover (spec.healing.replaceAfterSeconds)", seconds));
     // A disk that has failed before gets no time to recover, but the intact volumes are replaced with it.
     const auto is_intact = [&](const Claim& claim) {

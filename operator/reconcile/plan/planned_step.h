@@ -118,11 +118,12 @@ class Deletion {
 struct Obstacle {
   enum class Kind : uint8_t {
     kInProgress,  // The step, or a write that it depends on, has been sent. The status shows no obstacle.
-    kBrief,       // The operator checks again in a second, and the Cluster is not degraded.
-    kLong,        // The same, but the Cluster need not be reconciled more often than an idle one.
-    kNeedsUser,   // The Cluster is degraded until the user acts.
+    kBrief,  // The operator checks again in a second. The Cluster is degraded if it lasts (see stall_tracker.h).
+    kLong,       // The wait is intended, and the Cluster need not be reconciled more often than an idle one.
+    kNeedsUser,  // The Cluster is degraded until the user acts.
   };
   static Obstacle Brief(std::string text) { return {Kind::kBrief, std::move(text)}; }
+  static Obstacle Intended(std::string text) { return {Kind::kBrief, std::move(text), std::nullopt, true}; }
   static Obstacle Long(std::string text) { return {Kind::kLong, std::move(text)}; }
   static Obstacle NeedsUser(std::string text, std::optional<std::string_view> reason = std::nullopt) {
     return {Kind::kNeedsUser, std::move(text), reason};
@@ -132,6 +133,8 @@ struct Obstacle {
   std::string text;  // A lower-case clause. Advice follows after a semicolon.
   // The reason of the Degraded condition. An obstacle without one ranks last, with the reason kReasonBlocked.
   std::optional<std::string_view> reason;
+  // True if a brief wait may last for more than a minute without being a fault. In the foreground, a timer must end it.
+  bool intended = false;
 };
 
 // A step in the background may take long, and does not keep the Cluster from being Ready.

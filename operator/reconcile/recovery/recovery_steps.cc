@@ -46,7 +46,7 @@ PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource
                        : "the metadata quorum has lost its majority and cannot elect a leader; to rebuild it",
       cluster.meta.name.name, cluster.meta.name.ns, state.status.plan);
   // The cause that keeps the voters down is the better advice, because removing it loses nothing.
-  if (state.may_return) return BlockedStep(description, Obstacle::Brief(advice), Priority::kBackground);
+  if (state.may_return) return BlockedStep(description, Obstacle::Intended(advice), Priority::kBackground);
   return BlockedStep(description, Obstacle::NeedsUser(advice, kReasonQuorumLost));
 }
 

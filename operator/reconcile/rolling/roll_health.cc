@@ -9,7 +9,7 @@ namespace dohle::reconcile {
 
 std::string RollHealthMonitor::Observe(const RollHealth& health) {
   if (!health.in_progress) {
-    leaderless_since_ms_ = under_replicated_since_ms_ = -1;
+    leaderless_since_ms_ = -1;
     return "";
   }
   if (!health.all_ready || health.leaderless == 0)
@@ -17,22 +17,10 @@ std::string RollHealthMonitor::Observe(const RollHealth& health) {
   else if (leaderless_since_ms_ < 0)
     leaderless_since_ms_ = health.now_ms;
 
-  if (!health.all_ready || health.under_replicated == 0) {
-    under_replicated_since_ms_ = -1;
-  } else if (under_replicated_since_ms_ < 0 || health.under_replicated < min_under_replicated_) {
-    under_replicated_since_ms_ = health.now_ms;
-    min_under_replicated_ = health.under_replicated;
-  }
-
   if (const int64_t ms = health.now_ms - leaderless_since_ms_;
       leaderless_since_ms_ >= 0 && ms >= kLeaderlessMs)
     return fmt::format("the cluster has had {} without a leader for {}",
                        CountText(health.leaderless, "partition"), RoughDuration(ms));
-  if (const int64_t ms = health.now_ms - under_replicated_since_ms_;
-      under_replicated_since_ms_ >= 0 && ms >= kNoProgressMs) {
-    return fmt::format("the cluster has {}, and no replica has caught up for {}",
-                       CountText(health.under_replicated, "under-replicated partition"), RoughDuration(ms));
-  }
   if (health.canary_failing_ms >= kCanaryMs) {
     return fmt::format("the canary (a test write and read) has failed for {}: {}",
                        RoughDuration(health.canary_failing_ms), health.canary_error);

@@ -16,18 +16,15 @@ struct RollHealth {
   bool in_progress = false;
   bool all_ready = false;         // True if every broker is ready.
   int64_t leaderless = 0;         // The number of partitions without a leader.
-  int64_t under_replicated = 0;   // The result of CountUnderReplicated() in roll_plan.h.
   int64_t canary_failing_ms = 0;  // The time for which the canary has been failing, or 0 if it succeeds.
   std::string canary_error;       // The canary's last error message.
 };
 
 class RollHealthMonitor {
  public:
-  // The rolling restart is held if partitions have no leader for kLeaderlessMs, if the number of
-  // under-replicated partitions does not fall for kNoProgressMs, or if the canary fails for kCanaryMs. The
-  // first two timers only run while all brokers are ready.
+  // The rolling restart is held if partitions have no leader for kLeaderlessMs while all brokers are ready, or if
+  // the canary fails for kCanaryMs.
   static constexpr int64_t kLeaderlessMs = 30'000;
-  static constexpr int64_t kNoProgressMs = 120'000;
   static constexpr int64_t kCanaryMs = 10'000;
 
   // Records an observation. Returns why no further broker may restart, or "" if the cluster is healthy. The
@@ -37,9 +34,6 @@ class RollHealthMonitor {
 
  private:
   int64_t leaderless_since_ms_ = -1;
-  // The lowest value of `under_replicated` since `under_replicated_since_ms_`.
-  int64_t min_under_replicated_ = 0;
-  int64_t under_replicated_since_ms_ = -1;
 };
 
 }  // namespace dohle::reconcile

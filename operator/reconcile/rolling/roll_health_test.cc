@@ -27,22 +27,9 @@ TEST_F(RollHealthMonitorTest, HoldsWhenPartitionsHaveNoLeader) {
   EXPECT_EQ(After(40), "");
 }
 
-TEST_F(RollHealthMonitorTest, HoldsWhenReplicasDoNotCatchUp) {
-  health_.under_replicated = 10;
-  EXPECT_EQ(After(0), "");
-  EXPECT_EQ(After(100), "");
-  health_.under_replicated = 9;
-  EXPECT_EQ(After(100), "") << "another replica has caught up";
-  EXPECT_EQ(After(119), "");
-  EXPECT_EQ(After(1),
-            "the cluster has 9 under-replicated partitions, and no replica has caught up for 2 min");
-  health_.under_replicated = 8;
-  EXPECT_EQ(After(1), "");
-}
-
 TEST_F(RollHealthMonitorTest, IgnoresPartitionsWhileBrokerIsNotReady) {
   health_.all_ready = false;
-  health_.leaderless = health_.under_replicated = 5;
+  health_.leaderless = 5;
   EXPECT_EQ(After(0), "");
   EXPECT_EQ(After(1000), "");
   health_.all_ready = true;

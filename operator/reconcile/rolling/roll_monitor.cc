@@ -46,10 +46,7 @@ std::string RollMonitor::HoldReason(const k8s::ObjectName& cluster, bool in_prog
   RollHealth health{.now_ms = NowMs(),
                     .in_progress = in_progress,
                     .all_ready = std::ranges::all_of(brokers, &PodState::ready)};
-  if (topology != nullptr) {
-    health.leaderless = CountLeaderless(*topology);
-    health.under_replicated = CountUnderReplicated(*topology);
-  }
+  if (topology != nullptr) health.leaderless = CountLeaderless(*topology);
   if (health.in_progress && !roll.in_progress) roll.max_round_trip = absl::ZeroDuration();
   roll.in_progress = health.in_progress;
   if (roll.failing_since_ms >= 0) health.canary_failing_ms = health.now_ms - roll.failing_since_ms;

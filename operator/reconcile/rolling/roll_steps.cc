@@ -67,7 +67,11 @@ RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vecto
       PlanRoll(nodes, input.topology, limits, input.now_ms, input.hold.empty() ? trial.hold : input.hold,
                pause.empty() ? trial.pause : pause);
   DOHLE_CHECK(role == Role::kBroker || !roll.needs_permit() || roll.wave.size() == 1);
-  return StepsOfRoll(roll, pending, input.cluster);
+  RestartSteps steps = StepsOfRoll(roll, pending, input.cluster);
+  for (PlannedStep& step : steps.restarts) {
+    if (step.blocked() && roll.wait_reason == trial.pause) step.obstacle->intended = true;
+  }
+  return steps;
 }
 
 // Returns why the serving node `id` cannot restart now.

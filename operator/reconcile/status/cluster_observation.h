@@ -54,6 +54,13 @@ struct ClusterPlan {
   std::optional<api::QuorumRecoveryStatus> quorum_recovery;
 };
 
+// A step that has failed or waited for a minute (see stall_tracker.h).
+struct StalledStep {
+  StepDescription step;
+  std::string cause;    // The obstacle or the error.
+  bool failed = false;  // True if Kubernetes or Kafka has rejected the step, or has not answered.
+};
+
 // Everything that one reconcile pass has observed and planned for a Cluster.
 struct ClusterObservation {
   const ClusterResource* cluster = nullptr;
@@ -91,6 +98,7 @@ struct ClusterObservation {
   Status step_failure;                           // The error of a failed step, or OK.
   RackFindings racks;                            // The racks of `pods`.
   Spreading spreading;
+  std::vector<StalledStep> stalled;
   std::vector<api::ListenerStatus> listeners;
   CertificateReport certificates;
   ObjectStorageReport object_storage;

@@ -20,6 +20,7 @@
 #include "operator/reconcile/status/loss_report.h"
 #include "operator/reconcile/status/platform_conditions.h"
 #include "operator/reconcile/status/progress.h"
+#include "operator/reconcile/status/stall_tracker.h"
 #include "operator/reconcile/volumes/volume_approval.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -78,6 +79,22 @@ ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis)
   if (!diagnosis.summary.known()) return NotObserved(s);
   if (outage != nullptr) return {std::nullopt, kReasonWritesInterrupted, outage->message};
   return {false, kReasonHealthy, "The operator has found no problem."};
+}
+
+// A stalled step is usually the symptom of any other problem. It says nothing about clients, so Ready ignores it.
+ConditionValue WithStall(const ClusterObservation& s, ConditionValue degraded) {
+  if (s.stalled.empty() || degraded.is_true() || Stopped(s)) return degraded;
+  return {true, StallReason(s.stalled), StallMessage(s.stalled)};
+}
+
+api::PlanStep PublishedStep(const ClusterObservation& s, const PlannedStep& step) {
+  api::PlanStep published = step.Published();
+  for (const StalledStep& stalled : s.stalled) {
+    if (published.blocked_by.empty() && stalled.step.action == published.action &&
+        stalled.step.object == published.object && stalled.step.reason == published.reason)
+      published.blocked_by = stalled.cause;
+  }
+  return published;
 }
 
 // A loss stops neither clients nor the operator, so every other problem takes precedence in Degraded.
@@ -377,9 +394,12 @@ bool HasTransientProblem(const ClusterObservation& s, int64_t now_ms) {
 
 api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   const Diagnosis diagnosis = Diagnose(s, now_ms);
-  const ConditionValue degraded = Degraded(s, diagnosis);
-  const ConditionValue progressing = Progressing(s, diagnosis);
+  ConditionValue degraded = Degraded(s, diagnosis);
+  ConditionValue progressing = Progressing(s, diagnosis);
   const ConditionValue ready = Ready(s, diagnosis, degraded, progressing);
+  degraded = WithStall(s, std::move(degraded));
+  if (!s.stalled.empty() && progressing.is_true())
+    progressing.message = AsSentence(progressing.message) + " " + StallMessage(s.stalled);
 
   api::ClusterStatus status;
   status.observed_generation = s.cluster->meta.generation;
@@ -451,7 +471,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   SetPlatformStatus(s, now_ms, &status);
   for (const PlannedStep& step : s.plan.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
-    status.plan.push_back(step.Published());
+    status.plan.push_back(PublishedStep(s, step));
   }
   return status;
 }

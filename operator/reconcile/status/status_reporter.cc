@@ -19,7 +19,7 @@ namespace {
 
 // No start excuses a node that the operator restarts because it has failed, so it counts as not ready since
 // this time.
-constexpr int64_t kFailedNodeSinceMs = -kMaxStartMs;
+constexpr int64_t kFailedNodeSinceMs = INT64_MIN / 2;
 
 bool RepairsFailedNode(Intent intent) {
   return intent == Intent::kRestartHung || intent == Intent::kForceDelete || intent == Intent::kWipe ||
@@ -44,10 +44,10 @@ std::map<NodeId, int64_t> FailedNodesIn(const api::ClusterStatus& status, const 
   return failed;
 }
 
-// Returns the nodes that have not been ready for kMaxStartMs, and updates `since_ms`. The time of a Pod's
-// condition survives a restart of the operator, and `since_ms` survives the replacement of the Pod. A failed
-// node is added to `dropped_out` until it is seen to serve.
-std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_ms,
+// Returns the nodes that have not been ready for kMaxStartMs, and updates `since_ms`. Unlike the time of a Pod's
+// condition, `since_ms` survives the replacement of the Pod. A failed node is added to `dropped_out` until it is
+// seen to serve. `now_ms` is the monotonic time.
+std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_ms, int64_t wall_ms,
                                      std::map<NodeId, int64_t>* since_ms) {
   std::map<NodeId, int64_t> before = std::exchange(*since_ms, {});
   std::vector<NodeId> overdue;
@@ -58,7 +58,8 @@ std::vector<NodeId> FindOverdueNodes(ClusterObservation* observed, int64_t now_m
       observed->dropped_out.push_back(pod.id);
     }
     if (pod.ready) continue;
-    const int64_t reported = pod.ready_since_ms > 0 && !pod.deleting ? pod.ready_since_ms : now_ms;
+    const int64_t reported =
+        now_ms - (pod.ready_since_ms > 0 && !pod.deleting ? wall_ms - pod.ready_since_ms : 0);
     const int64_t since = before.try_emplace(pod.id, reported).first->second;
     since_ms->emplace(pod.id, since);
     if (now_ms - since >= kMaxStartMs) overdue.push_back(pod.id);
@@ -120,13 +121,15 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->starting = IsStarting(status) || !observed->restore.preparation.empty();
   // The nodes have no Pods until the restore is prepared.
   if (!observed->restore.preparation.empty()) history.not_ready_since_ms.clear();
-  observed->overdue = FindOverdueNodes(observed, clock_.WallTimeMs(), &history.not_ready_since_ms);
+  const int64_t now_ms = MonotonicMs();
+  observed->overdue = FindOverdueNodes(observed, now_ms, clock_.WallTimeMs(), &history.not_ready_since_ms);
 
-  const int64_t now_ms = clock_.Now().nanoseconds() / 1'000'000;
+  observed->stalled = history.stalls.Observe(*observed, now_ms);
   observed->operation = CurrentOperation(*observed);
   if (std::optional<Operation>& operation = observed->operation) {
     operation->estimate_ms =
         history.estimator.Estimate(*operation, observed->plan.throttle_bytes_per_second, now_ms);
+    if (!observed->stalled.empty()) operation->estimate_ms.reset();
   } else {
     history.estimator.Reset();
   }
@@ -161,23 +164,29 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
     log::Info("operator", "Cluster {}: {}: {}", ToString(name), event.reason, event.note);
     events_.Record(k8s::kClusters, cluster.meta, "Reconcile", event);
   }
+  // The filter announces only the problem that ranks first.
+  const std::vector<StalledStep>& stalled = observed->stalled;
+  if (!std::exchange(history.stalled, !stalled.empty()) && history.stalled &&
+      DegradedReason(status) != StallReason(stalled))
+    events_.Warning(k8s::kClusters, cluster.meta, std::string(StallReason(stalled)), "Reconcile",
+                    StallMessage(stalled));
   return status;
 }
 
-api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster, std::string why) {
+api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster, std::string why,
+                                                 const char* reason) {
   // The cache may have ignored the last status that was written.
   const auto [entry, is_first] = statuses_.try_emplace(cluster.meta.name, cluster.status);
   api::ClusterStatus& status = entry->second;
   const api::Condition* ready = api::FindCondition(status.conditions, kReadyCondition);
-  if (is_first || ready == nullptr || ready->reason != kReasonNamespaceIgnored)
-    events_.Warning(k8s::kClusters, cluster.meta, kReasonNamespaceIgnored, "Observe", why);
+  if (is_first || ready == nullptr || ready->reason != reason)
+    events_.Warning(k8s::kClusters, cluster.meta, reason, "Observe", why);
   for (const char* type :
        {kReadyCondition, kProgressingCondition, kDegradedCondition, kFaultTolerantCondition,
         kBalancedCondition, kCertificatesReadyCondition, kObjectStorageCondition, kRoutesReadyCondition}) {
     if (std::string_view(type) != kReadyCondition && api::FindCondition(status.conditions, type) == nullptr)
       continue;
-    api::SetCondition(status.conditions,
-                      {type, "Unknown", kReasonNamespaceIgnored, why, cluster.meta.generation},
+    api::SetCondition(status.conditions, {type, "Unknown", reason, why, cluster.meta.generation},
                       clock_.WallTimeMs());
   }
   status.phase = api::ClusterPhase::kDegraded;
@@ -195,7 +204,7 @@ api::ClusterStatus StatusReporter::ReportIgnored(const ClusterResource& cluster,
   for (api::ZoneStatus& zone : status.fault_tolerance.zones) {
     zone.partitions_survive = zone.quorum_survives = zone.survives_loss = api::Observed<bool>();
     zone.ready_brokers = api::Observed<int64_t>();
-    zone.message = "The operator does not manage this namespace.";
+    zone.message = "The operator cannot observe the cluster.";
   }
   status.plan.clear();
   status.progress.reset();
@@ -207,11 +216,24 @@ void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep&
   log::Info("operator", "Cluster {}: {} {}: {}", ToString(cluster.meta.name), description.action,
             description.object, description.reason);
   History& history = histories_[cluster.meta.name];
+  history.stalls.OnAttempt(step, OkStatus(), MonotonicMs());
   if (const Wish* wish = step.wish(); wish != nullptr && RepairsFailedNode(wish->intent))
     history.not_ready_since_ms[wish->node] = kFailedNodeSinceMs;
   if (!history.event_filter.IsWorthAnEvent(step)) return;
   events_.Normal(k8s::kClusters, cluster.meta, description.action, description.action,
                  fmt::format("{}: {}", description.object, description.reason));
+}
+
+void StatusReporter::StepFailed(const ClusterResource& cluster, const PlannedStep& step,
+                                const Status& error) {
+  log::Info("operator", "Cluster {}: The step {} on {} failed and will be retried: {}",
+            ToString(cluster.meta.name), step.description.action, step.description.object, Message(error));
+  histories_[cluster.meta.name].stalls.OnAttempt(step, error, MonotonicMs());
+}
+
+void StatusReporter::ForgetWaits(const k8s::ObjectName& cluster) {
+  if (const auto found = histories_.find(cluster); found != histories_.end())
+    found->second.stalls = StallTracker();
 }
 
 WorkProgress StatusReporter::ProgressOf(const k8s::ObjectName& cluster) const {

@@ -10,6 +10,7 @@
 #include "operator/reconcile/status/cluster_events.h"
 #include "operator/reconcile/status/cluster_status.h"
 #include "operator/reconcile/status/progress.h"
+#include "operator/reconcile/status/stall_tracker.h"
 
 namespace dohle::reconcile {
 
@@ -24,15 +25,22 @@ class StatusReporter {
   // Returns the status for `observed`, and emits the events for the changes. The caller stores the
   // status. `observed_at` is the time at which the observation began. The grace period of a new transient
   // problem starts at that time. Fills in the fields of `observed` that depend on history: `operation`,
-  // `starting`, `was_ready`, `overdue` and `in_grace_period`.
+  // `starting`, `was_ready`, `overdue`, `stalled` and `in_grace_period`.
   api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
 
-  // Returns the status for a Cluster whose namespace is ignored, and emits an event when that begins. It keeps the
-  // fields that hold state, and claims nothing about the present health.
-  api::ClusterStatus ReportIgnored(const ClusterResource& cluster, std::string why);
+  // Returns the status for a Cluster that the operator cannot observe at all, for example because its namespace is
+  // ignored, and emits an event when that begins. It keeps the fields that hold state, and claims nothing about the
+  // present health.
+  api::ClusterStatus ReportIgnored(const ClusterResource& cluster, std::string why,
+                                   const char* reason = kReasonNamespaceIgnored);
 
   // Logs that `step` has been carried out, and emits an event if the step is not routine.
   void StepDone(const ClusterResource& cluster, const PlannedStep& step);
+
+  // Records that `step` has failed or was refused. The status shows `error` if that continues for a minute.
+  void StepFailed(const ClusterResource& cluster, const PlannedStep& step, const Status& error);
+  // Forgets how long the steps have waited. Call it while this operator may not execute them.
+  void ForgetWaits(const k8s::ObjectName& cluster);
 
   // Discards the history of a Cluster that no longer exists.
   void Forget(const k8s::ObjectName& cluster);
@@ -49,11 +57,15 @@ class StatusReporter {
     std::string uid;  // Distinguishes a Cluster from an earlier one with the same name.
     OperationEstimator estimator;
     WorkTracker work;
+    StallTracker stalls;
+    bool stalled = false;  // True if the last report had a stalled step.
     ClusterEventFilter event_filter;
     std::optional<env::MonotonicTime> transient_problem_since;
-    std::map<NodeId, int64_t> not_ready_since_ms;  // These are wall-clock times.
+    std::map<NodeId, int64_t> not_ready_since_ms;  // These are monotonic times.
     std::map<std::string, std::string> unwritable_topics;
   };
+
+  int64_t MonotonicMs() const { return clock_.Now().nanoseconds() / 1'000'000; }
 
   EventSink& events_;
   const env::Clock& clock_;

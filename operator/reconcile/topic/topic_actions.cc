@@ -144,6 +144,7 @@ void FailChange(TopicChange& change, const ObservedCluster& observed, const Stat
       IsOutcomeUnknown(error) && change.record->consecutive_failures() < kMaxUnreportedFailures;
   if (suppress_report && !change.input.resource->meta.deleting()) return change.Abandon(error);
   change.failure = error;
+  change.reported = true;
   Fail(change.decision, change.input, observed, error);
 }
 

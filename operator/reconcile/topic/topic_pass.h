@@ -94,11 +94,13 @@ struct TopicChange {
   TopicRecord* record = nullptr;
   TopicInput input;
   TopicDecision decision;
-  Status failure;  // The error of a failed action or write, or OK.
+  Status failure;         // The error of a failed action or write, or OK.
+  bool reported = false;  // True if `decision.status` shows `failure`.
 
-  // Stops working on the Topic in this pass because of `error`, without reporting anything to the user.
+  // Stops working on the Topic in this pass because of `error`, which the user sees only if it lasts for a minute.
   void Abandon(Status error) {
     failure = std::move(error);
+    reported = false;
     decision.status = *input.status;
     decision.events.clear();
   }

@@ -99,9 +99,12 @@ void TopicRecord::OnOutcome(const TopicInput& input, const TopicDecision& decisi
                             bool unreachable) {
   const env::MonotonicTime now = clock_->Now();
   if (decision.has_actions()) acted_at_ = now;
+  failure_.Record(failure, now.nanoseconds() / 1'000'000);
   if (!failure.ok()) {
     // A conflict only means that the cache was stale, so it does not count as a failure.
     due_at_ = now + kTopicFailureBackoff.Delay(absl::IsAborted(failure) ? 0 : failures_++);
+    if (!failure_.error().ok() && !failure_.lasts())
+      due_at_ = std::min(*due_at_, env::MonotonicTime() + absl::Milliseconds(failure_.deadline_ms()));
     return;
   }
   failures_ = 0;

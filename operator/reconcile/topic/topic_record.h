@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lib/env/clock.h"
+#include "operator/reconcile/common/failure_timer.h"
 #include "operator/reconcile/topic/topic_decision.h"
 
 namespace dohle::reconcile {
@@ -68,6 +69,10 @@ class TopicRecord {
   // Returns when the Topic is due, or nothing if there is no work until the Topic changes.
   std::optional<env::MonotonicTime> due_at() const { return finished_ ? std::nullopt : due_at_; }
   int consecutive_failures() const { return failures_; }
+  // Returns true if this pass has failed with `failure`, and all passes during the last minute have failed too.
+  bool KeepsFailing(const Status& failure) const {
+    return FailureTimer(failure_).Record(failure, clock_->Now().nanoseconds() / 1'000'000);
+  }
   bool status_write_failed() const { return status_write_failed_; }
 
  private:
@@ -97,6 +102,7 @@ class TopicRecord {
   std::optional<env::MonotonicTime> due_at_ = env::MonotonicTime();  // Unset while the Topic is settled.
   std::optional<env::MonotonicTime> acted_at_;  // The time when the topic was last changed in Kafka.
   int failures_ = 0;
+  FailureTimer failure_;
 };
 
 }  // namespace dohle::reconcile

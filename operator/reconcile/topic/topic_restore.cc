@@ -135,6 +135,7 @@ env::Task<void> StartTopicRestore(KafkaClient* kafka, const ObservedCluster* obs
                        "The topic is being restored.");
   }
   change->failure = response.status();
+  change->reported = true;
   const std::string cause = StatusText(InTermsOfSpec(std::string(Message(change->failure))));
   if (IsRestoreDelayed(change->failure)) {
     SetReady(decision, change->input, *observed, false, topic_reason::kRestoring,

@@ -1,13 +1,17 @@
 #include "operator/reconcile/topic/topic_writer.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/env/executor.h"
 #include "lib/env/for_each_bounded.h"
 #include "operator/api/encode.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/finalizers.h"
+#include "operator/reconcile/topic/topic_status.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -49,13 +53,29 @@ env::Task<void> TopicWriter::WriteResult(TopicChange* change) {
   const bool deleting = resource.meta.deleting();
   if (change->decision.finalizer == TopicDecision::Finalizer::kRemove && (change->failure.ok() || deleting)) {
     change->failure = co_await SetFinalizer(change, false);
+    change->reported = false;
     if (change->failure.ok() && deleting) co_return;  // A deleted Topic has no status to write.
   }
   if (change->decision.annotate && change->failure.ok()) {
     change->failure = co_await k8s::SetAnnotation(&api_, k8s::kTopics, resource.meta, kTopicIdAnnotation,
                                                   change->decision.status.topic_id);
   }
+  if (!change->reported && change->record->KeepsFailing(change->failure)) ReportLastingFailure(change);
   if (change->record->BeginStatusWrite(resource, change->decision.status)) co_await WriteStatus(change);
+}
+
+void TopicWriter::ReportLastingFailure(TopicChange* change) {
+  TopicDecision& decision = change->decision;
+  const std::string message =
+      fmt::format("The operator has been failing to apply this Topic for more than a minute: {}",
+                  Message(change->failure));
+  if (ReadyReason(*change->input.status) != kReasonStepFailed)
+    events_.Warning(k8s::kTopics, change->input.resource->meta, kReasonStepFailed, "Reconcile", message);
+  // The time of the last transition must refer to the stored condition, and not to the planned one.
+  decision.status.conditions = change->input.status->conditions;
+  ObservedCluster observed;
+  observed.now_ms = env::Executor::Current()->clock().WallTimeMs();
+  SetReady(decision, change->input, observed, false, kReasonStepFailed, message);
 }
 
 env::Task<Status> TopicWriter::SetFinalizer(TopicChange* change, bool present) {

@@ -27,6 +27,7 @@ class TopicWriter {
   void EmitEvents(const TopicChange& change);
   env::Task<void> AddFinalizer(TopicChange* change);
   env::Task<void> WriteResult(TopicChange* change);
+  void ReportLastingFailure(TopicChange* change);
   env::Task<Status> SetFinalizer(TopicChange* change, bool present);
   env::Task<void> WriteStatus(TopicChange* change);
 

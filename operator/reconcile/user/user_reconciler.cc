@@ -122,10 +122,12 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
   }
   if (observed.ok()) observed = co_await ObserveAccess(&admin, &snapshot);
   if (observed.ok() && cluster.lacks_users) co_await DropUnconfirmedRecords(&cluster, &users, &snapshot);
+  const bool lasts = read_failure_.Record(observed, env_.clock.Now().nanoseconds() / 1'000'000);
   if (observed.ok()) co_return co_await Converge(&admin, &cluster, &users, &snapshot);
   UserProblem problem = {
       IsTransientKafkaFailure(observed) ? user_reason::kClusterNotReady : user_reason::kKafkaError,
-      fmt::format("Cannot read the users of the Cluster: {}", Message(observed))};
+      fmt::format("Cannot read the users of the Cluster: {}", Message(observed)),
+      /*unknown=*/lasts && IsTransientKafkaFailure(observed)};
   DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
   // Most Clusters have no Users, and their own reconciler reports an outage.
   if (users.empty() && pending_revocations_ == 0) co_return absl::Milliseconds(kUserPollIntervalMs);
@@ -227,6 +229,10 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
       failure.Update(owner.failure);
       if (auto unknown = tracker_.ProblemStatus(*owner.user, OutageProblem(*cluster), now_ms))
         writes.emplace_back(owner.user, *std::move(unknown));
+    } else if (const std::optional<UserProblem> lasting = tracker_.LastingFailure(owner, now_ms)) {
+      failure.Update(owner.failure);
+      if (auto stuck = tracker_.ProblemStatus(*owner.user, *lasting, now_ms))
+        writes.emplace_back(owner.user, *std::move(stuck));
     } else if (IsTransientKafkaFailure(owner.failure)) {
       failure.Update(owner.failure);
     } else if (auto status = tracker_.OwnerStatus(owner, *snapshot, now_ms)) {

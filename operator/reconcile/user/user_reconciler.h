@@ -92,6 +92,7 @@ class UserReconciler {
   UserSecretStore secrets_;
   DeletedUsers deleted_;
   UserTracker tracker_;
+  FailureTimer read_failure_;            // Measures the failures to read the users from Kafka.
   std::vector<std::string> owner_uids_;  // The Users that owned a principal when Kafka was last observed.
   std::vector<std::string> suspended_;
   size_t pending_revocations_ = 0;

@@ -96,6 +96,7 @@ void UserTracker::OnSynced(const PrincipalChange& owner, const UserIssuer& issue
     entry.failures = 0;
   }
   entry.synced_ms = now_ms;
+  if (owner.failure.ok()) entry.secret_failure.Record(result.status(), now_ms);
   if (result.ok()) {
     entry.secret = *result;
     entry.secret->password.clear();
@@ -111,6 +112,21 @@ void UserTracker::OnSynced(const PrincipalChange& owner, const UserIssuer& issue
     entry.due_ms = now_ms + backoff.DelayMs(entry.failures++);
   }
   next_due_ms_ = std::min(next_due_ms_, entry.due_ms);
+}
+
+std::optional<UserProblem> UserTracker::LastingFailure(const PrincipalChange& owner, int64_t now_ms) {
+  Entry& entry = entries_[owner.user->meta.uid];
+  const auto problem = [](std::string_view reason, const char* task, const FailureTimer& failure) {
+    return UserProblem{reason,
+                       fmt::format("The operator has been failing to {} for more than a minute: {}", task,
+                                   Message(failure.error())),
+                       /*unknown=*/true};
+  };
+  // OwnerStatus() reports any other error of Kafka at once.
+  if (entry.kafka_failure.Record(IsTransientKafkaFailure(owner.failure) ? owner.failure : OkStatus(), now_ms))
+    return problem(user_reason::kKafkaError, "update the User in Kafka", entry.kafka_failure);
+  if (!owner.failure.ok() || !entry.secret_failure.lasts()) return std::nullopt;
+  return problem(kReasonStepFailed, "update the User's Secret", entry.secret_failure);
 }
 
 bool UserTracker::IsOutdated(const UserResource& user, const std::string& revision) const {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/reconcile/common/failure_timer.h"
 #include "operator/reconcile/user/user_plan.h"
 #include "operator/reconcile/user/user_secret_store.h"
 
@@ -34,6 +35,9 @@ class UserTracker {
   // Records the result of UserSecretStore::Sync(). After an error or a problem, the User is retried with back-off.
   void OnSynced(const PrincipalChange& owner, const UserIssuer& issuer,
                 const StatusOr<UserSecretState>& result, int64_t now_ms);
+  // Records the result of the changes of `owner` in Kafka. Returns the problem if they, or the synchronisation of its
+  // Secret, have been failing for a minute.
+  std::optional<UserProblem> LastingFailure(const PrincipalChange& owner, int64_t now_ms);
   // Returns the time at which SelectSecrets() will next return something, if nothing changes.
   int64_t next_due_ms() const { return next_due_ms_; }
 
@@ -59,6 +63,7 @@ class UserTracker {
     // The result for `inputs`, without the password. It is unset if there has been none yet.
     std::optional<UserSecretState> secret;
     int failures = 0;
+    FailureTimer kafka_failure, secret_failure;
     int64_t synced_ms = 0;
     int64_t due_ms = INT64_MAX;  // The time of the next retry or renewal.
     bool refused = false;

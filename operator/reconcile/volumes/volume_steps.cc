@@ -219,6 +219,8 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
                                     progress.failed
                                         ? Obstacle::NeedsUser(progress.waiting_for, kReasonResizeFailed)
                                         : Obstacle::Brief(progress.waiting_for)));
+      // The operator remounts the volume after kFileSystemResizeTimeoutMs.
+      steps.back().obstacle->intended = state.claim.resize == Claim::Resize::kFileSystem;
     }
     if (!state.size.limit.empty()) {
       steps.push_back(BlockedGrowth(state, "the volume must grow before it fills up",
