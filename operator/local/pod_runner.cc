@@ -145,12 +145,9 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
     pod->conditions.erase("Ready");
     MarkChanged(pod);
   }
-  const std::string when = k8s::FindString(*object, "metadata.deletionTimestamp");
-  if (when.empty()) return;
+  if (!IsDeleting(*object)) return;
   if (!std::exchange(pod->deleting, true)) MarkChanged(pod);
-  const StatusOr<int64_t> deadline_ms = k8s::ParseTime(when);
-  const int64_t left_ms = deadline_ms.ok() ? *deadline_ms - env_.clock.WallTimeMs() : 0;
-  StopPod(*pod, absl::Milliseconds(std::max<int64_t>(left_ms, 0)));
+  StopPod(*pod, absl::Seconds(k8s::FindInt(*object, "metadata.deletionGracePeriodSeconds", 0)));
 }
 
 void PodRunner::Begin(const ObjectName& name, const std::shared_ptr<const Json>& object) {

@@ -47,7 +47,9 @@ api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, c
                          cause.empty() ? "" : " ", stale.partitions, stale.topic, stale.cause, stale.advice);
   }
   const bool failing = !observed->problem.empty();
-  const bool incomplete = !observed->stale.empty() || observed->last_point_time_ms > observed->last_time_ms;
+  const bool incomplete =
+      !observed->stale.empty() ||
+      (observed->last_point_time_ms > 0 && observed->last_point_time_ms != observed->last_time_ms);
   if (cause.empty()) cause = "The condition ObjectStorageReady shows whether the store works";
   if (observed->last_time_ms <= 0) {
     return failing ? condition("False", kReasonBackupFailing, "There is no complete restore point. " + cause)
@@ -104,6 +106,19 @@ void BackupController::ClusterChanged(const k8s::ObjectName& cluster) {
   if (reconciling_) controller_.queue().AddAfter(cluster, kBackupBatchDelay);
 }
 
+int64_t BackupController::PointAgeMs(const ClusterResource& cluster, int64_t point_ms, State* state) const {
+  const env::Clock& clock = context_.env.clock;
+  if (const int64_t previous_ms = std::exchange(state->point_ms, point_ms); previous_ms != point_ms) {
+    // An earlier operator may have found the same point too old. The status rounds its time up to a second.
+    const api::Condition* stored = api::FindCondition(cluster.status.conditions, kBackupCondition);
+    const bool was_too_old = previous_ms == 0 && stored != nullptr && stored->reason == kReasonBackupTooOld &&
+                             cluster.status.backup &&
+                             std::abs(cluster.status.backup->last_point_ms - point_ms) < 1000;
+    state->point_seen = clock.Now() + absl::Milliseconds(was_too_old ? -kMaxPointAgeMs - 1 : 0);
+  }
+  return absl::ToInt64Milliseconds(clock.Now() - state->point_seen);
+}
+
 env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name) {
   if (context_.IsListing(name.ns)) co_return kBackupBatchDelay;
   const LocatedCluster located = dependencies_.locate(name);
@@ -127,12 +142,14 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
   }
   state->delayed_syncs = IsApiDelay(attached) ? state->delayed_syncs + 1 : 0;
   if (state->delayed_syncs > 0 && state->delayed_syncs <= kMaxUnreportedDelays) co_return kBackupBatchDelay;
-  const api::Condition condition = BackupCondition(observed, attached, context_.env.clock.WallTimeMs());
+  const int64_t point_ms = observed.ok() ? observed->last_time_ms : 0;
+  const int64_t age_ms = point_ms > 0 ? PointAgeMs(*cluster, point_ms, state.get()) : 0;
+  const api::Condition condition = BackupCondition(observed, attached, point_ms + age_ms);
   const bool changed = std::exchange(state->condition, condition).reason != condition.reason;
   // Following every point would rewrite the status every few seconds.
   if (observed.ok() && observed->last_time_ms > 0 &&
       (changed || !state->status ||
-       observed->last_time_ms - state->status->last_point_ms >= api::kHeartbeatIntervalMs / 2)) {
+       std::abs(point_ms - state->status->last_point_ms) >= api::kHeartbeatIntervalMs / 2)) {
     // The status has whole seconds, and a restore to either of its times must find the point.
     const auto rounded_up = [](int64_t ms) { return (ms + 999) / 1000 * 1000; };
     state->status = api::BackupStatus{StatusText(observed->owner), rounded_up(observed->first_time_ms),

@@ -14,7 +14,7 @@
 namespace dohle::reconcile {
 
 // Returns the condition BackupReady. `attached` is the result of AttachmentKeeper::Sync(), and `now_ms` is the
-// wall-clock time. Pure.
+// present time on the clock that has dated the last complete point. Pure.
 api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, const Status& attached,
                                int64_t now_ms);
 
@@ -50,7 +50,12 @@ class BackupController : public ResourceController {
     std::optional<api::BackupStatus> status;
     // The number of consecutive passes in which a request for the attachments timed out.
     int delayed_syncs = 0;
+    int64_t point_ms = 0;           // The time of the last complete point, on the clock of the controller.
+    env::MonotonicTime point_seen;  // The time at which the operator first saw that point.
   };
+
+  // Returns the age of the last complete point, whose own time is `point_ms`.
+  int64_t PointAgeMs(const ClusterResource& cluster, int64_t point_ms, State* state) const;
 
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   env::Task<Status> Attach(const LocatedCluster* located, State* state);

@@ -22,7 +22,7 @@ constexpr std::array<const k8s::Resource*, 6> kOwnedKinds = {
     &k8s::kConfigMaps, &k8s::kServiceAccounts,        &k8s::kPodDisruptionBudgets};
 
 // Returns the key of the Cluster that owns `object`, or "" if it has no cluster label.
-std::string ClusterOf(const OwnedObject& object) {
+std::string ClusterOf(const TimedObject& object) {
   const std::string_view cluster = object.meta.Label(resources::kClusterLabel);
   return cluster.empty() ? std::string() : fmt::format("{}/{}", object.meta.name.ns, cluster);
 }
@@ -43,8 +43,7 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
                   credentials_),
       controller_(
           "cluster", context_.executor, context_.env.random,
-          [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },
-          context_.observer) {
+          [this](k8s::ObjectName name) { return Reconcile(std::move(name)); }, context_.observer) {
   clusters_.AddHandler([this](const auto& before, const auto& after) {
     // Ignore changes of the status, which the operator writes itself.
     if (before != nullptr && after != nullptr && SameDesiredState(before->meta, after->meta)) return;
@@ -54,11 +53,28 @@ ClusterController::ClusterController(ControllerContext context, const ClusterDep
   WatchNetworkPolicies();
 }
 
+env::Task<runtime::Reconciled> ClusterController::Reconcile(k8s::ObjectName name) {
+  runtime::Reconciled result = co_await reconciler_.Reconcile(name);
+  if (!result.ok()) controller_.queue().AddAfter(name, kClusterResync);
+  co_return result;
+}
+
+ClusterController::OwnedInformer::Decode ClusterController::DecoderOfNextKind(
+    StatusOr<OwnedObject> (*read)(const k8s::Json&)) {
+  return [this, read, index = kinds_.size()](const k8s::Json& json) -> StatusOr<TimedObject> {
+    DOHLE_ASSIGN_OR_RETURN(OwnedObject object, read(json));
+    const OwnedInformer& informer = *kinds_[index].informer;
+    const OwnedInformer::Ref previous = informer.Get(object.meta.name);
+    return TimedObject(std::move(object), previous.get(), !informer.synced(), context_.env.clock);
+  };
+}
+
 // A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
 void ClusterController::WatchNetworkPolicies() {
-  auto informer = std::make_unique<OwnedInformer>(
-      context_.client, context_.env.random, context_.ScopeOf(k8s::kNetworkPolicies), &ReadNetworkPolicy);
-  informer->SetIndex([](const OwnedObject& policy) { return policy.meta.name.ns; });
+  auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
+                                                  context_.ScopeOf(k8s::kNetworkPolicies),
+                                                  DecoderOfNextKind(&ReadNetworkPolicy));
+  informer->SetIndex([](const TimedObject& policy) { return policy.meta.name.ns; });
   informer->AddHandler([this](const auto& before, const auto& after) {
     const k8s::ObjectName& name = (after != nullptr ? after : before)->meta.name;
     reconciler_.OnObjectChanged(k8s::kNetworkPolicies, name, after != nullptr ? &after->meta : nullptr);
@@ -72,11 +88,12 @@ void ClusterController::WatchNetworkPolicies() {
 void ClusterController::AddKind(const k8s::Resource& resource) {
   k8s::Selector owned;
   owned.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
-  auto informer = std::make_unique<OwnedInformer>(
-      context_.client, context_.env.random, context_.ScopeOf(resource, std::move(owned)), &ReadOwnedObject);
+  auto informer = std::make_unique<OwnedInformer>(context_.client, context_.env.random,
+                                                  context_.ScopeOf(resource, std::move(owned)),
+                                                  DecoderOfNextKind(&ReadOwnedObject));
   informer->SetIndex(&ClusterOf);
   informer->AddHandler([this, resource](const auto& before, const auto& after) {
-    const OwnedObject& object = after != nullptr ? *after : *before;
+    const TimedObject& object = after != nullptr ? *after : *before;
     reconciler_.OnObjectChanged(resource, object.meta.name, after != nullptr ? &after->meta : nullptr);
     const std::string_view cluster = object.meta.Label(resources::kClusterLabel);
     if (cluster.empty()) return;
@@ -92,7 +109,9 @@ LiveObjects ClusterController::LiveOf(const k8s::ObjectName& cluster) const {
   LiveObjects live;
   for (const Kind& kind : kinds_) {
     const bool by_namespace = kind.resource == k8s::kNetworkPolicies;
-    live[kind.resource.plural] = kind.informer->Under(by_namespace ? cluster.ns : ToString(cluster));
+    OwnedObjects& objects = live[kind.resource.plural];
+    for (const auto& [name, object] : kind.informer->Under(by_namespace ? cluster.ns : ToString(cluster)))
+      objects.emplace_hint(objects.end(), name, object->Get(context_.env.clock));
   }
   return live;
 }

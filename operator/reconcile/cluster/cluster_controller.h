@@ -14,6 +14,7 @@
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/state/timed_object.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -35,7 +36,8 @@ class ClusterController : public ResourceController {
   std::vector<std::string> BrokerHosts(const k8s::ObjectName& cluster) const;
   // Implements ClusterLookup.
   LocatedCluster Locate(const k8s::ObjectName& cluster) const;
-  // Returns the objects that carry the Cluster's label, as the informers last saw them.
+  // Returns the objects that carry the Cluster's label, as the informers last saw them. Their times are on
+  // the operator's clock (see timed_object.h).
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
   CredentialStore& credentials() { return credentials_; }
@@ -43,11 +45,15 @@ class ClusterController : public ResourceController {
   const ClusterReconciler& reconciler() const { return reconciler_; }
 
  private:
-  using OwnedInformer = runtime::Informer<OwnedObject>;
+  using OwnedInformer = runtime::Informer<TimedObject>;
   struct Kind {
     k8s::Resource resource;
     std::unique_ptr<OwnedInformer> informer;
   };
+  // Returns the function with which the informer that is added to `kinds_` next decodes its objects.
+  OwnedInformer::Decode DecoderOfNextKind(StatusOr<OwnedObject> (*read)(const k8s::Json&));
+  // Runs one pass. The back-off after a failure is limited, because the status must report a lasting failure in time.
+  env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName name);
   void AddKind(const k8s::Resource& resource);
   void WatchNetworkPolicies();
   // Enqueues each Cluster as soon as one of its brokers leaves or returns, which changes no Kubernetes object.

@@ -199,7 +199,7 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // A Cluster without maintenance windows may change at any time.
   const api::MaintenanceStatus windows = plan.deferred.windows.value_or(api::MaintenanceStatus{});
 
-  clients_.Observe(cluster, observation.brokers(), MonotonicMs(), now_ms);
+  clients_.Observe(cluster, observation.brokers(), now_ms);
   addresses_.Observe(cluster, observation.pods, topology, MonotonicMs());
 
   // Decide which nodes join, vote and stop, and where the replicas go.

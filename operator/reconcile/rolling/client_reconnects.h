@@ -21,11 +21,8 @@ namespace dohle::reconcile {
 
 class ClientReconnects {
  public:
-  // Records which brokers are ready. Call it in each pass before the other methods. The wait is measured on the
-  // monotonic clock, because the times in a Pod come from the clock of its Node. After a restart of the operator,
-  // the wait therefore starts again, unless a Pod has been ready for much longer according to `wall_ms`.
-  void Observe(const ClusterResource& cluster, std::span<const PodState> brokers, int64_t monotonic_ms,
-               int64_t wall_ms);
+  // Records which brokers are ready. Call it in each pass before the other methods. `now_ms` is the wall-clock time.
+  void Observe(const ClusterResource& cluster, std::span<const PodState> brokers, int64_t now_ms);
 
   // Returns true while clients may still be waiting to reconnect to a broker. That includes a broker that is not
   // ready yet, because an eviction could follow its return before the next pass. The result is always false for a
@@ -38,16 +35,9 @@ class ClientReconnects {
   void Hold(PlannedSteps* steps) const;
 
  private:
-  struct ReadyBroker {
-    std::string pod_uid;
-    int64_t transition_ms = 0;  // PodState::ready_since_ms, which reveals a restart between two passes.
-    int64_t since_ms = 0;       // The monotonic time at which the wait started.
-  };
-
-  bool observed_ = false;
-  bool absent_ = false;  // True if a broker is not ready, so that a wait will follow.
-  std::map<NodeId, ReadyBroker> ready_;
-  std::vector<NodeId> returned_;  // The ready brokers whose wait has not ended.
+  bool absent_ = false;                  // True if a broker is not ready, so that a wait will follow.
+  std::map<std::string, NodeId> ready_;  // The key is the UID of the Pod.
+  std::vector<NodeId> returned_;         // The ready brokers whose wait has not ended.
 };
 
 }  // namespace dohle::reconcile

@@ -10,6 +10,7 @@
 #include "operator/api/encode.h"
 #include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/common/foreign_time.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
@@ -107,7 +108,7 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
   cluster.status = resource.autoscaling;
   if (cluster.status && cluster.status->scaled_ms != 0) {
     const int64_t ago_ms =
-        std::max<int64_t>(dependencies_.executor.clock().WallTimeMs() - cluster.status->scaled_ms, 0);
+        CertainAgeMs(cluster.status->scaled_ms, dependencies_.executor.clock().WallTimeMs());
     cluster.state.scaled_ms = NowMs() - ago_ms;
     // The direction is not recorded. Assuming a scale-out only delays the next one until the cooldown ends.
     cluster.state.scaled_out = true;

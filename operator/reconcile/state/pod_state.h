@@ -27,7 +27,7 @@ inline constexpr std::string_view kRejectionAnnotation = "dohle.dev/rejection";
 enum class NodeState { kUnknown, kReady, kNotReady, kGone, kOutOfService };
 inline bool IsOff(NodeState state) { return state == NodeState::kGone || state == NodeState::kOutOfService; }
 
-// All times are wall-clock times in milliseconds since the Unix epoch.
+// All times are milliseconds since the Unix epoch on the operator's clock (see timed_object.h).
 struct PodState {
   NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.
   // `node` is the name of the Kubernetes Node, or "" if the Pod is not scheduled yet.

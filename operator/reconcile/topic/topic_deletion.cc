@@ -23,8 +23,7 @@ int32_t GraceSecondsOf(const api::TopicSpec& spec) {
 // Lets a deleted Topic go, and has its topic deleted when the grace period ends. This needs no broker.
 void ScheduleDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const TopicResource& resource = *input.resource;
-  const int64_t since_ms = std::max(*resource.meta.deletion_time_ms, input.deletion_seen_ms);
-  PendingDeletion deletion{resource, since_ms + int64_t{1000} * GraceSecondsOf(resource.spec)};
+  PendingDeletion deletion{resource, input.deletion_seen_ms + int64_t{1000} * GraceSecondsOf(resource.spec)};
   deletion.topic.status = *input.status;
   if (input.topic != nullptr) {
     deletion.topic.status.topic_id = ToString(input.topic->id);
@@ -101,8 +100,7 @@ void FailDeletion(TopicDecision& decision, const TopicInput& input, const Observ
   DOHLE_CHECK(input.resource->meta.deleting());
   decision.events.clear();
   decision.status = *input.status;
-  const int64_t since_ms = std::max(*input.resource->meta.deletion_time_ms, input.deletion_seen_ms);
-  if (observed.now_ms - since_ms >= kDeletionTimeoutMs)
+  if (observed.now_ms - input.deletion_seen_ms >= kDeletionTimeoutMs)
     return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(cause)));
   decision.finalizer = TopicDecision::Finalizer::kKeep;
   decision.requeue_after = absl::Seconds(1);

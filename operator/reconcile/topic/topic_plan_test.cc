@@ -98,7 +98,7 @@ struct Scenario {
     if (words.contains("finalizer")) resource.meta.finalizers.emplace_back(api::kTopicFinalizer);
     if (words.contains("fault")) resource.errors = "spec." + Word(words, "fault") + " is wrong";
     if (words.contains("deleted_ago_ms")) {
-      resource.meta.deletion_time_ms = kNowMs - Number(words, "deleted_ago_ms", 0);
+      resource.meta.deletion_time_ms = deletion_seen_ms = kNowMs - Number(words, "deleted_ago_ms", 0);
     }
     if (words.contains("seen_ago_ms")) deletion_seen_ms = kNowMs - Number(words, "seen_ago_ms", 0);
     for (const auto& [key, value] : words) {
