@@ -118,6 +118,12 @@ void AddFlowCommands(Script& script) {
     world.RunFor(duration);
     return OkStatus();
   });
+  script.AddCommand("clock", 2, [&](const Step& step) {
+    absl::Duration offset;
+    if (!absl::ParseDuration(step.words[1], &offset))
+      return InvalidArgumentError("\"{}\" is not an offset such as -10m", step.words[1]);
+    return world.SetClock(step.words[0], offset);
+  });
   script.AddCommand("expect", 1, [&](const Step& step) { return script.Check(InnerStep(step, 0)); });
   script.AddCommand("wait", 1, [&](const Step& step) {
     const StatusOr<absl::Duration> limit = ParseTime(step.words[0]);

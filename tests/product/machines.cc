@@ -77,6 +77,14 @@ void Machines::SetState(Machine& machine, bool powered, bool kubelet_runs) {
   }
 }
 
+void Machines::SetClock(Machine& machine, absl::Duration offset) {
+  machine.clock_offset = offset;
+  machine.node->SetWallClock(offset);
+  for (Sandbox* sandbox : live_) {
+    if (sandbox->node() == machine.name) sandbox->host().SetWallClock(offset);
+  }
+}
+
 void Machines::SetProcessors(Processors processors) {
   processors_ = std::move(processors);
   for (Sandbox* sandbox : live_) AssignProcessor(*sandbox);
@@ -99,6 +107,7 @@ std::string Machines::AssignAddress(Machine& machine, const k8s::Json& pod) {
   const std::string address = fmt::format("10.0.{}.{}", number / 250, 1 + number % 250);
   // A broker has a single event loop on two cores, and several on a larger machine.
   env::SimNode& host = surroundings_.sim.AddNode(address, /*executors=*/number % 3 == 1 ? 2 : 1);
+  host.SetWallClock(machine.clock_offset);
   sandboxes_.push_back(std::make_unique<Sandbox>(surroundings_, pod, *machine.node, host));
   live_.push_back(sandboxes_.back().get());
   AssignProcessor(*live_.back());

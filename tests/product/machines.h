@@ -23,6 +23,7 @@ struct Machine {
   std::string zone;
   env::SimNode* node = nullptr;  // It runs the kubelet.
   bool lost = false;
+  absl::Duration clock_offset;
   // The time since which the kubelet has not reached the API server.
   std::optional<env::MonotonicTime> silent_since;
   std::unique_ptr<env::SimProcessLauncher> launcher;
@@ -43,6 +44,8 @@ class Machines {
   Machine* Find(std::string_view name);
   // Cuts or restores the power, and suspends or resumes the kubelet.
   void SetState(Machine& machine, bool powered, bool kubelet_runs);
+  // Shifts the wall clock of the kubelet and of all current and future Pods.
+  void SetClock(Machine& machine, absl::Duration offset);
   // Replaces the slow processors of current and future Pods.
   void SetProcessors(Processors processors);
 

@@ -20,6 +20,7 @@ class OperatorProcess {
   explicit OperatorProcess(const Surroundings& surroundings);
   ~OperatorProcess();
 
+  env::SimNode& node() const { return node_; }
   env::Endpoint metrics() const;
   // Both outlive the restarts of the operator. A change of the options applies to the next start.
   tests::FaultyClient& client() { return client_; }

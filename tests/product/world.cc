@@ -132,6 +132,19 @@ env::SimWorld& World::sim() { return parts_->sim; }
 
 absl::Duration World::now() const { return parts_->sim.now().since_origin(); }
 
+Status World::SetClock(std::string_view machine, absl::Duration offset) {
+  if (machine == "operator") {
+    parts_->process.node().SetWallClock(offset);
+  } else if (machine == "api") {
+    parts_->api.node().SetWallClock(offset);
+  } else if (Machine* node = parts_->machines.Find(machine)) {
+    parts_->machines.SetClock(*node, offset);
+  } else {
+    return MakeStatus(StatusCode::kNotFound, "there is no machine {}", machine);
+  }
+  return OkStatus();
+}
+
 void World::RunFor(absl::Duration duration) {
   const absl::Duration end = now() + duration;
   do {

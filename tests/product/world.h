@@ -141,6 +141,10 @@ class World {
   // Calls `observer` periodically, outside of all executors. It must not advance the time.
   void Every(absl::Duration interval, std::function<void()> observer);
 
+  // Sets the wall clock of "operator", "api" or a Node with its Pods to the true time plus `offset`. The clients and
+  // the tool always have the true time. Returns kNotFound for any other name.
+  Status SetClock(std::string_view machine, absl::Duration offset);
+
   // --- The history
 
   // Adds a line with the current time to the history. Faults, events, exits of processes and changes of

@@ -169,6 +169,24 @@ void AddWriteChecks(Script& script) {
 
 void AddRequestFaults(Script& script) {
   World& world = script.world();
+  const auto throttled = std::make_shared<std::set<std::string>>();
+  script.AddCommand("throttle-writes", 1, [&world, throttled](const Step& step) -> Status {
+    const std::string kind = step.words[0];
+    if (kind == "none") {
+      throttled->clear();
+      return OkStatus();
+    }
+    DOHLE_ASSIGN_OR_RETURN(const k8s::Resource resource, ResourceOfKind(kind));
+    throttled->insert(kind);
+    world.store().AddRule(resource, [throttled, kind](k8s::Json& object, const k8s::Json* old) {
+      // The status stays writable, and so does a new Topic.
+      const bool passes =
+          old == nullptr ? kind == "Topic" : ValueAt(object, "status") != ValueAt(*old, "status");
+      if (passes || !throttled->contains(kind)) return OkStatus();
+      return k8s::StatusFromResponse(429, {{"kind", "Status"}, {"message", "too many requests"}});
+    });
+    return OkStatus();
+  });
   script.AddCommand("reject-apply", 1, [&world](const Step& step) {
     world.operator_client().RejectApply(step.words[0] == "none" ? "" : step.words[0]);
     return OkStatus();

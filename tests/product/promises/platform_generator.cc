@@ -22,6 +22,13 @@ class ScenarioEditor {
 
   Xoshiro& random() { return random_; }
   bool Has(const char* feature) const { return drawn_.features.contains(feature); }
+  bool Contains(std::string_view text) const { return drawn_.text.find(text) != std::string::npos; }
+  // Changes each number that follows `key`.
+  void MultiplyByThousand(std::string_view key) {
+    std::string& text = drawn_.text;
+    for (size_t at = text.find(key); at != std::string::npos; at = text.find(key, at + 1))
+      text.insert(text.find_first_not_of("0123456789", at + key.size()), "000");
+  }
   // Returns true with the probability `chance`, and then records the feature.
   bool Draw(double chance, const char* feature) {
     if (!random_.Chance(chance)) return false;
@@ -126,12 +133,28 @@ void DrawDrains(ScenarioEditor editor) {
   }
 }
 
+void DrawClocks(ScenarioEditor editor) {
+  if (!editor.Draw(0.3, "clocks")) return;
+  std::vector<std::string> machines = {"operator", "api"};
+  // The active controller dates restore points and promotions, and the checkers need those dates in the true time.
+  if (!editor.Contains("backup") && !editor.Has("link") && editor.Draw(0.8, "node-clocks")) {
+    for (int node = 0; node < 9; ++node) machines.push_back(fmt::format("node-{}", node));
+    // As in Apache Kafka, retention compares the producers' timestamps with the broker's clock, so it must be longer
+    // than the error of that clock.
+    editor.MultiplyByThousand(" retention.ms: ");
+  }
+  for (const std::string& machine : machines)
+    editor.InsertAtStart(
+        fmt::format("clock {} {}s\n", machine, static_cast<int64_t>(editor.random().Below(1201)) - 600));
+}
+
 }  // namespace
 
 void DrawPlatform(uint64_t seed, DrawnScenario& drawn) {
   // Each subject gets an editor whose seed differs from `seed` by a constant of its own.
   DrawAdmission(ScenarioEditor(seed ^ 0x61646d6974, drawn));
   DrawDrains(ScenarioEditor(seed ^ 0x647261696e73, drawn));
+  DrawClocks(ScenarioEditor(seed ^ 0xC10C'C10C, drawn));
 }
 
 }  // namespace dohle::product::promises
