@@ -1,4 +1,4 @@
-// Many failures and waits end by themselves, so the status does not show them at first. One rule holds for Clusters,
+// Many failures and waits end without help, so the status does not show them at first. One rule holds for Clusters,
 // Topics and Users: after kMaxSilentMs, the status shows the cause, whatever kind of error it is.
 #pragma once
 
