@@ -64,7 +64,9 @@ rbac:
   # If the operator watches selected namespaces other than its own, adds a ClusterRole with which it can remove its
   # finalizers after one of them has been deleted together with its Role. Set it to false if you may not create
   # cluster-wide objects. You must then remove a namespace from the list, and its finalizers, before you delete it.
-  releaseNamespaces: true
+  # The value is true, false or auto. With auto, the chart adds the ClusterRole from Kubernetes 1.30 on, where an admission
+  # policy keeps the operator from changing the objects of other namespaces.
+  releaseNamespaces: auto
   # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
   # Users, and so gain access to records. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles if the operator watches all namespaces.

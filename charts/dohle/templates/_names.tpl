@@ -44,7 +44,9 @@ has the form (list . "a,b"). They are useless for the release's own namespace, w
 {{- define "dohle.releasesNamespaces" -}}
 {{- $root := index . 0 -}}
 {{- $others := without (index . 1 | splitList ",") "" $root.Release.Namespace -}}
-{{- if and $others $root.Values.rbac.create (dig "releaseNamespaces" true $root.Values.rbac) -}}yes{{- end -}}
+{{- $wanted := dig "releaseNamespaces" "auto" $root.Values.rbac | toString -}}
+{{- $can_limit := semverCompare ">=1.30.0-0" $root.Capabilities.KubeVersion.Version -}}
+{{- if and $others $root.Values.rbac.create (or (eq $wanted "true") (and (eq $wanted "auto") $can_limit)) -}}yes{{- end -}}
 {{- end -}}
 
 {{/* Returns the watched namespaces that are missing or terminating, separated by commas. No Role can be created in them.
