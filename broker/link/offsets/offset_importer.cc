@@ -13,6 +13,8 @@
 namespace dohle::link {
 namespace {
 
+// One clock may be ten minutes ahead while the other is ten minutes behind.
+constexpr int64_t kMaxClockDifferenceMs = 20 * 60'000;
 constexpr absl::Duration kImportInterval = absl::Seconds(5);
 constexpr absl::Duration kUrgentImportInterval = absl::Seconds(1);
 constexpr absl::Duration kImportRequestTimeout = absl::Seconds(5);
@@ -151,14 +153,20 @@ env::Task<void> OffsetImporter::StartAddedPartitions(metadata::ImagePtr image,
                                                      std::set<std::string> mirrors) {
   std::map<std::string, Mirror, std::less<>> grown;
   std::map<TopicId, int32_t> counts;
+  const int64_t now_ms = env_.clock.WallTimeMs();
+  const std::map<int64_t, int64_t> known = std::exchange(own_grown_ms_, {});
   for (const std::string& name : mirrors) {
     const metadata::TopicImage& topic = *image->topics.Find(name);
     Mirror mirror = *MirrorOf(*image, name);
     if (mirror.grown_ms < 0) continue;
+    // A growth counts from the moment at which this broker first sees it, unless it is certainly older.
+    const int64_t dated_ms = mirror.grown_ms;
+    mirror.grown_ms =
+        known.contains(dated_ms) ? known.at(dated_ms) : std::min(now_ms, dated_ms + kMaxClockDifferenceMs);
+    own_grown_ms_[dated_ms] = mirror.grown_ms;
     grown[name] = std::move(mirror);
     counts[topic.id] = topic.partition_count();
   }
-  const int64_t now_ms = env_.clock.WallTimeMs();
   const auto is_new_at = [&grown](std::string_view topic, int64_t time_ms) {
     const auto found = grown.find(topic);
     return found != grown.end() && time_ms - kGrowthWindowMs < found->second.grown_ms;

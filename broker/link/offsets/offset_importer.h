@@ -102,6 +102,8 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   // The last call of StartAddedPartitions() has covered these shards, and these mirrors with so many partitions.
   std::set<PartitionIndex> started_shards_;
   std::map<TopicId, int32_t> started_topics_;
+  // Maps each Mirror::grown_ms, which the controller has dated, to the time of that growth on this broker's clock.
+  std::map<int64_t, int64_t> own_grown_ms_;
   size_t asked_bytes_ = 0;  // The memory that requests have added to `groups_` since the last round.
   uint64_t tickets_ = 0;    // Each read takes the next number when it begins.
   ImportReport report_;
