@@ -3128,9 +3128,9 @@ spec:
                       description: The host that brokers advertise to clients. It
                         may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`,
                         `{cluster}` and `{namespace}`. If omitted, brokers advertise
-                        the Pod's DNS name, the node's address, the load balancer's
-                        address or `gateway.host`, depending on `type`. A change causes
-                        a rolling restart.
+                        the name of their own Service, the node's address, the load
+                        balancer's address or `gateway.host`, depending on `type`.
+                        A change causes a rolling restart.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -7693,8 +7693,8 @@ spec:
                 format: int64
                 type: integer
               bytesInPerSecond:
-                description: The bytes per second that producers write. It is absent
-                  while it is unknown.
+                description: The bytes per second that producers write, or that the
+                  link copies into a mirror. It is absent while it is unknown.
                 type: number
               bytesOutPerSecond:
                 description: The bytes per second that consumers read. It is absent

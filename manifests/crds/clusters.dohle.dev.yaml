@@ -2908,7 +2908,7 @@ spec:
                   items:
                     properties:
                       advertisedHost:
-                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's DNS name, the node's address, the load balancer's address or `gateway.host`, depending on `type`. A change causes a rolling restart.
+                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the name of their own Service, the node's address, the load balancer's address or `gateway.host`, depending on `type`. A change causes a rolling restart.
                         maxLength: 253
                         minLength: 1
                         type: string

@@ -97,9 +97,9 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
   v.Scalar(
       {.name = "advertisedHost",
        .doc = "The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, "
-              "`{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's "
-              "DNS name, the node's address, the load balancer's address or `gateway.host`, depending on "
-              "`type`.",
+              "`{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the name "
+              "of their own Service, the node's address, the load balancer's address or `gateway.host`, "
+              "depending on `type`.",
        .restart = Restart::kRolling,
        .min_length = 1,
        .max_length = 253},

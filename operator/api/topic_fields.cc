@@ -342,9 +342,12 @@ void DescribeTopicStatus(FieldVisitor& v, TopicStatus& s) {
             .doc = "The size of all replicas on disk, in bytes. It is absent while it is unknown."},
            s.bytes);
   DescribeTieredBytes(v, s.tiered);
-  v.Scalar({.name = "bytesInPerSecond",
-            .doc = "The bytes per second that producers write. It is absent while it is unknown."},
-           s.bytes_in_per_second);
+  v.Scalar(
+      {.name = "bytesInPerSecond",
+       .doc =
+           "The bytes per second that producers write, or that the link copies into a mirror. It is absent "
+           "while it is unknown."},
+      s.bytes_in_per_second);
   v.Scalar({.name = "bytesOutPerSecond",
             .doc = "The bytes per second that consumers read. It is absent while it is unknown."},
            s.bytes_out_per_second);

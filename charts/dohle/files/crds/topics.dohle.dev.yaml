@@ -316,7 +316,7 @@ spec:
                   format: int64
                   type: integer
                 bytesInPerSecond:
-                  description: The bytes per second that producers write. It is absent while it is unknown.
+                  description: The bytes per second that producers write, or that the link copies into a mirror. It is absent while it is unknown.
                   type: number
                 bytesOutPerSecond:
                   description: The bytes per second that consumers read. It is absent while it is unknown.
