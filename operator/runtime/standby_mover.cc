@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
+#include "operator/resources/node_fit.h"
 
 namespace dohle::runtime {
 namespace {
@@ -29,30 +30,6 @@ std::vector<const Json*> StandbysOf(const Json& own, const std::vector<Json>& po
   return standbys;
 }
 
-// Returns true if `pod` could probably run on `node`. A Node that is cordoned or not ready has a taint.
-bool CouldRunOn(const Json& pod, const Json& node) {
-  const Json* wanted = k8s::Find(pod, "spec.nodeSelector");
-  const Json* labels = k8s::Find(node, "metadata.labels");
-  if (wanted != nullptr && wanted->is_object()) {
-    for (const auto& [key, value] : wanted->items()) {
-      if (labels == nullptr || !labels->contains(key) || labels->at(key) != value) return false;
-    }
-  }
-  for (const Json& taint : FindList(node, "spec.taints")) {
-    const std::string effect = FindString(taint, "effect");
-    const auto tolerates = [&](const Json& toleration) {
-      const std::string its_key = FindString(toleration, "key");
-      const std::string its_effect = FindString(toleration, "effect");
-      return (its_key.empty() || its_key == FindString(taint, "key")) &&
-             (its_effect.empty() || its_effect == effect);
-    };
-    const Json& tolerations = FindList(pod, "spec.tolerations");
-    if (effect != "PreferNoSchedule" && std::none_of(tolerations.begin(), tolerations.end(), tolerates))
-      return false;
-  }
-  return true;
-}
-
 }  // namespace
 
 env::Task<Status> StandbyMover::Check() {
@@ -72,7 +49,7 @@ env::Task<Status> StandbyMover::Check() {
   std::set<std::string> usable;
   const auto consider = [&](const Json& node) {
     std::string name = k8s::NameOf(node).name;
-    if (name != host && CouldRunOn(*own, node)) usable.insert(std::move(name));
+    if (name != host && resources::Accepts(node, *own)) usable.insert(std::move(name));
   };
   const k8s::ListOptions all;
   const StatusOr<std::string> listed = co_await k8s::ListEach(&client_, k8s::kNodes, all, consider);

@@ -225,6 +225,7 @@ class PlacementClient : public FaultyClient {
   }
   void SetNode(const std::string& name, bool tainted) {
     Json& node = nodes[name] = k8s::NewObject(k8s::kNodes, {"", name});
+    node["status"]["conditions"][0] = {{"type", "Ready"}, {"status", "True"}};
     if (tainted) node["spec"]["taints"][0] = {{"key", "cordoned"}, {"effect", "NoSchedule"}};
   }
 

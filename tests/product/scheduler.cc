@@ -13,7 +13,7 @@
 
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
-#include "operator/reconcile/spreading/node_fit.h"
+#include "operator/resources/node_fit.h"
 
 namespace dohle::product {
 namespace {
@@ -48,12 +48,12 @@ class Scheduler {
   // Returns why the Pod cannot run on `node`, or an empty string.
   std::string Obstacle(const Json& node, const std::vector<std::shared_ptr<Volume>>& volumes) const {
     if (k8s::ReadyStatus(node) != "True") return "node(s) were not ready";
-    if (!reconcile::IsSchedulable(node)) return "node(s) were unschedulable";
+    if (!resources::IsSchedulable(node)) return "node(s) were unschedulable";
     for (const char* effect : {"NoSchedule", "NoExecute"}) {
-      if (!reconcile::ToleratesTaints(pod_, node, effect)) return "node(s) had untolerated taint";
+      if (!resources::ToleratesTaints(pod_, node, effect)) return "node(s) had untolerated taint";
     }
-    if (!reconcile::IsSelectedBy(node, pod_)) return "node(s) didn't match Pod's node affinity/selector";
-    reconcile::ResourceRequests requests;
+    if (!resources::IsSelectedBy(node, pod_)) return "node(s) didn't match Pod's node affinity/selector";
+    resources::ResourceRequests requests;
     for (const Json* guest : guests_.at(&node)) requests.Add(*guest);
     if (!requests.LeaveRoomFor(pod_, node)) return "Insufficient memory";
     const std::string name = k8s::NameOf(node).name;
@@ -86,7 +86,7 @@ class Scheduler {
       skew.push_back(SkewOf(*node, fitting));
       preference.push_back(0);
       for (const Json& term : Terms("nodeAffinity", kPreferred)) {
-        if (reconcile::MatchesTerm(*node, term["preference"])) preference.back() += WeightOf(term);
+        if (resources::MatchesTerm(*node, term["preference"])) preference.back() += WeightOf(term);
       }
     }
     const auto [least_affinity, most_affinity] = std::ranges::minmax(affinity);
@@ -97,7 +97,7 @@ class Scheduler {
       const double score = 2 * share(affinity[i] - least_affinity, most_affinity - least_affinity) +
                            2 * share(most_skew + least_skew - skew[i], most_skew) +
                            2 * share(preference[i], std::ranges::max(preference)) +
-                           (reconcile::ToleratesTaints(pod_, *fitting[i], "PreferNoSchedule") ? 3 : 0);
+                           (resources::ToleratesTaints(pod_, *fitting[i], "PreferNoSchedule") ? 3 : 0);
       ranks.emplace_back(score, -std::ssize(guests_.at(fitting[i])));
     }
     return *fitting[static_cast<size_t>(std::ranges::max_element(ranks) - ranks.begin())];
@@ -111,8 +111,8 @@ class Scheduler {
   bool Selects(const Json& term, const Json& other) const {
     const Json* selector = k8s::Find(term, "labelSelector");
     return selector != nullptr && k8s::NameOf(other).ns == k8s::NameOf(pod_).ns &&
-           reconcile::HasLabels(other, k8s::Find(*selector, "matchLabels")) &&
-           reconcile::MatchesTerm(other, *selector);
+           resources::HasLabels(other, k8s::Find(*selector, "matchLabels")) &&
+           resources::MatchesTerm(other, *selector);
   }
 
   // Counts the Pods that `term` selects in the domain of `node`. Unlike an affinity, a spread constraint ignores
@@ -121,7 +121,7 @@ class Scheduler {
     const std::optional<std::string> domain = DomainOf(node, term);
     int count = 0;
     for (const Object& host : nodes_) {
-      if (!domain || DomainOf(*host, term) != domain || (spreads && !reconcile::IsSelectedBy(*host, pod_)))
+      if (!domain || DomainOf(*host, term) != domain || (spreads && !resources::IsSelectedBy(*host, pod_)))
         continue;
       for (const Json* guest : guests_.at(host.get()))
         count += Selects(term, *guest) && !(spreads && local::IsDeleting(*guest)) ? 1 : 0;
@@ -133,7 +133,7 @@ class Scheduler {
     if (!DomainOf(node, constraint)) return true;
     int least = INT_MAX;
     for (const Object& other : nodes_) {
-      if (DomainOf(*other, constraint) && reconcile::IsSelectedBy(*other, pod_))
+      if (DomainOf(*other, constraint) && resources::IsSelectedBy(*other, pod_))
         least = std::min(least, Count(*other, constraint, /*spreads=*/true));
     }
     return Count(node, constraint, /*spreads=*/true) + (Selects(constraint, pod_) ? 1 : 0) - least >

@@ -16,7 +16,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/plan/safety.h"
-#include "operator/reconcile/spreading/node_fit.h"
+#include "operator/resources/node_fit.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -39,11 +39,6 @@ std::vector<PodState> CrowdedPods(const std::vector<PodState>& pods) {
     return std::tuple(CountPeersOn(pod.node, pod, pods), pod.created_ms, pod.id);
   });
   return crowded;
-}
-
-bool Accepts(const Json& node, const Json& pod) {
-  return IsSchedulable(node) && IsSelectedBy(node, pod) && ToleratesTaints(pod, node, "NoSchedule") &&
-         ToleratesTaints(pod, node, "NoExecute");
 }
 
 // Keeps only the fields that node_fit.h reads.
@@ -111,7 +106,8 @@ class Search {
       const k8s::ObjectName name{"", claim.volume_name};
       const StatusOr<Json> volume = co_await client_.Get(k8s::kPersistentVolumes, name);
       if (!volume.ok()) co_return UnreadableText("PersistentVolumes", volume.status());
-      std::erase_if(free, [&](const std::string& node) { return !CanAttach(*volume, hosts_.at(node)); });
+      std::erase_if(free,
+                    [&](const std::string& node) { return !resources::CanAttach(*volume, hosts_.at(node)); });
       if (free.empty()) {
         co_return fmt::format(
             "The volume of claim {} cannot move to a free Node. To give the node new volumes elsewhere, run "
@@ -146,8 +142,8 @@ class Search {
     const Json& body = *ObjectOf(pod).body;
     std::vector<std::string> free;
     for (const auto& [name, node] : hosts_) {
-      if (IsFreeFor(pod, name, pods_) && Accepts(node, body) &&
-          ToleratesTaints(body, node, "PreferNoSchedule") && KeepsRacksEven(pod, node))
+      if (IsFreeFor(pod, name, pods_) && resources::Accepts(node, body) &&
+          resources::ToleratesTaints(body, node, "PreferNoSchedule") && KeepsRacksEven(pod, node))
         free.push_back(name);
     }
     std::ranges::stable_sort(free, {},
@@ -173,7 +169,7 @@ class Search {
   std::string RestartObstacle(const PodState& pod, const std::vector<std::string>& free) const {
     for (const PodState& other : pods_) {
       // A move holds the evictions, so it would delay a drain. The Pod must also be able to return to its own Node.
-      if (!hosts_.contains(other.node) || !Accepts(hosts_.at(other.node), *ObjectOf(other).body)) {
+      if (!hosts_.contains(other.node) || !resources::Accepts(hosts_.at(other.node), *ObjectOf(other).body)) {
         return fmt::format(
             "The operator moves no Pod while Node {} is cordoned or rejects its Pod {}, because a drain may "
             "be "
@@ -204,8 +200,8 @@ class Search {
   const Nodes& nodes_;
   const std::vector<PodState>& pods_;
   const Topology& topology_;
-  std::map<std::string, Json> hosts_;                 // The Kubernetes Nodes, by name.
-  std::map<std::string, ResourceRequests> requests_;  // The requests of the Pods on some of them.
+  std::map<std::string, Json> hosts_;                            // The Kubernetes Nodes, by name.
+  std::map<std::string, resources::ResourceRequests> requests_;  // The requests of the Pods on some of them.
 };
 
 }  // namespace
@@ -227,7 +223,7 @@ env::Task<Spreading> SpreadFinder::Find(k8s::Client* client, const ClusterResour
       // The new Pod must not blame the scheduler for a Node that was cordoned after the search.
       const k8s::ObjectName name{"", found_.move->free_node};
       const StatusOr<Json> node = co_await client->Get(k8s::kNodes, name);
-      if (node.ok() && !IsSchedulable(*node)) found_.move.reset();
+      if (node.ok() && !resources::IsSchedulable(*node)) found_.move.reset();
     }
     co_return found_;
   }

@@ -9,7 +9,7 @@
 #include "lib/base/parse_number.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
-#include "operator/reconcile/spreading/node_fit.h"
+#include "operator/resources/node_fit.h"
 #include "tests/product/checks.h"
 #include "tests/product/cluster/commands.h"
 
@@ -26,7 +26,7 @@ bool MayEvict(const World& world, const k8s::Json& pod) {
   for (const Object& budget : world.List("PodDisruptionBudget")) {
     const auto covers = [&](const k8s::Json& other) {
       return k8s::NameOf(other).ns == k8s::NameOf(*budget).ns &&
-             reconcile::HasLabels(other, k8s::Find(*budget, "spec.selector.matchLabels"));
+             resources::HasLabels(other, k8s::Find(*budget, "spec.selector.matchLabels"));
     };
     if (!covers(pod)) continue;
     const int64_t needed = k8s::FindInt(*budget, "spec.minAvailable", 0);

@@ -1,11 +1,11 @@
-#include "operator/reconcile/spreading/node_fit.h"
+#include "operator/resources/node_fit.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
-namespace dohle::reconcile {
+namespace dohle::resources {
 namespace {
 
 using k8s::Json;
@@ -59,4 +59,4 @@ TEST(NodeFitTest, SidecarsAddUpButOtherInitContainersDoNot) {
 }
 
 }  // namespace
-}  // namespace dohle::reconcile
+}  // namespace dohle::resources

@@ -1,4 +1,4 @@
-#include "operator/reconcile/spreading/node_fit.h"
+#include "operator/resources/node_fit.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -8,7 +8,7 @@
 #include "operator/api/quantity.h"
 #include "operator/k8s/object.h"
 
-namespace dohle::reconcile {
+namespace dohle::resources {
 namespace {
 
 using k8s::FindList;
@@ -127,6 +127,11 @@ bool IsSelectedBy(const Json& node, const Json& pod) {
              k8s::Find(pod, "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"));
 }
 
+bool Accepts(const Json& node, const Json& pod) {
+  return IsSchedulable(node) && IsSelectedBy(node, pod) && ToleratesTaints(pod, node, "NoSchedule") &&
+         ToleratesTaints(pod, node, "NoExecute");
+}
+
 bool CanAttach(const Json& volume, const Json& node) {
   return MatchesNodeSelector(node, k8s::Find(volume, "spec.nodeAffinity.required"));
 }
@@ -146,4 +151,4 @@ bool ResourceRequests::LeaveRoomFor(const Json& pod, const Json& node) const {
   return true;
 }
 
-}  // namespace dohle::reconcile
+}  // namespace dohle::resources

@@ -9,7 +9,7 @@
 
 #include "operator/k8s/json.h"
 
-namespace dohle::reconcile {
+namespace dohle::resources {
 
 // Returns true if `node` is ready and is not cordoned.
 bool IsSchedulable(const k8s::Json& node);
@@ -26,6 +26,9 @@ bool MatchesTerm(const k8s::Json& object, const k8s::Json& term);
 // Returns true if `node` matches the node selector and the required node affinity of `pod`.
 bool IsSelectedBy(const k8s::Json& node, const k8s::Json& pod);
 
+// Returns true if `node` is schedulable and selected by `pod`, and has no taint that excludes it.
+bool Accepts(const k8s::Json& node, const k8s::Json& pod);
+
 // Returns true if the node affinity of the PersistentVolume `volume` allows `node`.
 bool CanAttach(const k8s::Json& volume, const k8s::Json& node);
 
@@ -41,4 +44,4 @@ class ResourceRequests {
   std::map<std::string, double> amounts_;  // In thousandths of each resource's unit.
 };
 
-}  // namespace dohle::reconcile
+}  // namespace dohle::resources
