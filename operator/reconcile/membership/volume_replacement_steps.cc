@@ -134,7 +134,8 @@ Removal NextReplacementState(const Member& member, const Membership& membership,
     return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
   const Node& node = membership.nodes[member.id];
   if (member.removal != Removal::kDraining && !stopping) return Removal::kDraining;
-  const bool needed = stopping && !has_pod
+  // A broker that is shutting down cannot report its cordon or its logs, so it must be judged like a stopped one.
+  const bool needed = stopping && (!has_pod || node.pod.deleting)
                           ? Judge(Intent::kStayStopped, node, topology).has_value()
                           : DrainBlocker(*topology, node.id) || Judge(Intent::kStopDrained, node, topology);
   return needed ? Removal::kDraining : Removal::kStopping;
