@@ -132,11 +132,28 @@ class ScalePlanner {
                         resources::NodeText(fenced), resources::kFenceAnnotation))));
   }
 
+  // A Pod can be ready before it has found the quorum. The Cluster is not up to date until such a node votes.
+  void AwaitMissingVoter() {
+    const std::vector<QuorumVoter>& voters = topology_.quorum.voters;
+    if (voters.empty() || voters.front().directory.is_zero()) return;  // A static quorum cannot change.
+    const std::map<NodeId, std::string> candidates = Candidates();
+    const auto is_candidate = [&](const QuorumVoter& voter) { return candidates.contains(voter.id); };
+    if (std::ranges::count_if(voters, is_candidate) >= WantedVoters(cluster_, membership_)) return;
+    for (const auto& [id, rack] : candidates) {
+      if (IsVoter(topology_, id) || IsFencedByUser(id) || !membership_.nodes[id.value()].pod.ready) continue;
+      steps_.push_back(BlockedStep(
+          {"ChangeVoters", resources::NodeObjectText(id.value()), "the metadata quorum needs another voter"},
+          Obstacle::Brief("the node has not caught up with the quorum leader yet")));
+      return;
+    }
+  }
+
   void ChangeVoters() {
     const VoterChange change = NextChangeWithoutFencedNodes();
     switch (change.kind) {
       case VoterChange::Kind::kNone:
         ReportFencedSuccessor();
+        AwaitMissingVoter();
         return;
       case VoterChange::Kind::kAdd:
         if (HostOf(change.id).empty()) return;
