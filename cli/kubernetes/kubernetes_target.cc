@@ -283,8 +283,8 @@ class KubernetesTarget final : public Target {
     // The key store holds the key followed by its certificates.
     ClientSecurity security{
         .tls = true, .trusted_certificates = data[trust_store], .private_key = data[key_store]};
-    // The certificate lacks the addresses of local mode. As among the nodes, the Cluster's own authority suffices.
-    security.verify_host_name = !invocation_.Has("--local");
+    // The certificate does not name each node. As among the nodes, the Cluster's own authority suffices.
+    security.verify_host_name = false;
     return security;
   }
 

@@ -28,8 +28,9 @@ constexpr std::array<std::string_view, 2> kUserIdsNames = {"Fixed", "Platform"};
 // The names and paths that resources/pod.cc uses. PodOverridesTest checks that these lists are complete.
 constexpr std::string_view kNodeContainerName = "broker";
 constexpr std::string_view kRackContainerName = "rack";
-constexpr std::string_view kReservedVariables[] = {"BROKER_ID", "BROKER_RACK", "CLUSTER_ID", "NODE_ID",
-                                                   "NODE_IP",   "POD_IP",      "POD_NAME"};
+constexpr std::string_view kReservedVariables[] = {
+    "BROKER_ID", "BROKER_RACK", "CLUSTER_ID", "DOHLE_EXIT_DELAY_SECONDS",
+    "NODE_ID",   "NODE_IP",     "POD_IP",     "POD_NAME"};
 constexpr std::string_view kReservedPaths[] = {"/dohle-broker/", "/etc/dohle/", "/etc/dohle-pod/",
                                                "/var/lib/dohle/"};
 

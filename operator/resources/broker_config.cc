@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -63,25 +64,23 @@ std::string InitialControllers(const ClusterContext& subject) {
 }
 
 std::string QuorumBootstrap(const ClusterContext& subject) {
+  const bool has_dns = subject.options.addressing == Addressing::kDns;
   std::vector<std::string> servers;
-  const auto add_pod = [&](int32_t id) {
-    servers.push_back(fmt::format("{}:{}", NodeHost(subject.name(), subject.ns(), id), api::kControllerPort));
-  };
-  const auto add = [&](const std::string& service, int32_t first) {
-    if (subject.options.addressing == Addressing::kDns)
-      servers.push_back(fmt::format("{}.{}.svc:{}", service, subject.ns(), api::kControllerPort));
-    for (int32_t id = first; id < first + kBootstrapPods; ++id) add_pod(id);
+  const auto add = [&](Role role, const std::string& service, int32_t first) {
+    std::set<int32_t> ids;
+    for (const Member& member : MembersOf(subject, role)) {
+      if (member.removal != Removal::kDone && std::ssize(ids) < kBootstrapPods) ids.insert(member.id);
+    }
+    // Local mode has no Service through which a node could find the nodes that are added later.
+    for (int32_t id = first; !has_dns && id < first + kBootstrapPods; ++id) ids.insert(id);
+    for (const int32_t id : ids)
+      servers.push_back(
+          fmt::format("{}:{}", NodeHost(subject.name(), subject.ns(), id), api::kControllerPort));
+    if (has_dns) servers.push_back(fmt::format("{}.{}.svc:{}", service, subject.ns(), api::kControllerPort));
   };
   if (!MembersOf(subject, Role::kController).empty())
-    add(ControllerServiceName(subject.name()), api::kFirstControllerId);
-  if (!subject.quorum.dedicated) add(HeadlessServiceName(subject.name()), 0);
-  // Local mode has no Service, and the brokers with the lowest IDs may all have been replaced.
-  if (!subject.quorum.dedicated && subject.options.addressing != Addressing::kDns) {
-    int32_t added = 0;
-    for (const Member& member : MembersOf(subject, Role::kBroker)) {
-      if (member.id >= kBootstrapPods && added++ < kBootstrapPods) add_pod(member.id);
-    }
-  }
+    add(Role::kController, ControllerServiceName(subject.name()), api::kFirstControllerId);
+  if (!subject.quorum.dedicated) add(Role::kBroker, HeadlessServiceName(subject.name()), 0);
   return fmt::format("{}", fmt::join(servers, ","));
 }
 

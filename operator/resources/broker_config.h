@@ -53,9 +53,9 @@ std::string InitialControllers(const ClusterContext& subject);
 // the voters from their metadata log.
 //
 // The list contains addresses of the dedicated controllers if there are any, and addresses of the brokers for
-// as long as they have the controller role. For each of these two groups, it names the headless Service
-// (except in local mode) and the Pods with the first five ids, whether or not those Pods exist. The value
-// therefore does not change when the number of brokers changes.
+// as long as they have the controller role. For each of these two groups, it names the first five members and the
+// headless Service. It names no future member, because DNS caches would remember that its name is unknown. Local mode
+// has no such caches and no Service, so it adds the five lowest IDs instead.
 std::string QuorumBootstrap(const ClusterContext& subject);
 
 // Returns the line "key=value" and a newline, escaped for java.util.Properties. UTF-8 is not escaped.

@@ -48,7 +48,7 @@ class SimulatedTarget final : public cli::Target {
     if (cluster == nullptr)
       return MakeStatus(StatusCode::kNotFound, "the Cluster {} does not exist", cluster_.name);
     DOHLE_ASSIGN_OR_RETURN(const cli::ChosenListener listener, cli::ChooseListener(*cluster, std::nullopt));
-    reconcile::ClientSecurity security{.tls = listener.tls};
+    reconcile::ClientSecurity security{.tls = listener.tls, .verify_host_name = false};
     if (const Object secret =
             api_.Get(k8s::kSecrets, {cluster_.ns, resources::NodeSecretName(cluster_.name)});
         secret != nullptr && listener.tls) {

@@ -34,7 +34,7 @@ std::string EncodeKeyStore(const std::optional<IssuedCertificate>& issued) {
   return issued->identity.key_pem + pki::ToPem(issued->identity.chain);
 }
 
-// The nodes and the operator check the subject of this certificate and not its hosts, so it need not name each node.
+// The nodes, the operator and the tool do not check the hosts of this certificate, so it need not name each node.
 std::vector<std::string> NodeHosts(const k8s::ObjectName& cluster) {
   return {fmt::format("{}.{}.svc", resources::HeadlessServiceName(cluster.name), cluster.ns),
           fmt::format("{}.{}.svc", resources::ControllerServiceName(cluster.name), cluster.ns)};

@@ -297,7 +297,7 @@ metadata:
     dohle.dev/desired-state: b95fb1a95636c029
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"1000,1001,1002\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: "6beb68e5f8abd4ba"
+    dohle.dev/revision: "76c49d6ba7c78d93"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -336,7 +336,7 @@ spec:
         - "--override"
         - process.roles=controller
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-controller-1000.kafka.svc:9093,demo-controller-1002.kafka.svc:9093,demo-controllers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -344,7 +344,7 @@ spec:
         - "--override"
         - listeners=CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=CONTROLLER://demo-controller-1000.demo-controllers.kafka.svc:9093
+        - advertised.listeners=CONTROLLER://demo-controller-1000.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -420,7 +420,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-controller-1000
+  hostAliases:
+    - hostnames:
+        - demo-controller-1000.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -431,7 +434,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-controllers
   terminationGracePeriodSeconds: 60
   tolerations:
     - operator: Exists
@@ -491,7 +493,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "6caa67a4666ffe65"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: d0b751435ce122f8
+    dohle.dev/revision: "67bb6dfce687ad47"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -530,13 +532,13 @@ spec:
         - "--override"
         - process.roles=controller
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-controller-1000.kafka.svc:9093,demo-controller-1002.kafka.svc:9093,demo-controllers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=CONTROLLER://demo-controller-1002.demo-controllers.kafka.svc:9093
+        - advertised.listeners=CONTROLLER://demo-controller-1002.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -608,7 +610,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-controller-1002
+  hostAliases:
+    - hostnames:
+        - demo-controller-1002.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -619,7 +624,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-controllers
   terminationGracePeriodSeconds: 60
   tolerations:
     - operator: Exists
@@ -707,7 +711,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "0a37c06441d88d46"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"broker\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: a8842818b54f99bf
+    dohle.dev/revision: b97e3db3446e9760
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -746,13 +750,13 @@ spec:
         - "--override"
         - process.roles=broker
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-controller-1000.kafka.svc:9093,demo-controller-1002.kafka.svc:9093,demo-controllers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=INTERNAL://:9092
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092
+        - advertised.listeners=INTERNAL://demo-broker-0.kafka.svc:9092
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -774,6 +778,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -829,7 +835,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
+  hostAliases:
+    - hostnames:
+        - demo-broker-0.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -840,7 +849,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   tolerations:
     - operator: Exists

@@ -291,7 +291,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: f27667e4fdfbb330
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: bbef6ea57ed7566b
+    dohle.dev/revision: "56205ebe39540249"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -329,13 +329,13 @@ spec:
         - "--override"
         - process.roles=controller
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-controller-1000.kafka.svc:9093,demo-controller-1001.kafka.svc:9093,demo-controller-1002.kafka.svc:9093,demo-controller-1003.kafka.svc:9093,demo-controller-1004.kafka.svc:9093,demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-4.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=CONTROLLER://$(POD_IP):9093
         - "--override"
-        - advertised.listeners=CONTROLLER://demo-controller-1000.demo-controllers.kafka.svc:9093
+        - advertised.listeners=CONTROLLER://demo-controller-1000.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -410,7 +410,6 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-controller-1000
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -421,7 +420,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-controllers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -479,7 +477,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "8968d8a32cfce9ef"
+    dohle.dev/revision: dec347508d859997
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -515,7 +513,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-controller-1000.kafka.svc:9093,demo-controller-1001.kafka.svc:9093,demo-controller-1002.kafka.svc:9093,demo-controller-1003.kafka.svc:9093,demo-controller-1004.kafka.svc:9093,demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-4.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -523,7 +521,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
-        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-0.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -609,7 +607,6 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -620,7 +617,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:

@@ -227,7 +227,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: cbdbef2f807cd221
+    dohle.dev/revision: ca0d660bb5ff3d62
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -263,7 +263,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-5.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -271,7 +271,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://:9092,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-0.kafka.svc:9092,CONTROLLER://demo-broker-0.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -293,6 +293,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
         - name: INITIAL_CONTROLLERS
           valueFrom:
             fieldRef:
@@ -355,7 +357,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
+  hostAliases:
+    - hostnames:
+        - demo-broker-0.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -366,7 +371,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -423,7 +427,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: c0764f8639115821
+    dohle.dev/revision: cded8831c1f89363
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -459,13 +463,13 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-5.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=INTERNAL://:9092,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,CONTROLLER://demo-broker-3.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-3.kafka.svc:9092,CONTROLLER://demo-broker-3.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -487,6 +491,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -545,7 +551,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-3
+  hostAliases:
+    - hostnames:
+        - demo-broker-3.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -556,7 +565,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:

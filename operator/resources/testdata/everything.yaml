@@ -263,10 +263,10 @@ kind: Pod
 metadata:
   annotations:
     a/b: c
-    dohle.dev/desired-state: "4a70aae7bcb8da8a"
-    dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
+    dohle.dev/desired-state: "07301f8b6e27f854"
+    dohle.dev/initial-controllers: "0@demo-broker-0.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":11,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":2,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"podTemplate.spec.nodeSelector\":{\"disk\":\"ssd\"},\"podTemplate.spec.priorityClassName\":\"high\",\"podTemplate.spec.terminationGracePeriodSeconds\":30,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":\"example.com/rack\",\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"},{\"name\":\"config\"}]}"
-    dohle.dev/revision: "02f767927123e575"
+    dohle.dev/revision: "2d91f08f2ff2f818"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -300,7 +300,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -308,7 +308,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://:9092,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-0.kafka.svc:9092,CONTROLLER://demo-broker-0.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log,/var/lib/dohle/config/log
         - "--override"
@@ -332,6 +332,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
         - name: BROKER_RACK
           valueFrom:
             fieldRef:
@@ -399,7 +401,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
+  hostAliases:
+    - hostnames:
+        - demo-broker-0.kafka.svc
+      ip: "127.0.0.1"
   initContainers:
     - args:
         - await-file
@@ -435,7 +440,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 30
   tolerations:
     - operator: Exists

@@ -408,7 +408,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "4c1e6c3d126936d4"
+    dohle.dev/revision: d7bf5aa3aaaeb910
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -444,7 +444,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -452,7 +452,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30000,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-0.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30000,CONTROLLER://demo-broker-0.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -474,6 +474,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
         - name: INITIAL_CONTROLLERS
           valueFrom:
             fieldRef:
@@ -539,7 +541,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
+  hostAliases:
+    - hostnames:
+        - demo-broker-0.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -550,7 +555,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -608,7 +612,7 @@ metadata:
     dohle.dev/desired-state: "71965d1d7ab42469"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: dd7aef55fdea2fe1
+    dohle.dev/revision: e24faaaf787d53da
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -644,7 +648,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -652,7 +656,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30001,CONTROLLER://demo-broker-1.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-1.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30001,CONTROLLER://demo-broker-1.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -674,6 +678,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
         - name: INITIAL_CONTROLLERS
           valueFrom:
             fieldRef:
@@ -739,7 +745,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-1
+  hostAliases:
+    - hostnames:
+        - demo-broker-1.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -750,7 +759,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -808,7 +816,7 @@ metadata:
     dohle.dev/desired-state: "3038227c0b040e7b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "4fa8c6f9f8059ade"
+    dohle.dev/revision: "431e117f85d8e92c"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -844,7 +852,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -852,7 +860,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30002,CONTROLLER://demo-broker-2.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-2.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:30002,CONTROLLER://demo-broker-2.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -874,6 +882,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
         - name: INITIAL_CONTROLLERS
           valueFrom:
             fieldRef:
@@ -939,7 +949,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-2
+  hostAliases:
+    - hostnames:
+        - demo-broker-2.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -950,7 +963,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -1007,7 +1019,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "5fe8a56037cd0715"
+    dohle.dev/revision: "22619befa70b5d68"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -1043,13 +1055,13 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-brokers.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:,CONTROLLER://demo-broker-3.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://demo-broker-3.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:,CONTROLLER://demo-broker-3.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -1071,6 +1083,8 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: DOHLE_EXIT_DELAY_SECONDS
+          value: "3"
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -1132,7 +1146,10 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-3
+  hostAliases:
+    - hostnames:
+        - demo-broker-3.kafka.svc
+      ip: "127.0.0.1"
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -1143,7 +1160,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:

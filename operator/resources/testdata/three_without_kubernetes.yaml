@@ -228,7 +228,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: e70fa0ea3399b8e4
+    dohle.dev/revision: "734c959cf54996c3"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -264,7 +264,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-4.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -272,7 +272,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
-        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-0.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -358,7 +358,6 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-0
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -369,7 +368,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -427,7 +425,7 @@ metadata:
     dohle.dev/desired-state: "71965d1d7ab42469"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: c406fbbb05ccf9f2
+    dohle.dev/revision: d21ac072c1f9d36a
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -463,7 +461,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-4.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -471,7 +469,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
-        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-1.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-1.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -557,7 +555,6 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-1
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -568,7 +565,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:
@@ -626,7 +622,7 @@ metadata:
     dohle.dev/desired-state: "3038227c0b040e7b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "22ae579b9beb3e58"
+    dohle.dev/revision: fa2cb41fdb9e610d
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -662,7 +658,7 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - controller.quorum.bootstrap.servers=demo-broker-0.kafka.svc:9093,demo-broker-1.kafka.svc:9093,demo-broker-2.kafka.svc:9093,demo-broker-3.kafka.svc:9093,demo-broker-4.kafka.svc:9093
         - "--override"
         - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
@@ -670,7 +666,7 @@ spec:
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
-        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-2.demo-brokers.kafka.svc:9093
+        - advertised.listeners=INTERNAL://[$(POD_IP)]:9092,CONTROLLER://demo-broker-2.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -756,7 +752,6 @@ spec:
           name: pod
           readOnly: true
   enableServiceLinks: false
-  hostname: demo-broker-2
   restartPolicy: Always
   securityContext:
     fsGroup: 65532
@@ -767,7 +762,6 @@ spec:
     seccompProfile:
       type: RuntimeDefault
   serviceAccountName: demo-broker
-  subdomain: demo-brokers
   terminationGracePeriodSeconds: 60
   topologySpreadConstraints:
     - labelSelector:

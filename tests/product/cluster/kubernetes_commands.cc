@@ -197,7 +197,7 @@ void AddRequestFaults(Script& script) {
   });
   script.AddCommand("upgrade-operator", 1, [&world](const Step& step) {
     world.operator_options().broker_image = step.words[0];
-    world.operator_options().addressing = resources::Addressing::kPodIp;
+    world.operator_options().user_ids = api::UserIds::kPlatform;
     return OkStatus();
   });
 }
