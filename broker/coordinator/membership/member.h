@@ -82,6 +82,8 @@ struct MemberAssignment {
 
 // The state of a member that is neither written to the log nor reverted.
 struct MemberSession {
+  static constexpr uint8_t kMaxUnconfirmedRepeats = 3;
+
   TimerId session_timer = kNoTimer;
   TimerId rebalance_timer = kNoTimer;
   env::MonotonicTime expires_at;
@@ -92,7 +94,8 @@ struct MemberSession {
   // The hash of the units that the member has reported last. It is empty until the member joins or reports at this
   // coordinator.
   std::optional<size_t> reported_hash;
-  // The number of times that the assignment was repeated only because `reported_hash` was empty.
+  // The number of times that the assignment was repeated only because `reported_hash` was empty. It exceeds the
+  // maximum once the member has been asked for a report.
   uint8_t unconfirmed_repeats = 0;
   bool offered_again = false;   // The member was sent its revoked units, and has not reported any since.
   int32_t confirmed_epoch = 0;  // The last epoch that the member has used while it was the current one.

@@ -89,7 +89,8 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   static size_t NewMemberBytes(const G& group, std::string_view member_id, const Metadata& metadata);
 
   // Returns FENCED_MEMBER_EPOCH unless `member` may send a heartbeat with `epoch`. `owned` holds the units that the
-  // member reports, and is null if it reports nothing.
+  // member reports, and is null if it reports nothing. Returns NOT_COORDINATOR once if a revocation needs a report that
+  // the member has never sent to this coordinator.
   static std::optional<MemberError> CheckEpoch(const Member& member, int32_t epoch, const Units* owned);
   // Returns whether a heartbeat that has passed CheckEpoch() was delayed on an old connection, because the member has
   // used a later epoch already. Its content is outdated, so it must only get the member's current assignment.
@@ -232,6 +233,15 @@ std::optional<MemberError> Membership<G>::CheckEpoch(const Member& member, int32
   };
   if (current.state == ReconciliationState::kUnknown && (owned == nullptr || !owned->empty()))
     return fenced("is in an unknown state");
+  // A client does not notice that its coordinator has loaded the group again, so it may never report its units. If it has
+  // missed the response that granted the revoked units, it would not confirm the revocation either. After this error,
+  // every client sends all fields.
+  MemberSession& session = member.session;
+  if (owned == nullptr && !current.revoking.empty() && !session.reported_hash &&
+      session.unconfirmed_repeats == MemberSession::kMaxUnconfirmedRepeats) {
+    ++session.unconfirmed_repeats;
+    return MemberError{ErrorCode::kNotCoordinator, "The coordinator has loaded the group again."};
+  }
   if (epoch == current.epoch) return std::nullopt;
   // A request with the previous epoch is valid, because the response with the current epoch may have been lost.
   // This is safe as long as the member claims no unit that it has already released. A delayed request can advance
@@ -262,7 +272,6 @@ auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, c
                           std::string_view address) -> Progress {
   // A member that has not reported its assignment after this time receives it again.
   constexpr absl::Duration kRepeatAssignmentDelay = absl::Seconds(2);
-  constexpr uint8_t kMaxUnconfirmedRepeats = 3;
   const Member& member = *update.member;
   MemberSession& session = member.session;
   const int32_t epoch_before = member.current.epoch;
@@ -290,7 +299,8 @@ auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, c
   progress.missed = !reported && (is_older || progress.overdue);
   // A member that has never reported to this coordinator may have missed a response of the previous one. A member
   // that has missed nothing will not report at all, so the number of these repetitions is limited.
-  if (owned == nullptr && !session.reported_hash && session.unconfirmed_repeats < kMaxUnconfirmedRepeats) {
+  if (owned == nullptr && !session.reported_hash &&
+      session.unconfirmed_repeats < MemberSession::kMaxUnconfirmedRepeats) {
     ++session.unconfirmed_repeats;
     progress.missed = true;
   }
