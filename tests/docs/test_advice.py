@@ -13,6 +13,7 @@ pytestmark = pytest.mark.quick
 ONLY_ON_KUBERNETES = {
     "kubectl dohle": "The library for health gets this name of the tool only on Kubernetes.",
     "`kubectl taint ": "It has no Node that could stop responding.",
+    "`kubectl uncordon ": "It has no Node that could be cordoned.",
     "`kubectl -n ": "It has no backup of Kubernetes objects whose restore could be incomplete.",
     "`kubectl port-forward ": "The advice for invalid SASL settings has another text there.",
     "`kubectl explain ": "The text is part of the reference of the CRDs.",

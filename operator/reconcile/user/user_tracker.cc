@@ -126,7 +126,7 @@ std::optional<UserProblem> UserTracker::LastingFailure(const PrincipalChange& ow
   if (entry.kafka_failure.Record(IsTransientKafkaFailure(owner.failure) ? owner.failure : OkStatus(), now_ms))
     return problem(user_reason::kKafkaError, "update the User in Kafka", entry.kafka_failure);
   if (!owner.failure.ok() || !entry.secret_failure.lasts()) return std::nullopt;
-  return problem(kReasonStepFailed, "update the User's Secret", entry.secret_failure);
+  return problem(user_reason::kStepFailed, "update the User's Secret", entry.secret_failure);
 }
 
 bool UserTracker::IsOutdated(const UserResource& user, const std::string& revision) const {
