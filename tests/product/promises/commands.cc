@@ -32,6 +32,8 @@ constexpr absl::Duration kScanInterval = absl::Seconds(20);
 constexpr absl::Duration kLagSettles = absl::Seconds(10);
 // The time that the cluster gets to report a damaged object after a verification has met it.
 constexpr absl::Duration kDamageNoticed = absl::Seconds(30);
+// The time for which a restarted operator waits for the Lease of its predecessor.
+constexpr absl::Duration kLeaseWait = absl::Seconds(15);
 // The status rounds the time of a restore point up to a whole second, so the point can be this much older.
 constexpr int64_t kPointRoundingMs = 999;
 
@@ -143,6 +145,7 @@ class Observer {
   int restores_ = 0;
   int64_t written_back_ms_ = 0;  // It is 0 if a fault may have destroyed durable copies since then.
   size_t faults_before_ = 0;
+  int64_t operator_back_ms_ = 0;  // When the operator gets the Lease again after its last crash.
   Copies copies_before_fault_;
 };
 
@@ -271,6 +274,8 @@ Copies Observer::FindCopies() const {
 }
 
 void Observer::OnFault(const Fault& fault, bool done) {
+  if (fault.kind == FaultKind::kRestartOperator)
+    operator_back_ms_ = NowMs() + absl::ToInt64Milliseconds(kLeaseWait);
   // The operator's own restarts must not affect any client, and neither must the faults of the standby.
   if (running_.empty() || fault.kind == FaultKind::kRestartOperator || SparesSource(fault)) return;
   if (!done) faults_before_ = world_.faults().size();
@@ -361,6 +366,10 @@ void Observer::OnChange(const Object& before, const Object& after) {
   sample.at_ms = NowMs();
   sample.busy = true;
   history_.statuses.push_back(sample);
+  // Only the operator creates a Pod again, so its crash does affect the clients of a broker that a drain evicts.
+  const Object node = world_.Get("Node", std::string(k8s::FindString(*before, "spec.nodeName")));
+  if (NowMs() < operator_back_ms_ && node != nullptr && k8s::FindBool(*node, "spec.unschedulable", false))
+    history_.disturbances.push_back({NowMs(), kNever, /*silences_operator=*/true});
 }
 
 void Observer::Observe() {
