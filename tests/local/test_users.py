@@ -146,7 +146,14 @@ def test_user_acls_and_quotas(clients, world):
 
     clients.update(user("alice", "scram"))
     clients.await_result("TOPIC_AUTHORIZATION_FAILED", login, "produce", "private")
-    check("_rate" not in clients.kafka_configs("--describe", "--user", "alice"), "a quota is left")
+    contains(clients.kafka_configs("--describe", "--user", "alice"), "_rate", "the omitted quotas")
+    names = ("producerByteRate", "consumerByteRate", "requestPercentage", "controllerMutationRate")
+    clients.update(user("alice", "scram", quotas=dict.fromkeys(names, 0)))
+    eventually(
+        lambda: "_rate" not in clients.kafka_configs("--describe", "--user", "alice"),
+        "no quota is left",
+        LONG,
+    )
 
 
 def test_user_certificate_logs_in(clients, world):
