@@ -42,9 +42,11 @@ void VisitStatusTimes(Json& value, const std::string& path, TimeVisitor<Json> vi
 
 template <typename Json>
 void VisitTimes(Json& body, TimeVisitor<Json> visit) {
-  Json& metadata = body.at("metadata");
-  for (const char* field : {kCreationField, kDeletionField}) {
-    if (metadata.contains(field) && metadata.at(field).is_string()) visit(field, metadata.at(field));
+  // The cache keeps only a summary of an object that the operator does not own, and that has no metadata.
+  if (const auto metadata = body.find("metadata"); metadata != body.end()) {
+    for (const char* field : {kCreationField, kDeletionField}) {
+      if (metadata->contains(field) && metadata->at(field).is_string()) visit(field, metadata->at(field));
+    }
   }
   if (body.contains("status")) VisitStatusTimes<Json>(body.at("status"), "status", visit);
 }
