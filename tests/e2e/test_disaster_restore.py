@@ -188,8 +188,13 @@ def test_cluster_is_applied_over_retained_volumes(world):
 
 
 def test_slow_api_server_degrades_nothing(world):
+    def logs():
+        names = (pod["metadata"]["name"] for pod in world.operator_pods())
+        return {name: world.kubectl("logs", name, "-n", OPERATOR_NAMESPACE)[1] for name in names}
+
     def log():
-        return world.kubectl("logs", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE)[1][skipped:]
+        """Returns the new lines of all replicas, because any of them may take the Lease."""
+        return "".join(text.removeprefix(earlier.get(name, "")) for name, text in logs().items())
 
     def stall(*pauses_s):
         world.lab.shell(
@@ -198,8 +203,7 @@ def test_slow_api_server_degrades_nothing(world):
         )
 
     disaster.start(world)
-    skipped = 0
-    skipped = len(log())
+    earlier = logs()
     stall(4, 4, 4, 4)
     check("has lost" not in log(), f"the operator lost its Lease:\n{log()}")
     # This exceeds the renew deadline. After 16 seconds, the lab would also declare its Nodes to be down.
