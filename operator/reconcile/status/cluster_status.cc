@@ -264,8 +264,10 @@ std::string NodeRisk(const ClusterObservation& s) {
   std::string text = fmt::format("The cluster would not survive the loss of Node {}, which runs {}. {}",
                                  host->name, JoinWithAnd(guests[host->name]), host->message);
   if (const std::optional<PodMove>& move = s.spreading.move)
-    return text + fmt::format(" The operator will restart Pod {}, because Node {} is free.", move->pod.name,
-                              move->free_node);
+    return text + fmt::format(
+                      " The operator will restart Pod {}, because Node {} is free. All other restarts in "
+                      "status.plan must finish first, even a blocked one.",
+                      move->pod.name, move->free_node);
   const auto obstacle = s.spreading.obstacles.find(host->name);
   return obstacle == s.spreading.obstacles.end() ? text : text + " " + obstacle->second;
 }
