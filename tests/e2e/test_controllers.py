@@ -33,6 +33,8 @@ def test_controllers_alone_vote(world, all_nodes):
     world.inside(f"seq 100 | {kcat} -P -t {TOPIC} -X acks=all")
     before = claims()
     world.patch("Cluster", CLUSTER, {"controllers": {"mode": "Dedicated", "storage": {"size": "5Gi"}}})
+    waiting = world.cluster_until(lambda c: "volumePlan" in c["status"], "the volumes wait for approval")
+    world.dohle("approve", CLUSTER, waiting["status"]["volumePlan"])
     eventually(lambda: len(claims() - before) == len(VOTERS), "all claims are replaced", world.long_s)
     world.cluster_until(votes, f"the voters are {VOTERS} again")
     world.add_topic("later", partitions=2, replicas=3)

@@ -207,7 +207,7 @@ def test_gitops_health_of_changed_clusters(world, expect):
     )
     change(paused=True)
     expect(("Suspended", "Current", "Current"), _await_phase(world, "Paused"), "a paused Cluster")
-    change(**restart)
+    change(maintenance={"enabled": False}, **restart)
     expect(PROGRESSING, _await_phase(world, "Updating"), "a Cluster in a rolling restart")
     change(hibernated=True)
     expect(("Suspended", "Current", "InProgress"), _await_phase(world, "Hibernated"), "a hibernated Cluster")
