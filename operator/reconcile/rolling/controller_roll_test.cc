@@ -71,7 +71,8 @@ TEST_F(ControllerRollTest, RestartsOneAtATimeWithActiveControllerLast) {
   EXPECT_EQ(Plan(&*topology_),
             "| 1001 1002 | controller 1000 has no Pod yet | the controllers are restarted first | ");
   cluster_ = TestCluster(kBefore);
-  EXPECT_EQ(Plan(&*topology_), "| |  |  | ") << "a missing controller does not delay other restarts";
+  EXPECT_EQ(Plan(&*topology_), "| |  | controller 1000 is not ready | ")
+      << "the brokers wait for the last controller";
 }
 
 TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {

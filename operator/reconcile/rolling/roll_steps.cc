@@ -127,9 +127,16 @@ PlannedSteps PlanRequestedRestarts(const RestartInput& input, const PlannedSteps
 RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRestart>& pending) {
   RestartSteps controllers = PlanRestartsOfRole(input, Role::kController, pending, input.pause);
   DOHLE_CHECK(controllers.elections.empty());
-  const bool controllers_first = input.pause.empty() && !controllers.restarts.empty();
-  RestartSteps steps = PlanRestartsOfRole(
-      input, Role::kBroker, pending, controllers_first ? "the controllers are restarted first" : input.pause);
+  std::string pause = input.pause;
+  if (pause.empty() && !controllers.restarts.empty()) pause = "the controllers are restarted first";
+  // The restart of the last controller is no longer pending once its old Pod is gone, so a roll also waits for the new
+  // Pod.
+  for (const PodState& pod : input.pods) {
+    if (pause.empty() && !pending.empty() && pod.role() == Role::kController && !pod.ready &&
+        !input.membership.IsLeaving(pod.id.value()))
+      pause = fmt::format("controller {} is not ready", pod.id.value());
+  }
+  RestartSteps steps = PlanRestartsOfRole(input, Role::kBroker, pending, pause);
   steps.restarts = Concatenate(std::move(controllers.restarts), std::move(steps.restarts));
   if (steps.halted.empty()) steps.halted = controllers.halted;
   steps.requested = PlanRequestedRestarts(input, steps.restarts);
