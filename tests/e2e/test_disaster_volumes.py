@@ -129,7 +129,7 @@ def test_quota_and_rewritten_class_cost_no_pod_and_no_claim(world):
     )
     equal(before[1], _uids(world, "Pod"), "the Pods")
 
-    # The quota has room for each new Pod only in place of the old one.
+    # The quota admits each new Pod only after the old one is deleted.
     set_quota("6Gi")
     _replaced(world, "Pod", before[1], *before[1])
     world.healthy()

@@ -13,8 +13,8 @@
 // Each silence is judged once. The monitor watches the node again when its next ping arrives.
 //
 // The monitor also keeps a node that loses many packets from leading partitions or the quorum (see packet_loss.h). While
-// other nodes lose packets, a silence is weak evidence and fences no broker. For restart permits, the monitor tells the
-// controller which nodes cannot reach a voter.
+// other nodes lose packets, a silence is weak evidence and fences no broker. For restart permits, the monitor reports to
+// the controller which nodes cannot reach a voter.
 //
 // This class is thread-safe.
 #pragma once

@@ -19,7 +19,7 @@ inline bool IsRejection(const Status& status) {
 }
 
 // Returns OK if the Pod of `restart` can be expected to return. Admission must accept its replacement with the operator's
-// labels and annotations, and the quotas must have room for it once the old Pod is gone. Pass the same `room` for all
+// labels and annotations, and the quotas must admit it after the old Pod is deleted. Pass the same `room` for all
 // restarts of one pass. The first call fills it.
 env::Task<Status> CheckRestart(k8s::Client* client, const Wish* restart, std::optional<QuotaRoom>* room);
 

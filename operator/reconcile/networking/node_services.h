@@ -17,7 +17,7 @@ namespace dohle::reconcile {
 // The Service of a removed node stays for this long. If the node's ID were used again while DNS caches still hold the
 // old address, a new Service would be unreachable for a minute. The time starts again with the operator.
 inline constexpr int64_t kKeepNodeServiceMs = 180'000;
-// A Pod on a failed Node can stay in deletion for ever, and the quorum may need it meanwhile. It is therefore taken out of
+// A Pod on a failed Node can stay in deletion for ever, and the quorum may still need it. It is therefore removed from
 // its Service for at most this long.
 inline constexpr int64_t kMaxWithdrawalMs = 30'000;
 

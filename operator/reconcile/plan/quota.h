@@ -1,5 +1,5 @@
-// Predicts whether a namespace's ResourceQuotas admit a Pod once its predecessor is gone. A dry run cannot show that,
-// because the predecessor still counts. The code performs no I/O.
+// Predicts whether a namespace's ResourceQuotas admit a Pod after the old Pod is deleted. A dry run cannot show that,
+// because the old Pod still counts. The code performs no I/O.
 #pragma once
 
 #include <map>

@@ -1,6 +1,6 @@
 // Decides when a node tries the new revision again after it had to return to the proven one (see proven_revision.h).
 //
-// Each attempt costs a restart, so it needs evidence that the obstacle is gone. After a rejection, Kubernetes must
+// Each attempt costs a restart, so it needs evidence that the cause was removed. After a rejection, Kubernetes must
 // accept a real copy of the new Pod (see Wish::distrusts_dry_run). After a lack of room, the scheduler must find a Node
 // for a trial Pod. That evidence can be wrong, so the attempts are also a minute apart at first, and ten times as
 // far apart after each further failure. The functions are pure.

@@ -129,8 +129,8 @@ RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRe
   DOHLE_CHECK(controllers.elections.empty());
   std::string pause = input.pause;
   if (pause.empty() && !controllers.restarts.empty()) pause = "the controllers are restarted first";
-  // The restart of the last controller is no longer pending once its old Pod is gone, so a roll also waits for the new
-  // Pod.
+  // The restart of the last controller is no longer pending after its old Pod is deleted, so a rolling restart also
+  // waits for the new Pod.
   for (const PodState& pod : input.pods) {
     if (pause.empty() && !pending.empty() && pod.role() == Role::kController && !pod.ready &&
         !input.membership.IsLeaving(pod.id.value()))

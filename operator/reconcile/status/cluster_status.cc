@@ -81,7 +81,7 @@ ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis)
   return {false, kReasonHealthy, "The operator has found no problem."};
 }
 
-// A stalled step is usually the symptom of any other problem. It says nothing about clients, so Ready ignores it.
+// A stalled step is usually the symptom of another problem. It need not affect clients, so Ready ignores it.
 ConditionValue WithStall(const ClusterObservation& s, ConditionValue degraded) {
   if (s.stalled.empty() || degraded.is_true() || Stopped(s)) return degraded;
   return {true, StallReason(s.stalled), StallMessage(s.stalled)};

@@ -8,7 +8,7 @@
 
 namespace dohle::product::promises {
 
-// Changes a part of the seeds, and adds the names of what it has drawn to their features. It only inserts lines.
+// Inserts lines into the scenarios of some seeds, and adds the names of the drawn features to `drawn`.
 void DrawPlatform(uint64_t seed, DrawnScenario& drawn);
 
 }  // namespace dohle::product::promises
