@@ -484,24 +484,6 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
   co_return response;
 }
 
-env::Task<bool> GroupCoordinator::HasStreamsReader(std::string topic, std::set<PartitionIndex>* examined) {
-  const auto all = shards_->All();
-  std::optional<std::string> reader;
-  for (GroupDriver* shard : *all) {
-    absl::AnyInvocable<void(const GroupShard&)> find = [&](const GroupShard& groups) {
-      reader = groups.FindStreamsReader(topic, topics_);
-      examined->insert(shard->partition());
-    };
-    (void)co_await shard->Inspect(std::move(find));
-    if (reader) break;
-    co_await env::Yield();
-  }
-  if (reader)
-    log::LimitedInfo("coordinator", "The Kafka Streams application {:.256} keeps topic {} from growing.",
-                     *reader, topic);
-  co_return reader.has_value();
-}
-
 env::Task<void> GroupCoordinator::VisitGroups(GroupVisitor visitor, std::set<PartitionIndex>* examined) {
   const auto all = shards_->All();
   for (GroupDriver* shard : *all) {

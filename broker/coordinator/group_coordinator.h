@@ -159,10 +159,6 @@ class GroupCoordinator {
   using GroupVisitor = std::function<void(PartitionIndex partition, const GroupView& group)>;
   env::Task<void> VisitGroups(GroupVisitor visitor, std::set<PartitionIndex>* examined = nullptr);
 
-  // Returns true if GroupShard::FindStreamsReader() finds a group in a loaded shard, and logs its id. It adds the
-  // loaded shards to `examined`.
-  env::Task<bool> HasStreamsReader(std::string topic, std::set<PartitionIndex>* examined);
-
   // Any thread may call this.
   CoordinatorStats Stats() const;
 

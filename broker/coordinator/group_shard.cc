@@ -6,7 +6,6 @@
 #include "broker/coordinator/consumer/consumer_describe.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
 #include "broker/coordinator/state/group_limits.h"
-#include "lib/kafka/growth_obstacle.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -24,16 +23,6 @@ AssignedPartitions PartitionsAssignedIn(const ClassicGroup& group, const TopicLo
       all.insert(all.end(), assignment->partitions.begin(), assignment->partitions.end());
   }
   return all;
-}
-
-bool BelongsToStreams(const ClassicGroup& group, const std::vector<GroupView::Offset>& offsets) {
-  for (const Member& member : group.members()) {
-    if (!member.protocols.empty() && kafka::IsStreamsMember(member.protocols.front().name, member.client_id))
-      return true;
-  }
-  return std::ranges::any_of(offsets, [](const GroupView::Offset& offset) {
-    return kafka::IsStreamsOffsetMetadata(offset.committed->metadata);
-  });
 }
 
 }  // namespace
@@ -247,6 +236,9 @@ Effects GroupShard::Fetch(const Call& call, const FetchGroupRequest& request, bo
                           Instant now) {
   core_.now = now;
   offsets_.Fetch(call, request, require_stable);
+  // A member names its partitions, whereas a monitoring tool usually asks for all offsets.
+  Group* group = request.topics ? core_.FindGroup(request.group_id) : nullptr;
+  if (group != nullptr) children_.OnOffsetFetch(*group);
   return core_.TakeEffects();
 }
 
@@ -403,30 +395,6 @@ void GroupShard::List(const GroupFilter& filter,
     listed.group_state = ToString(group->state());
     listed.group_type = ToString(group->type());
   }
-}
-
-std::optional<std::string> GroupShard::FindStreamsReader(std::string_view topic,
-                                                         const TopicLookup& topics) const {
-  const auto count = [&topics](std::string_view name) {
-    return static_cast<size_t>(topics.Find(name).value_or(TopicLookup::Topic()).partition_count);
-  };
-  for (const std::string& id : core_.GroupIds()) {
-    const Group* group = core_.FindCommittedGroup(id);
-    const auto* streams = GroupAs<const StreamsGroup>(group);
-    const auto* classic = GroupAs<const ClassicGroup>(group);
-    if (streams == nullptr && classic == nullptr) continue;
-    const std::vector<GroupView::Offset> offsets = ViewOffsets(id);
-    if (classic != nullptr && !BelongsToStreams(*classic, offsets)) continue;
-    if (streams != nullptr && streams->subscribed_topics().contains(topic)) return id;
-    if (!group->Subscriptions([topic](std::string_view name) { return name == topic; }).empty()) return id;
-    const bool hides_inputs = classic != nullptr && classic->member_count() == 0;
-    for (const GroupView::Offset& offset : offsets) {
-      if (offset.topic == topic ||
-          (hides_inputs && kafka::MayBeHiddenStreamsInput(count(topic), count(offset.topic))))
-        return id;
-    }
-  }
-  return std::nullopt;
 }
 
 std::vector<GroupView::Offset> GroupShard::ViewOffsets(std::string_view group_id) const {

@@ -178,9 +178,6 @@ class GroupShard final : public ReplayTarget {
     visitor(GroupView{*group, ViewOffsets(group_id), children_.WaitsOf(*group)});
     return true;
   }
-  // Returns the id of a Kafka Streams application that reads `topic`. That includes a stopped one with the classic
-  // protocol that has an offset for a topic with at least as many partitions (see lib/kafka/client/topic_readers.h).
-  std::optional<std::string> FindStreamsReader(std::string_view topic, const TopicLookup& topics) const;
   size_t group_count() const { return core_.groups().size(); }
   size_t offset_count() const { return core_.offsets.size(); }
   // Describes the size of the shard for the log message after loading.

@@ -65,11 +65,7 @@ TEST(ChildAdmissionTest, AGrandchildWaitsForAllAncestors) {
 TEST(ChildAdmissionTest, OnlyAGroupThatNeverCommitsStopsWaiting) {
   EXPECT_EQ(ChildCase().Admit(2).waits_for, 0);
   EXPECT_EQ((ChildCase{{}, 0, true}.Admit(2)), (ChildAdmission{.without_offset = true}));
-  EXPECT_EQ((ChildCase{{{0, 0}}, 0, true}.Admit(2).waits_for), 0);
-  EXPECT_EQ((ChildCase{{}, 0, true}.Admit(5).waits_for), 1);
-  EXPECT_TRUE((ChildCase{{{3, 0}}, 0, true}.Admit(7).without_offset))
-      << "the coordinator has stored this offset";
-  EXPECT_EQ((ChildCase{{{1, 0}, {3, 0}}, 0, true}.Admit(7).waits_for), 3);
+  EXPECT_EQ((ChildCase{{}, 0, true}.Admit(5).waits_for), 1) << "the child is closed";
 }
 
 TEST(ChildAdmissionTest, GroupsThatPrecedeAGrowthStartItsChildrenAtZero) {
@@ -94,8 +90,10 @@ class OrderedTopicLookup : public TopicLookup {
     if (!topic || !ordered) return std::nullopt;
     return OrderedTopic{*topic, kafka::KeyGrowths::Parse(growths, topic->partition_count)};
   }
+  void FindStart(std::shared_ptr<GroupStart> search) const override { searches.push_back(std::move(search)); }
 
   FakeConsumerMetadata metadata;
+  mutable std::vector<std::shared_ptr<GroupStart>> searches;
   bool ordered = true;
   std::string growths;
 };
@@ -140,13 +138,23 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
     topic.name = "orders";
     topic.topic_id = topics_.Find("orders")->id;
     topic.partitions.push_back({partition, offset});
-    topic.partitions[0].committed_metadata = kafka::Text::Copy(offset_metadata_);
     Apply(shard_->Commit({++last_request_, 9, {}, {}, from_restore}, request, now_));
     EXPECT_EQ(std::get<kafka::OffsetCommitResponse>(replies_.back().response)
                   .topics.at(0)
                   .partitions.at(0)
                   .error_code,
               0);
+  }
+
+  // Fetches the offsets as a member does after an assignment, and returns the search that this has started.
+  GroupStart& FetchOffsets() {
+    FetchGroupRequest request;
+    request.group_id = "g";
+    auto& topic = request.topics.emplace().emplace_back();
+    topic.name = "orders";
+    topic.partition_indexes = owned_;
+    Apply(shard_->Fetch({++last_request_, 8, {}, {}}, request, /*require_stable=*/false, now_));
+    return *topics_.searches.at(topics_.searches.size() - 1);
   }
 
   // The member is the leader, and assigns the first `count` partitions to itself.
@@ -160,7 +168,7 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
     if (is_static_) join.group_instance_id = kafka::Text("pod-0");
     join.session_timeout_ms = join.rebalance_timeout_ms = 30'000;
     join.protocol_type = "consumer";
-    join.protocols.push_back({assignor_, metadata});
+    join.protocols.push_back({"range", metadata});
     Apply(shard_->Join({++last_request_, 3, {}, {}}, join, now_));
     Apply(shard_->Advance(now_));
     const auto& joined = std::get<kafka::JoinGroupResponse>(replies_.back().response);
@@ -273,8 +281,6 @@ class WithheldChildrenTest : public testing::TestWithParam<bool> {
   std::vector<Reply> replies_;
   std::unique_ptr<GroupShard> shard_;
   RequestId last_request_ = 0;
-  std::string assignor_ = "range";
-  std::string offset_metadata_;
   bool is_static_ = false;
   bool by_regex_ = false;  // A classic client matches the expression itself.
   std::string consumer_id_ = "m";
@@ -417,25 +423,57 @@ TEST_P(WithheldChildrenTest, ASubscriptionByRegularExpressionWaitsToo) {
   EXPECT_EQ(Consume(10).size(), 4u);
 }
 
-TEST_P(WithheldChildrenTest, FindsARunningStreamsApplicationWithTheClassicProtocol) {
-  topics_.metadata.SetTopic("other", 2);
-  assignor_ = "stream";
+TEST_P(WithheldChildrenTest, AGroupThatCommitsAnywhereWaitsHoweverSlowItIs) {
+  Grow(4, "2>4:10,20");
   Consume();
-  EXPECT_EQ(shard_->FindStreamsReader("orders", topics_).value_or(""), GetParam() ? "" : "g");
-  EXPECT_FALSE(shard_->FindStreamsReader("other", topics_).has_value());
+  CommitOffset(0, 1);
+  EXPECT_EQ(Consume(600), (PartitionList{0, 1}));
+  EXPECT_EQ(Waits(), (PositionsByPartition{{2, 0}, {3, 1}}));
 }
 
-TEST_P(WithheldChildrenTest, AStoppedStreamsApplicationMayReadEveryTopicThatIsNotLarger) {
-  topics_.metadata.SetTopic("equal", 2);
-  topics_.metadata.SetTopic("larger", 3);
-  CommitOffset(0, 3);
-  EXPECT_FALSE(shard_->FindStreamsReader("orders", topics_).has_value());
-  offset_metadata_ = "AgAAAZnB3x5k";
-  CommitOffset(1, 3);
-  Reload();
-  EXPECT_TRUE(shard_->FindStreamsReader("orders", topics_).has_value());
-  EXPECT_TRUE(shard_->FindStreamsReader("equal", topics_).has_value());
-  EXPECT_FALSE(shard_->FindStreamsReader("larger", topics_).has_value());
+TEST_P(WithheldChildrenTest, ANewLatestGroupStartsEachChildWhereItWasWhenTheGroupJoined) {
+  Grow(4, "2>4:10,20");
+  Consume();
+  GroupStart& search = FetchOffsets();
+  EXPECT_EQ(search.joined_ms, now_.wall_ms);
+  EXPECT_EQ(search.clients.size(), 1u);
+  CommitOffset(0, 15);
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1})) << "the member would start the child at its end";
+  search.offsets = {12, 20, 7, 8};
+  search.done = true;
+  EXPECT_EQ(Consume().size(), 4u) << "the group never commits in the idle parent";
+  EXPECT_EQ(StoredOffsets(), (PositionsByPartition{{0, 15}, {1, 20}, {2, 7}, {3, 8}}));
+}
+
+TEST_P(WithheldChildrenTest, AnyOtherNewGroupKeepsItsResetPolicy) {
+  Grow(4, "2>4:10,20");
+  Consume();
+  FetchOffsets().done = true;
+  CommitOffset(0, 15);
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1, 2}));
+  EXPECT_EQ(StoredOffsets(), (PositionsByPartition{{0, 15}}));
+}
+
+TEST_P(WithheldChildrenTest, ASearchWithoutAResultDelaysAChildOnlyBriefly) {
+  Grow(4, "2>4:10,20");
+  Consume();
+  FetchOffsets();
+  CommitOffset(0, 15);
+  CommitOffset(1, 25);
+  EXPECT_EQ(Consume(30).size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, TheStoredStartOfAGroupIsNoCommit) {
+  Grow(4, "2>4:10,20");
+  Consume();
+  GroupStart& search = FetchOffsets();
+  search.offsets = {12, 20, 7, 8};
+  search.done = true;
+  EXPECT_EQ(Consume().size(), 4u);
+  Grow(8, "2>4:10,20;4>8:50,50,50,50");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  EXPECT_EQ(Consume(85).size(), 4u);
+  EXPECT_EQ(Consume(10).size(), 8u);
 }
 
 INSTANTIATE_TEST_SUITE_P(BothProtocols, WithheldChildrenTest, testing::Bool());

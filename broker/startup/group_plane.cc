@@ -33,7 +33,7 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
                        const SafetyRules& rules)
     : log(components.partitions, components.topic_metrics, env.clock, env.blocking_pool,
           server::kConsumerOffsetsTopic),
-      topics(components.cache, components.holds_no_record),
+      topics(components.cache, components.leaders),
       consumer_metadata(components.cache,
                         [live = &components.live_config] { return live->Current()->config.group_protocols; }),
       groups(WithRules(ToGroupConfig(StartupConfigOf(components)), rules),

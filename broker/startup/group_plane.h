@@ -25,7 +25,7 @@ struct GroupPlane {
     std::shared_ptr<const coordinator::CommitGate> gate;
     share::SharePersister* share_persister = nullptr;
     coordinator::RestoreBarrier restore_barrier = nullptr;
-    server::ParentRangeCheck holds_no_record = nullptr;
+    server::LeaderLookups leaders = {};
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.

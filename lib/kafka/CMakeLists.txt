@@ -102,7 +102,7 @@ dohle_library(kafka_inspection PROFILE tool
 
 dohle_test(kafka_test
   SRCS codec_test.cc compression_test.cc compressor_test.cc decode_limit_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc
-    key_order_test.cc private_request_test.cc user_registry_test.cc
+    key_order_test.cc partition_history_test.cc private_request_test.cc user_registry_test.cc
   DEPS kafka_inspection)
 
 dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)

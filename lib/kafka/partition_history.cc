@@ -1,6 +1,7 @@
 #include "lib/kafka/partition_history.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <limits>
 
 #include "lib/base/crc32c.h"
@@ -101,16 +102,41 @@ int64_t ArrivalTimes::FirstAfter(int64_t time_ms) const {
   return low;
 }
 
+int64_t ArrivalTimes::FirstPossiblyAfter(int64_t time_ms) const {
+  const auto span = std::ranges::lower_bound(spans_, time_ms, {}, &Span::last_ms);
+  return span == spans_.begin() ? begin_ : span[-1].end;
+}
+
 uint32_t OffsetLookups::HashClientId(std::string_view client_id) { return Crc32c(client_id); }
 
-void OffsetLookups::Add(uint32_t client, int64_t offset, int64_t now_ms) {
+void OffsetLookups::Add(uint32_t client, int64_t offset, int64_t now_ms, uint16_t port) {
   if (lookups_.size() == kMaxOffsetLookups) {
     // A monitoring tool that polls the offsets must not displace the consumers.
     lookups_.erase(std::ranges::max_element(lookups_, {}, [this](const Lookup& lookup) {
       return std::ranges::count(lookups_, lookup.client, &Lookup::client);
     }));
   }
-  lookups_.push_back({client, offset, now_ms});
+  lookups_.push_back({client, offset, now_ms, port});
+}
+
+void OffsetLookups::OnFetch(uint16_t port, int64_t offset) {
+  constexpr int64_t kMaxPairGapMs = 1000;
+  const auto chosen = std::ranges::find_if(
+      lookups_, [&](const Lookup& lookup) { return lookup.port == port && lookup.offset == offset; });
+  if (port == 0 || chosen == lookups_.end()) return;
+  chosen->port = 0;
+  std::erase_if(lookups_, [port, chosen_ms = chosen->time_ms](const Lookup& lookup) {
+    return lookup.port == port && std::abs(lookup.time_ms - chosen_ms) <= kMaxPairGapMs;
+  });
+}
+
+std::optional<int64_t> OffsetLookups::LowestOf(std::span<const uint32_t> clients, int64_t since_ms) const {
+  std::optional<int64_t> lowest;
+  for (const Lookup& lookup : lookups_) {
+    if (lookup.time_ms + kLookupClockSkewMs >= since_ms && std::ranges::binary_search(clients, lookup.client))
+      lowest = std::min(lowest.value_or(lookup.offset), lookup.offset);
+  }
+  return lowest;
 }
 
 std::optional<int64_t> OffsetLookups::StartOf(std::span<const uint32_t> clients, int64_t assigned_ms) const {
@@ -206,6 +232,24 @@ std::optional<PartitionHistory> PartitionHistory::ParseResponse(std::string_view
   }
   if (!reader.ok() || !reader.empty()) return std::nullopt;
   return history;
+}
+
+std::vector<int64_t> StartOfLatestGroup(std::span<const LogHistory> logs, std::span<const uint32_t> clients,
+                                        int64_t joined_ms) {
+  // The latest offset excludes the records that are still being replicated, or whose transaction is open.
+  constexpr int64_t kCommitDelayMs = 2000;
+  std::vector<int64_t> ends;
+  bool has_evidence = false;
+  for (const auto& [log_start, history] : logs) {
+    ends.push_back(std::max(history.arrivals.FirstPossiblyAfter(joined_ms), log_start));
+    const std::optional<int64_t> lowest = history.lookups.LowestOf(clients, joined_ms);
+    const int64_t old_end = history.arrivals.FirstPossiblyAfter(joined_ms - kCommitDelayMs);
+    // Without old records, both policies start at the same offset.
+    if (!lowest || old_end <= log_start) continue;
+    if (*lowest < old_end) return {};
+    has_evidence = true;
+  }
+  return has_evidence ? ends : std::vector<int64_t>();
 }
 
 }  // namespace dohle::kafka

@@ -45,8 +45,10 @@ class ArrivalTimes {
 
   // Returns the arrival of the record at `offset`, or nothing if no span covers it.
   std::optional<Arrival> Of(int64_t offset) const;
-  // Returns the first offset that may have arrived after `time_ms`, or end() if there is none.
+  // Estimates the first offset that has arrived after `time_ms`. Returns end() if there is none.
   int64_t FirstAfter(int64_t time_ms) const;
+  // Does the same without interpolating, so that all records below the result have certainly arrived by that time.
+  int64_t FirstPossiblyAfter(int64_t time_ms) const;
   // Moves all times by `delta_ms`.
   void Shift(int64_t delta_ms);
 
@@ -76,10 +78,16 @@ class OffsetLookups {
   static uint32_t HashClientId(std::string_view client_id);
 
   // Records that `client` has received `offset`. If the list is full, the client with the most entries loses one.
-  void Add(uint32_t client, int64_t offset, int64_t now_ms);
+  // `port` is the client's TCP port, which stands for its connection.
+  void Add(uint32_t client, int64_t offset, int64_t now_ms, uint16_t port = 0);
+  // Records that the connection from `port` reads at `offset`. Sarama and kafka-go look up both ends of a log before
+  // they choose one of them, so this forgets the lookup that the connection has not chosen.
+  void OnFetch(uint16_t port, int64_t offset);
   // Returns the offset that one of `clients` looked up after its assignment at `assigned_ms`, if there is one.
   // `clients` must be sorted.
   std::optional<int64_t> StartOf(std::span<const uint32_t> clients, int64_t assigned_ms) const;
+  // Returns the lowest offset that one of the sorted `clients` has looked up since `since_ms`, if there is one.
+  std::optional<int64_t> LowestOf(std::span<const uint32_t> clients, int64_t since_ms) const;
   // Moves all times by `delta_ms`.
   void Shift(int64_t delta_ms);
 
@@ -92,6 +100,7 @@ class OffsetLookups {
     uint32_t client;
     int64_t offset;
     int64_t time_ms;
+    uint16_t port = 0;  // It is 0 once the offset has been fetched, and it is not encoded.
   };
 
   std::vector<Lookup> lookups_;  // The oldest entry is first.
@@ -113,5 +122,17 @@ struct PartitionHistory {
   ArrivalTimes arrivals;
   OffsetLookups lookups;
 };
+
+struct LogHistory {
+  int64_t log_start_offset = 0;
+  PartitionHistory history;
+};
+
+// Finds out whether a group has started at the end of a topic, as auto.offset.reset=latest makes it do. `logs` has an
+// entry for each partition. The sorted `clients` are the members, which got their first partitions at `joined_ms`.
+// Returns the end of each partition at that time. The result is empty if there is no evidence, or if a client with a
+// member's id has looked up an older record, because a wrong result would make the group skip records.
+std::vector<int64_t> StartOfLatestGroup(std::span<const LogHistory> logs, std::span<const uint32_t> clients,
+                                        int64_t joined_ms);
 
 }  // namespace dohle::kafka

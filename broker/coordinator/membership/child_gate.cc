@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/kafka/partition_history.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -14,6 +15,8 @@ constexpr absl::Duration kChildCheckInterval = absl::Milliseconds(250);
 constexpr absl::Duration kChildBatchDelay = absl::Seconds(3);
 // In this time, all brokers learn of a growth, and a leader that notices it starts the rebalance itself.
 constexpr absl::Duration kGrowthNoticeDelay = absl::Seconds(3);
+// A child without an offset waits this long at most for the search for its start.
+constexpr absl::Duration kStartPatience = absl::Seconds(30);
 
 bool MustWait(const std::vector<ChildAdmission>& decisions, int32_t partition) {
   if (decisions.empty() || partition < 0) return false;
@@ -23,7 +26,11 @@ bool MustWait(const std::vector<ChildAdmission>& decisions, int32_t partition) {
 
 WithheldChildren::Topic& TrackedTopic(Group& group, std::string_view name, const Uuid& id) {
   WithheldChildren::Topic& tracked = group.withheld.topics[std::string(name)];
-  if (std::exchange(tracked.id, id) != id) tracked.without_offset_since.clear();
+  if (tracked.id == id) return tracked;
+  std::set<int32_t> partitions = std::move(tracked.partitions);
+  tracked = {};
+  tracked.id = id;
+  tracked.partitions = std::move(partitions);
   return tracked;
 }
 
@@ -61,26 +68,52 @@ bool ChildGate::KeepsKeyOrder(std::string_view topic) const {
   return found && found->keeps_key_order;
 }
 
-std::vector<ChildAdmission> ChildGate::Decide(
-    const Group& group, std::string_view name, const TopicLookup::OrderedTopic& topic,
-    std::map<int32_t, env::MonotonicTime>& without_offset_since) const {
-  // An offset whose write is still in progress counts, because the assignment follows it in the log.
+bool ChildGate::HasCommitted(const Group& group, std::string_view name,
+                             const TopicLookup::OrderedTopic& topic) const {
+  for (int32_t partition = 0; partition < topic.partition_count; ++partition) {
+    const std::optional<int64_t> position = core_.offsets.PositionOf(group.id(), name, topic.id, partition);
+    // The coordinator itself stores the start of a group, and the offset 0 in a child.
+    if (!position || (*position == 0 && topic.growths.ParentOf(PartitionIndex(partition)))) continue;
+    if (core_.offsets.Latest(group.id(), name, partition)->metadata != kGroupStartMetadata) return true;
+  }
+  return false;
+}
+
+std::vector<ChildAdmission> ChildGate::Decide(const Group& group, std::string_view name,
+                                              const TopicLookup::OrderedTopic& topic,
+                                              WithheldChildren::Topic& tracked) const {
+  const env::MonotonicTime now = core_.now.monotonic;
+  const bool knows_start = tracked.start != nullptr && tracked.start->done;
+  // An offset whose write is still in progress counts, because the assignment follows it in the log. The same holds for
+  // the group's start, which is written together with the assignment.
   const auto committed = [&](int32_t partition) {
-    return core_.offsets.PositionOf(group.id(), name, topic.id, partition);
+    const std::optional<int64_t> position = core_.offsets.PositionOf(group.id(), name, topic.id, partition);
+    if (position || !knows_start || partition >= std::ssize(tracked.start->offsets)) return position;
+    return std::optional(tracked.start->offsets[static_cast<size_t>(partition)]);
   };
   const auto holds_no_record = [&](int32_t parent, int64_t position, int64_t barrier) {
     return !topic.restoring &&
            topics_->HoldsNoRecord({std::string(name), topic.id, parent, position, barrier});
   };
+  // An empty group does not read the parent, and a restore may still import the offsets.
+  const bool lacks_commits =
+      group.member_count() > 0 && !topic.restoring && !HasCommitted(group, name, topic);
   const auto never_commits = [&](int32_t child) {
-    // An empty group does not read the parent, and a restore may still import the offset.
-    if (group.member_count() == 0 || topic.restoring) return false;
-    const env::MonotonicTime now = core_.now.monotonic;
-    return now - without_offset_since.try_emplace(child, now).first->second >= kCommitPatience;
+    return lacks_commits &&
+           now - tracked.without_offset_since.try_emplace(child, now).first->second >= kCommitPatience;
   };
+  const bool awaits_start =
+      !knows_start && group.member_count() > 0 && now - tracked.first_withheld_at < kStartPatience;
   std::vector<ChildAdmission> decisions;
-  for (int32_t partition = 0; partition < topic.partition_count; ++partition)
-    decisions.push_back(AdmitChild(topic.growths, partition, {committed, holds_no_record, never_commits}));
+  for (int32_t partition = 0; partition < topic.partition_count; ++partition) {
+    ChildAdmission& admission = decisions.emplace_back(
+        AdmitChild(topic.growths, partition, {committed, holds_no_record, never_commits}));
+    if (admission.waits_for || !awaits_start || !tracked.first_withheld.contains(partition) ||
+        committed(partition))
+      continue;
+    if (const auto origin = topic.growths.ParentOf(PartitionIndex(partition)))
+      admission = {.waits_for = origin->partition.value()};
+  }
   DOHLE_CHECK(decisions.empty() || decisions.front() == ChildAdmission());
   return decisions;
 }
@@ -88,7 +121,38 @@ std::vector<ChildAdmission> ChildGate::Decide(
 std::vector<ChildAdmission> ChildGate::DecideAndTrack(Group& group, std::string_view name) const {
   const std::optional<TopicLookup::OrderedTopic> topic = topics_->FindOrdered(name);
   if (!topic) return {};
-  return Decide(group, name, *topic, TrackedTopic(group, name, topic->id).without_offset_since);
+  WithheldChildren::Topic& tracked = TrackedTopic(group, name, topic->id);
+  std::vector<ChildAdmission> decisions = Decide(group, name, *topic, tracked);
+  if (!tracked.first_withheld.empty()) return decisions;
+  for (int32_t child = 0; child < topic->partition_count; ++child) {
+    if (MustWait(decisions, child)) tracked.first_withheld.insert(child);
+  }
+  tracked.first_withheld_ms = core_.now.wall_ms;
+  tracked.first_withheld_at = core_.now.monotonic;
+  return decisions;
+}
+
+void ChildGate::OnOffsetFetch(Group& group) const {
+  if (group.withheld.topics.empty() || group.member_count() == 0 || !Covers(group)) return;
+  for (auto& [name, tracked] : group.withheld.topics) {
+    if (tracked.partitions.empty() || tracked.first_withheld.empty()) continue;
+    if (tracked.start != nullptr && (!tracked.start->done || !tracked.start->offsets.empty())) continue;
+    const std::optional<TopicLookup::Topic> topic = topics_->Find(name);
+    bool lacks_offset = false;
+    for (int32_t partition = 0; topic && partition < topic->partition_count && !lacks_offset; ++partition)
+      lacks_offset = !core_.offsets.PositionOf(group.id(), name, tracked.id, partition);
+    if (!lacks_offset) continue;
+    auto search = std::make_shared<GroupStart>();
+    search->topic = name;
+    search->topic_id = tracked.id;
+    search->joined_ms = tracked.first_withheld_ms;
+    const MemberSummary members = group.SummarizeMembers([](std::string_view) { return false; });
+    for (const std::string_view id : members.client_ids)
+      search->clients.push_back(kafka::OffsetLookups::HashClientId(id));
+    std::ranges::sort(search->clients);
+    tracked.start = search;
+    topics_->FindStart(std::move(search));
+  }
 }
 
 void ChildGate::Recover(Group& group, absl::FunctionRef<AssignedPartitions()> assigned) const {
@@ -168,11 +232,11 @@ std::vector<WaitingChild> ChildGate::WaitsOf(const Group& group) const {
   for (const std::string_view name : names) {
     const std::optional<TopicLookup::OrderedTopic> topic = topics_->FindOrdered(name);
     if (!topic || topic->growths.list.empty()) continue;
-    std::map<int32_t, env::MonotonicTime> without_offset_since;
-    if (const auto tracked = group.withheld.topics.find(name); tracked != group.withheld.topics.end())
-      without_offset_since = tracked->second.without_offset_since;
+    const auto found = group.withheld.topics.find(name);
+    WithheldChildren::Topic tracked;
+    if (found != group.withheld.topics.end() && found->second.id == topic->id) tracked = found->second;
     int32_t partition = 0;
-    for (const ChildAdmission& admission : Decide(group, name, *topic, without_offset_since)) {
+    for (const ChildAdmission& admission : Decide(group, name, *topic, tracked)) {
       if (admission != ChildAdmission()) waits.push_back({std::string(name), partition, admission});
       ++partition;
     }

@@ -1,6 +1,10 @@
 // ChildGate withholds the children of a topic that keeps the order of its keys from a consumer group, until
 // AdmitChild() admits them. The kinds of group pass every new assignment through a Filter, and start a new
-// assignment when HasReleased() returns true. The decisions need only the offsets and the metadata.
+// assignment when HasReleased() returns true.
+//
+// A new group with auto.offset.reset=latest would skip what a child receives while it is withheld, and would never pass
+// the barrier of an idle parent. No request reveals that setting, so the gate asks the leaders where the members have
+// started. If that was the end, the group gets the offsets of the moment at which it joined (see GrowthAnnouncements).
 //
 // The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not thread-safe.
 #pragma once
@@ -27,7 +31,7 @@ struct WaitingChild {
 
 class ChildGate {
  public:
-  // A group that has no offset in a parent gets the child after this time.
+  // A group that commits nothing in a topic gets a child after this time.
   static constexpr absl::Duration kCommitPatience = absl::Seconds(90);
 
   // Both arguments must outlive this object. If `topics` is null, nothing is withheld.
@@ -59,6 +63,10 @@ class ChildGate {
   // those partitions only minutes later.
   void OnGrowth(Group& group, const std::string& topic) const;
 
+  // Starts the search for the start of `group` in each topic in which it waits and lacks an offset. Call it when a member
+  // fetches its offsets, because the member looks up the missing ones next.
+  void OnOffsetFetch(Group& group) const;
+
   // Returns the children of the subscribed topics for which the group waits, or which it reads without an offset in
   // the parent. For a group without members, it returns those for which a new member would wait.
   std::vector<WaitingChild> WaitsOf(const Group& group) const;
@@ -66,10 +74,12 @@ class ChildGate {
  private:
   bool Covers(const Group& group) const;
   bool KeepsKeyOrder(std::string_view topic) const;
-  // Returns the decision for each partition. `without_offset_since` gets the waits that begin now.
+  // Returns true if the group itself has committed an offset in the topic.
+  bool HasCommitted(const Group& group, std::string_view name, const TopicLookup::OrderedTopic& topic) const;
+  // Returns the decision for each partition. `tracked` gets the waits that begin now.
   std::vector<ChildAdmission> Decide(const Group& group, std::string_view name,
                                      const TopicLookup::OrderedTopic& topic,
-                                     std::map<int32_t, env::MonotonicTime>& without_offset_since) const;
+                                     WithheldChildren::Topic& tracked) const;
   // Returns the decisions for the topic `name` and starts the waits. It returns none if the topic keeps no order.
   std::vector<ChildAdmission> DecideAndTrack(Group& group, std::string_view name) const;
   // Derives the withheld children from the assignment.

@@ -16,13 +16,9 @@ ChildAdmission AdmitChild(const kafka::KeyGrowths& growths, int32_t partition,
   if (of_parent.waits_for) return of_parent;
   if (!origin->barrier) return {.waits_for = parent};
   const int64_t barrier = origin->barrier->value();
-  const std::optional<int64_t> committed = progress.committed(parent);
-  const int64_t position = committed.value_or(0);
+  const int64_t position = progress.committed(parent).value_or(0);
   if (position >= barrier || progress.holds_no_record(parent, position, barrier)) return of_parent;
-  // The coordinator itself stores the offset 0 in a child, so only the oldest ancestor shows whether the group commits.
-  const bool has_committed =
-      position > 0 || (committed && progress.committed(parent % growths.list.front().from));
-  if (!has_committed && progress.never_commits(partition)) return {.without_offset = true};
+  if (progress.never_commits(partition)) return {.without_offset = true};
   return {.waits_for = parent};
 }
 

@@ -7,12 +7,16 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "lib/kafka/key_order.h"
 
 namespace dohle::coordinator {
+
+// The metadata of the offsets that the coordinator stores for a group that has started at the end of a topic.
+inline constexpr std::string_view kGroupStartMetadata = "dohle-start";
 
 // Returns a group's committed offset in a partition, or nullopt if it has none. Pending offsets do not count.
 using CommittedOffsetOf = absl::FunctionRef<std::optional<int64_t>(int32_t partition)>;
@@ -23,8 +27,8 @@ struct GroupProgress {
   // Returns true if it is certain that the offsets of `parent` from `position` up to `barrier` hold only transaction
   // markers, aborted records and deleted records.
   absl::FunctionRef<bool(int32_t parent, int64_t position, int64_t barrier)> holds_no_record;
-  // Returns true if the group has read the parent of `child` for so long that it probably never commits there. It is
-  // only called while the group may read that parent and has committed nothing in it.
+  // Returns true if the group has read the parent of `child` for a long time without committing anywhere in the topic.
+  // It is only called while the group may read that parent and is below its barrier.
   absl::FunctionRef<bool(int32_t child)> never_commits;
 };
 

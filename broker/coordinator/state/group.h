@@ -54,13 +54,20 @@ struct MemberSummary {
   std::string_view client_host;  // The address of one of the members.
 };
 
+struct GroupStart;
+
 // The partitions that were removed from a group's assignment. ChildGate maintains it, and it is not written to the log.
 struct WithheldChildren {
   struct Topic {
     Uuid id;
     std::set<int32_t> partitions;
-    // For each child, the time since which the group may read its parent and has committed nothing there.
+    // For each child, the time since which the group may read its parent and has committed nothing in the topic.
     std::map<int32_t, env::MonotonicTime> without_offset_since;
+    // The children that the running members were denied first, and the wall-clock and monotonic times of that decision.
+    std::set<int32_t> first_withheld;
+    int64_t first_withheld_ms = 0;
+    env::MonotonicTime first_withheld_at;
+    std::shared_ptr<const GroupStart> start;  // The latest search for the group's start, or null.
   };
   // The topics that keep the order of their keys, even those of which nothing is withheld.
   std::map<std::string, Topic, std::less<>> topics;

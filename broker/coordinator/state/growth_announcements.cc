@@ -221,6 +221,13 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
   Group* group = core_.FindGroup(group_id);
   if (kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;
   if (ordered) {
+    const auto tracked = group->withheld.topics.find(topic);
+    const GroupStart* start = tracked == group->withheld.topics.end() ? nullptr : tracked->second.start.get();
+    if (start != nullptr && start->done && start->topic_id == ordered->id) {
+      std::vector<int32_t> all(start->offsets.size());
+      std::iota(all.begin(), all.end(), 0);
+      if (!PutStartOffsets(call, *group, topic, ordered->id, all, start)) return false;
+    }
     const auto committed = [&](int32_t partition) {
       return core_.offsets.PositionOf(group_id, topic, ordered->id, partition);
     };
@@ -242,8 +249,10 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
 }
 
 bool GrowthAnnouncements::PutStartOffsets(const Call& call, Group& group, std::string_view topic,
-                                          const Uuid& topic_id, const std::vector<int32_t>& partitions) {
+                                          const Uuid& topic_id, const std::vector<int32_t>& partitions,
+                                          const GroupStart* found) {
   const std::string& group_id = group.id();
+  const std::string_view metadata = found == nullptr ? "" : kGroupStartMetadata;
   std::vector<Record> records;
   size_t write_bytes = 0;
   size_t done = 0;
@@ -252,9 +261,10 @@ bool GrowthAnnouncements::PutStartOffsets(const Call& call, Group& group, std::s
     if (HasOffset(group_id, topic, topic_id, partition)) continue;
     GroupGrowth growth{.address = call.client_host, .unsolicited = true};
     growth.offset_bytes = core_.offsets.TopicGrowthBytes(group_id, topic) +
-                          core_.offsets.OffsetGrowthBytes(group_id, topic, partition, 0);
+                          core_.offsets.OffsetGrowthBytes(group_id, topic, partition, metadata.size());
     if (core_.Reserve(group, growth) != ErrorCode::kNone) break;
-    Put(group_id, topic, partition, topic_id, 0, records);
+    const int64_t offset = found == nullptr ? 0 : found->offsets[static_cast<size_t>(partition)];
+    Put(group_id, topic, partition, topic_id, offset, records, metadata);
     write_bytes += records.back().size();
     if (write_bytes < kSplitWriteBytes) continue;
     core_.AppendRecords(std::exchange(records, {}));
@@ -265,9 +275,11 @@ bool GrowthAnnouncements::PutStartOffsets(const Call& call, Group& group, std::s
 }
 
 void GrowthAnnouncements::Put(std::string_view group_id, std::string_view topic, int32_t partition,
-                              const Uuid& topic_id, int64_t value, std::vector<Record>& records) {
+                              const Uuid& topic_id, int64_t value, std::vector<Record>& records,
+                              std::string_view metadata) {
   CommittedOffset offset;
   offset.offset = value;
+  offset.metadata = metadata;
   offset.commit_timestamp_ms = core_.now.wall_ms;
   offset.topic_id = topic_id;
   records.push_back(OffsetRecord(group_id, topic, partition, offset));

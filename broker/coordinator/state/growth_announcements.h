@@ -7,7 +7,8 @@
 // Offsets are only added for partitions that do not exist yet, and an existing offset is never replaced.
 //
 // A topic that keeps the order of its keys needs no announcement, because its growths are in the metadata. Its groups
-// get the offsets that ChildrenToStartAtZero() names, even after the partitions have been added.
+// get the offsets that ChildrenToStartAtZero() names, even after the partitions have been added. A new group that has
+// started at the end of such a topic gets the offsets that ChildGate has found.
 //
 // A shard stores all announcements in one reserved group, with one entry for each topic. The entries and the
 // start offsets are charged to the memory budget, and one request writes only a few megabytes of them.
@@ -82,10 +83,11 @@ class GrowthAnnouncements {
   // These functions return false if a limit kept them from adding all offsets.
   bool AddStartOffsetsToAllGroups(const Call& call, const TopicNames& growing);
   bool AddStartOffsets(const Call& call, std::string_view group_id, std::string_view topic);
+  // Stores the offset 0, or the entry of `found` if that is not null, for those `partitions` that have no offset.
   bool PutStartOffsets(const Call& call, Group& group, std::string_view topic, const Uuid& topic_id,
-                       const std::vector<int32_t>& partitions);
+                       const std::vector<int32_t>& partitions, const GroupStart* found = nullptr);
   void Put(std::string_view group_id, std::string_view topic, int32_t partition, const Uuid& topic_id,
-           int64_t value, std::vector<Record>& records);
+           int64_t value, std::vector<Record>& records, std::string_view metadata = "");
 
   ShardCore& core_;
   const TopicLookup* topics_;

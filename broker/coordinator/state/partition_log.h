@@ -2,10 +2,12 @@
 // and TopicLookup for the cluster's topics.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/coordinator/runtime/partition_log.h"
 #include "lib/base/uuid.h"
@@ -20,6 +22,18 @@ struct ParentRange {
   int32_t partition = 0;
   int64_t position = 0;
   int64_t barrier = 0;
+};
+
+// The search for the offsets at which a new group starts in a topic. See kafka::StartOfLatestGroup().
+struct GroupStart {
+  std::string topic;
+  Uuid topic_id;
+  std::vector<uint32_t> clients;
+  int64_t joined_ms = 0;
+
+  std::atomic<bool> done = false;
+  // The start of each partition, or nothing unless the group has started at the end. Read it only when `done` is true.
+  std::vector<int64_t> offsets;
 };
 
 // Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an
@@ -50,6 +64,8 @@ class TopicLookup {
   // Returns true if the range is known to hold only transaction markers, aborted records and deleted records. It does
   // not wait for the partition's leader, so a later call may know more.
   virtual bool HoldsNoRecord(const ParentRange& /*range*/) const { return false; }
+  // Completes `search` in the background, after the members have had time to look up their first offsets.
+  virtual void FindStart(std::shared_ptr<GroupStart> search) const { search->done = true; }
 
   // Returns a lookup whose results never change. It must not outlive this object. The default implementation returns
   // this object itself, so a lookup whose results can change concurrently must override it.

@@ -40,6 +40,7 @@ struct FetchOptions {
   // True if another broker rebuilds its replica from this one. It reads like a consumer, so it waits for repairs
   // and never mistakes known damage for the result of compaction.
   bool for_rebuild = false;
+  uint16_t client_port = 0;  // See kafka::OffsetLookups::OnFetch().
 };
 
 struct FetchedPartition {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -17,29 +18,34 @@ class GroupCoordinator;
 
 namespace dohle::server {
 
-// Implements TopicLookup::HoldsNoRecord(). It must be thread-safe and must not block.
-using ParentRangeCheck = std::function<bool(const coordinator::ParentRange& range)>;
+// Implements the two methods of TopicLookup that need the partitions' leaders. The functions must be thread-safe and
+// must not block. They may be null in tests.
+struct LeaderLookups {
+  std::function<bool(const coordinator::ParentRange& range)> holds_no_record = nullptr;
+  std::function<void(std::shared_ptr<coordinator::GroupStart> search)> find_start = nullptr;
+};
 
-// Implements the coordinator's TopicLookup on the current metadata image. `metadata` must outlive this
-// object. Without `holds_no_record`, every offset counts as a record.
+// Implements the coordinator's TopicLookup on the current metadata image. `metadata` must outlive this object.
 class ImageTopicLookup : public coordinator::TopicLookup {
  public:
-  explicit ImageTopicLookup(const metadata::MetadataCache& metadata,
-                            ParentRangeCheck holds_no_record = nullptr)
-      : metadata_(metadata), holds_no_record_(std::move(holds_no_record)) {}
+  explicit ImageTopicLookup(const metadata::MetadataCache& metadata, LeaderLookups leaders = {})
+      : metadata_(metadata), leaders_(std::move(leaders)) {}
 
   std::optional<Topic> Find(std::string_view name) const override;
   std::optional<std::string> NameOf(const Uuid& id) const override;
   std::optional<int64_t> PromotionTimeMs(std::string_view name) const override;
   std::optional<OrderedTopic> FindOrdered(std::string_view name) const override;
   bool HoldsNoRecord(const coordinator::ParentRange& range) const override {
-    return holds_no_record_ && holds_no_record_(range);
+    return leaders_.holds_no_record && leaders_.holds_no_record(range);
+  }
+  void FindStart(std::shared_ptr<coordinator::GroupStart> search) const override {
+    leaders_.find_start ? leaders_.find_start(std::move(search)) : TopicLookup::FindStart(std::move(search));
   }
   std::shared_ptr<const TopicLookup> Pin() const override;
 
  private:
   const metadata::MetadataCache& metadata_;
-  const ParentRangeCheck holds_no_record_;
+  const LeaderLookups leaders_;
 };
 
 // Notifies the coordinator when this broker gains or loses the leadership of a partition of

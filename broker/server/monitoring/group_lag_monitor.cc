@@ -158,6 +158,30 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     co_return ends;
   }
 
+  env::Task<std::vector<kafka::LogHistory>> ReadTopicHistories(TopicId id) {
+    const metadata::ImagePtr image = metadata_.Current();
+    const metadata::TopicImage* topic = image->topics.Find(id);
+    if (topic == nullptr) co_return std::vector<kafka::LogHistory>();
+    std::map<NodeId, std::vector<TopicPartition>> by_leader;
+    for (const auto& [index, partition] : topic->partitions)
+      by_leader[partition.leader].push_back({topic->name, index});
+    std::vector<kafka::LogHistory> logs(static_cast<size_t>(topic->partition_count()));
+    for (const auto& entry : by_leader) {
+      const std::vector<std::optional<LogBounds>> bounds = co_await ReadBounds(entry.first, entry.second);
+      const int64_t sent_ms = env_.clock.WallTimeMs();
+      const std::vector<std::optional<std::string>> encoded =
+          co_await ReadHistories(entry.first, entry.second);
+      for (size_t i = 0; i < entry.second.size(); ++i) {
+        auto history =
+            kafka::PartitionHistory::ParseResponse(encoded[i].value_or(""), sent_ms, env_.clock.WallTimeMs());
+        if (!bounds[i] || !history) co_return std::vector<kafka::LogHistory>();
+        logs[static_cast<size_t>(entry.second[i].partition.value())] = {bounds[i]->start,
+                                                                        *std::move(history)};
+      }
+    }
+    co_return logs;
+  }
+
   void Stop() {
     stopped_ = true;
     for (const auto& [id, peer] : peers_) peer.client->Close();
@@ -233,6 +257,10 @@ env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::MeasureOnFirstExecutor(
 env::Task<std::vector<std::optional<int64_t>>> GroupLagMonitor::ReadEndOffsets(
     std::vector<TopicPartition> partitions) {
   return env::RunOn(*env_.executors.front(), reader_->ReadEndOffsets(std::move(partitions)));
+}
+
+env::Task<std::vector<kafka::LogHistory>> GroupLagMonitor::ReadHistories(TopicId topic) {
+  return env::RunOn(*env_.executors.front(), reader_->ReadTopicHistories(topic));
 }
 
 void GroupLagMonitor::Stop() { reader_->Stop(); }

@@ -40,6 +40,10 @@ class GroupLagMonitor {
   // executor may call it at any time.
   env::Task<std::vector<std::optional<int64_t>>> ReadEndOffsets(std::vector<TopicPartition> partitions);
 
+  // Returns the history of each partition of `topic` with the times on this broker's clock, or nothing if a leader cannot
+  // be asked. Any executor may call it at any time.
+  env::Task<std::vector<kafka::LogHistory>> ReadHistories(TopicId topic);
+
   // Permanently closes the connections to other brokers. Must be called on the environment's first executor.
   void Stop();
 

@@ -11,8 +11,17 @@ namespace {
 
 // The requests of this time share one measurement.
 constexpr absl::Duration kParentRangeBatchDelay = absl::Milliseconds(250);
+// A member looks up its first offsets directly after it has fetched the committed ones, but may have to connect first.
+constexpr absl::Duration kLookupDelay = absl::Seconds(2);
 
 }  // namespace
+
+env::Task<void> ParentRangeReader::Search(std::shared_ptr<coordinator::GroupStart> search) {
+  co_await env::Sleep(kLookupDelay);
+  const std::vector<kafka::LogHistory> logs = co_await monitor_.ReadHistories(search->topic_id);
+  search->offsets = kafka::StartOfLatestGroup(logs, search->clients, search->joined_ms);
+  search->done = true;
+}
 
 bool ParentRangeReader::HoldsNoRecord(const coordinator::ParentRange& range) {
   const Barrier barrier{range.topic_id, range.partition, range.barrier};

@@ -1,10 +1,11 @@
 // Finds out whether a group that has not reached a barrier (lib/kafka/key_order.h) has any record left to read below
 // it. A consumer does not commit transaction markers, aborted records or deleted records, so its offset alone may never
-// reach the barrier. The class is thread-safe.
+// reach the barrier. A new group may also have started behind the barrier. The class is thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <tuple>
@@ -26,10 +27,15 @@ class ParentRangeReader {
   // Returns true if `range` is known to hold no record for a consumer. Otherwise it has the range read in the
   // background, unless a shorter range before the same barrier is read instead.
   bool HoldsNoRecord(const coordinator::ParentRange& range);
+  // Implements TopicLookup::FindStart().
+  void FindStart(std::shared_ptr<coordinator::GroupStart> search) {
+    env::Spawn(executor_, Search(std::move(search)));
+  }
 
  private:
   using Barrier = std::tuple<Uuid, int32_t, int64_t>;  // The topic, the partition and the offset.
 
+  env::Task<void> Search(std::shared_ptr<coordinator::GroupStart> search);
   env::Task<void> ReadRequested();
   // Stores the findings of `lag`, in which the group `groups[i]` stands for `ranges[i]`.
   void StoreFindings(const std::vector<coordinator::ParentRange>& ranges,
