@@ -176,6 +176,7 @@ struct Broker::Parts {
   server::PrivateServices private_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
   std::unique_ptr<LossPlane> loss_plane;
+  server::GrownTopicReaders grown_topic_readers;
   std::unique_ptr<GrowthPlane> growth_plane;
   std::unique_ptr<SharePlane> shares;
   std::unique_ptr<GroupPlane> group_plane;
@@ -331,15 +332,24 @@ void Broker::Parts::MakeComponents() {
   group_plane = std::make_unique<GroupPlane>(
       env,
       GroupPlane::Components{
-          live_config, cache, data->partitions(), data->losses(), topic_metrics, server_metrics, commit_gate,
+          live_config,
+          cache,
+          data->partitions(),
+          data->losses(),
+          topic_metrics,
+          server_metrics,
+          commit_gate,
           &shares->persister(),
           [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); },
-          [this](const coordinator::ParentRange& range) { return parent_ranges->HoldsNoRecord(range); }},
+          {[this](const coordinator::ParentRange& range) { return parent_ranges->HoldsNoRecord(range); },
+           [this](std::shared_ptr<coordinator::GroupStart> search) {
+             parent_ranges->FindStart(std::move(search));
+           }}},
       incarnation_id, rules);
   growth_plane = std::make_unique<GrowthPlane>(
       security.controller_env(),
       GrowthPlane::Components{config(), *metadata_log, control->controller, data->partitions(),
-                              group_plane->groups, broker_listeners, private_services,
+                              group_plane->groups, grown_topic_readers, broker_listeners, private_services,
                               rules.replication.refresh_clients});
   share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
                                                         data->partitions(), nullptr);
@@ -397,8 +407,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
                                 env.clock, participant->verifier});
   server::AddParticipantApis(table, group_plane->marker_writer, participant->verifier, group_plane->groups,
                              partitions);
-  server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
-                              server_metrics, topic_metrics, waiting, env.clock, live_config, &progress});
+  server::AddFetchApi(
+      table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(), server_metrics,
+              topic_metrics, waiting, env.clock, live_config, &progress, &grown_topic_readers});
   server::AddLogOffsetApis(table, partitions, record_workers, env.clock, live_config);
   server::AddLogDirApis(table, data->replicas(), live_config, cache, data->losses());
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
@@ -494,6 +505,7 @@ void Broker::Parts::ServeMetrics() {
                                                      [this] { return data->CheckLogs(); },
                                                      &transactions->coordinator()};
   components.share_persister = &shares->persister();
+  components.grown_topic_readers = &grown_topic_readers;
   components.count_damaged_replicas = [this] { return data->CountDamagedReplicas(); };
   if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
     components.write_archive = [this, tiering](metrics::Exposition& out) {

@@ -5,7 +5,6 @@
 
 #include "broker/controller/tiered_topics.h"
 #include "lib/base/log.h"
-#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 
@@ -72,23 +71,34 @@ std::optional<std::string> KeyGrowthObstacle(const DecisionContext& context, con
   return UnreadyForKeyGrowth(context, topic);
 }
 
-// Returns the reason and the remedy unless `keys` verify the topic's partitioner.
+// Names the producers that contradict the topic's partitioner, or each partitioner if it has none.
+std::string DescribeMismatch(const kafka::KeyOrder& order, const KeyReport::Prepared& found) {
+  std::vector<std::string> clauses;
+  for (size_t i = 0; i < kafka::kPartitioners.size(); ++i) {
+    if (order.partitioner.value_or(kafka::kPartitioners[i]) != kafka::kPartitioners[i]) continue;
+    if (found.keys[i] != kafka::kKeysMismatch) continue;
+    clauses.push_back(fmt::format("the producer {} does not use {}", found.mismatching_producers[i],
+                                  kafka::Name(kafka::kPartitioners[i])));
+  }
+  return fmt::format("{}", fmt::join(clauses, ", and "));
+}
+
+// Returns the reason and the remedy unless the keys verify the topic's partitioner.
 std::optional<std::string> UnverifiedPartitioner(const kafka::KeyOrder& order,
-                                                 const kafka::MatchingKeys& keys) {
-  const kafka::PartitionerCheck check(order.partitioner, keys, order.partitions);
+                                                 const KeyReport::Prepared& found) {
+  const kafka::PartitionerCheck check(order.partitioner, found.keys, order.partitions);
   if (order.partitioner && check.confirmed) return std::nullopt;
+  const bool mismatch = check.matching_keys == kafka::kKeysMismatch;
+  const std::string producers =
+      mismatch ? fmt::format("Recent keys show that {}. ", DescribeMismatch(order, found)) : "";
   if (check.verified) {
     return fmt::format(
-        "Its keys match the partitioner {0}, which it does not name. Set {1}={0}. If a Topic manages it, "
+        "{2}Its keys match the partitioner {0}, which it does not name. Set {1}={0}. If a Topic manages it, "
         "omit spec.preserveKeyOrder.partitioner instead.",
-        kafka::Name(*check.verified), kafka::kPartitionerProperty);
+        kafka::Name(*check.verified), kafka::kPartitionerProperty, producers);
   }
-  if (check.matching_keys == kafka::kKeysMismatch) {
-    return fmt::format(
-        "Some recent keys do not match {}. Make all producers use the same one, and try again ten minutes "
-        "later.",
-        order.partitioner ? "its partitioner" : "any known partitioner");
-  }
+  if (mismatch)
+    return producers + "Make all producers use the same partitioner, and try again ten minutes later.";
   return fmt::format(
       "Its partitioner is not verified, because the current leaders have seen only {} of the {} different "
       "keys that they need. Try again when the producers have sent more.",
@@ -110,6 +120,13 @@ bool StoreBarrier(const KeyReport::Barrier& barrier, kafka::KeyGrowths& growths)
 
 }  // namespace
 
+void KeyReport::Prepared::Add(const Prepared& other) {
+  kafka::AddMatchingKeys(other.keys, &keys);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (mismatching_producers[i].empty()) mismatching_producers[i] = other.mismatching_producers[i];
+  }
+}
+
 std::string KeyReport::Encode() const {
   kafka::Writer writer;
   writer.Int32(broker.value());
@@ -118,9 +135,8 @@ std::string KeyReport::Encode() const {
   for (const auto& [topic, found] : prepared) {
     writer.WriteUuid(topic);
     for (const int32_t matching : found.keys) writer.Int32(matching);
-    writer.Bool(found.has_streams_reader);
-    writer.Int32(static_cast<int32_t>(found.group_shards.size()));
-    for (const PartitionIndex shard : found.group_shards) writer.Int32(shard.value());
+    for (const std::string& producer : found.mismatching_producers)
+      writer.String(producer, /*flexible=*/true);
   }
   writer.Int32(static_cast<int32_t>(barriers.size()));
   for (const Barrier& barrier : barriers) {
@@ -135,6 +151,7 @@ std::string KeyReport::Encode() const {
 
 std::optional<KeyReport> KeyReport::Decode(std::string_view body) {
   constexpr int32_t kEnoughKeys = 1'000;  // This keeps the sum over all brokers small.
+  constexpr size_t kMaxNameBytes = 128;
   kafka::Reader reader(body);
   KeyReport report;
   report.broker = NodeId(reader.Int32());
@@ -143,9 +160,8 @@ std::optional<KeyReport> KeyReport::Decode(std::string_view body) {
     Prepared& found = report.prepared[reader.ReadUuid()];
     for (int32_t& matching : found.keys)
       matching = std::clamp(reader.Int32(), kafka::kKeysMismatch, kEnoughKeys);
-    found.has_streams_reader = reader.Bool();
-    for (int32_t shards = reader.Int32(); shards > 0 && reader.ok(); --shards)
-      found.group_shards.insert(PartitionIndex(reader.Int32()));
+    for (std::string& producer : found.mismatching_producers)
+      producer = reader.String(/*flexible=*/true).view().substr(0, kMaxNameBytes);
   }
   for (int32_t left = reader.Int32(); left > 0 && reader.ok(); --left) {
     const Barrier barrier{reader.ReadUuid(), PartitionIndex(reader.Int32()), LeaderEpoch(reader.Int32()),
@@ -231,23 +247,12 @@ std::optional<ApiError> KeyGrowthIntents::Finish(
           fmt::format("Broker {} has not confirmed the growth in time. Check it, and try again.", id.value());
       continue;
     }
-    kafka::AddMatchingKeys(found->second.keys, &all.keys);
-    all.group_shards.insert(found->second.group_shards.begin(), found->second.group_shards.end());
-    if (!found->second.has_streams_reader || obstacle.has_value()) continue;
-    obstacle = fmt::format(
-        "A Kafka Streams application reads it, or is stopped and may read it. The log of broker {} names it. "
-        "Start it to reveal its inputs, or delete its group. To grow an input, give up the order first.",
-        id.value());
+    all.Add(found->second);
   }
-  const TopicImage* groups = context.image.topics.Find(kafka::kConsumerOffsetsTopic);
-  if (!missing.has_value() && groups != nullptr && std::ssize(all.group_shards) < groups->partition_count())
-    missing =
-        "A group coordinator is unavailable, so a Kafka Streams application may read it. Try again later.";
   if (!obstacle.has_value() && missing.has_value() && context.now_ms < intent.deadline_ms)
     return std::nullopt;
   intents_.erase(known);
-  if (!obstacle.has_value())
-    obstacle = missing.has_value() ? missing : UnverifiedPartitioner(*order, all.keys);
+  if (!obstacle.has_value()) obstacle = missing.has_value() ? missing : UnverifiedPartitioner(*order, all);
   const ApiError error = obstacle.has_value() ? RefuseKeyGrowth(intent.name, *obstacle)
                                               : AppendPreparedPartitions(context, wanted, records);
   if (error.ok()) {

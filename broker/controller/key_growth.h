@@ -1,14 +1,13 @@
 // Decides the steps of a growth that keeps the order of keys (see lib/kafka/key_order.h).
 //
 // CreatePartitions() first stores only the intent. Each broker then stops describing the topic, and reports how its
-// keys match the partitioners and whether Kafka Streams reads it. The partitions are added when all brokers have done so,
-// because a producer that saw the new count and then the old one would reorder its records. Finally, the leader of each
-// parent reports its barrier.
+// keys match the partitioners. The partitions are added when all brokers have done so, because a producer that saw the
+// new count and then the old one would reorder its records. Finally, the leader of each parent reports its barrier.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,11 +27,14 @@ struct KeyReport {
     Offset offset;
   };
 
+  // Describes the keys of the partitions that the broker leads.
   struct Prepared {
-    kafka::MatchingKeys keys = {};  // The keys of the partitions that the broker leads.
-    std::set<PartitionIndex> group_shards =
-        {};  // The partitions of __consumer_offsets whose groups it has examined.
-    bool has_streams_reader = false;
+    // Adds the findings of a further partition or broker.
+    void Add(const Prepared& other);
+
+    kafka::MatchingKeys keys = {};
+    // For each partitioner with kKeysMismatch, a producer whose key has contradicted it.
+    std::array<std::string, kafka::kPartitioners.size()> mismatching_producers = {};
   };
 
   NodeId broker = kNoNode;

@@ -54,9 +54,8 @@ class KeyGrowthTest : public ::testing::Test {
   void Send(const KeyReport& report) {
     cluster_.Replay(intents_.OnReport(cluster_.Context(), KeyReport::Decode(report.Encode()).value()));
   }
-  void Confirm(int broker, kafka::MatchingKeys keys = {20, -1, -1},
-               std::set<PartitionIndex> group_shards = {}, bool streams = false) {
-    const KeyReport::Prepared found{keys, std::move(group_shards), streams};
+  void Confirm(int broker, kafka::MatchingKeys keys = {20, -1, -1}) {
+    const KeyReport::Prepared found{keys, {"python at 10.0.0.1", "java at 10.0.0.2", "java at 10.0.0.2"}};
     Send({NodeId(broker), cluster_.next_offset - 1, {{topic_, found}}, {}});
   }
   void SendBarrier(int broker, int partition, int epoch, int64_t offset) {
@@ -130,7 +129,9 @@ TEST_F(KeyGrowthTest, ANewControllerCancelsTheIntent) {
 
 TEST_F(KeyGrowthTest, RefusesAnUnverifiedPartitioner) {
   const std::pair<kafka::MatchingKeys, const char*> cases[] = {
-      {{-1, 20, -1}, "=crc32"}, {{-1, -1, -1}, "do not match"}, {{7, -1, -1}, "only 14 of the 30"}};
+      {{-1, 20, -1}, "=crc32"},
+      {{-1, -1, -1}, "show that the producer python at 10.0.0.1 does not use murmur2. Make"},
+      {{7, -1, -1}, "only 14 of the 30"}};
   for (const auto& [keys, text] : cases) {
     EXPECT_EQ(Prepare(4), "");
     Confirm(1, keys);
@@ -140,22 +141,13 @@ TEST_F(KeyGrowthTest, RefusesAnUnverifiedPartitioner) {
   }
 }
 
-TEST_F(KeyGrowthTest, RefusesUnlessAllCoordinatorsRuleOutKafkaStreams) {
-  cluster_.AddTopic("__consumer_offsets", {testing::Ids({1, 2}), testing::Ids({2, 1})});
-  const kafka::MatchingKeys keys = {20, -1, -1};
+TEST_F(KeyGrowthTest, NamesAProducerForEachPartitionerIfTheTopicHasNone) {
+  EXPECT_TRUE(Alter(kafka::kPartitionerProperty, "unknown").ok());
   Prepare(4);
-  Confirm(2, keys, {PartitionIndex(1)}, /*streams=*/true);
-  EXPECT_THAT(Finish(), ::testing::HasSubstr("The log of broker 2 names"));
-  Prepare(4);
-  // The first shard has moved between the reports, and the second one is still loading.
-  for (const int broker : {1, 2}) Confirm(broker, keys, {PartitionIndex(0)});
-  EXPECT_EQ(Finish(), "waits");
-  cluster_.now_ms += KeyGrowthIntents::kMaxPrepareMs;
-  EXPECT_THAT(Finish(), ::testing::HasSubstr("coordinator is unavailable"));
-  EXPECT_EQ(Stored(), "2");
-  Prepare(4);
-  for (const int broker : {1, 2}) Confirm(broker, keys, {PartitionIndex(broker - 1)});
-  EXPECT_EQ(Finish(), "");
+  Confirm(1, {20, -1, -1});
+  Confirm(2, {-1, 20, -1});
+  EXPECT_THAT(Finish(),
+              ::testing::HasSubstr("python at 10.0.0.1 does not use murmur2, and the producer java"));
 }
 
 TEST_F(KeyGrowthTest, RefusesWhatTheMetadataRulesOut) {
@@ -198,7 +190,7 @@ TEST_F(KeyGrowthTest, AfterAGrowthAClientCanOnlyGiveUpTheOrderExplicitly) {
 }
 
 TEST_F(KeyGrowthTest, RejectsATruncatedReport) {
-  const KeyReport::Prepared found{{1, 2, 3}, {PartitionIndex(4)}, true};
+  const KeyReport::Prepared found{{1, 2, -1}, {"", "", "shop"}};
   const std::string body = KeyReport{NodeId(1), Offset(5), {{topic_, found}}, {}}.Encode();
   for (size_t size = 0; size < body.size(); ++size)
     EXPECT_FALSE(KeyReport::Decode(body.substr(0, size)).has_value());

@@ -81,7 +81,9 @@ env::Task<void> GrowthPlane::Publish(const metadata::MetadataUpdate& update) {
     const auto order = update.after->KeyOrderOf(topic);
     if (grown || (order.has_value() && order->growths.stage() == kafka::KeyGrowth::Stage::kPreparing))
       growing.push_back(topic->name);
-    if (grown) co_await RefreshClients(id, has_growths);
+    if (!grown) continue;
+    components_.readers.OnGrowth(id, topic->name, before->partition_count(), env_.clock.Now());
+    co_await RefreshClients(id, has_growths);
   }
   if (!growing.empty()) components_.groups.OnTopicsGrowing(growing);
   if (!unsettled_.empty() && !stop_.stopped() && !std::exchange(reporting_, true))
@@ -100,7 +102,7 @@ env::Task<controller::KeyReport> GrowthPlane::CollectReport() {
     if (!order.has_value()) continue;
     const kafka::KeyGrowth::Stage stage = order->growths.stage();
     if (stage != kafka::KeyGrowth::Stage::kDone) unsettled_.insert(id);
-    kafka::MatchingKeys keys = {};
+    controller::KeyReport::Prepared found;
     for (PartitionIndex index(0); index < PartitionIndex(topic->partition_count()); ++index) {
       const std::shared_ptr<replica::Partition> partition = components_.partitions.Find(id, index);
       if (partition == nullptr) continue;
@@ -109,16 +111,13 @@ env::Task<controller::KeyReport> GrowthPlane::CollectReport() {
       if (progress.leader_epoch == kNoLeaderEpoch && topic->Partition(index) != nullptr &&
           topic->Partition(index)->leader == report.broker)
         unsettled_.insert(id);
-      kafka::AddMatchingKeys(progress.matching_keys, &keys);
+      found.Add({progress.matching_keys, progress.mismatching_producers});
       for (const replica::KeyProgress::Barrier& barrier : progress.barriers) {
         report.barriers.push_back({id, index, progress.leader_epoch, barrier.count, barrier.offset});
         unsettled_.insert(id);
       }
     }
-    if (stage != kafka::KeyGrowth::Stage::kPreparing) continue;
-    controller::KeyReport::Prepared& found = report.prepared[id];
-    found.keys = keys;
-    found.has_streams_reader = co_await components_.groups.HasStreamsReader(topic->name, &found.group_shards);
+    if (stage == kafka::KeyGrowth::Stage::kPreparing) report.prepared[id] = std::move(found);
   }
   co_return report;
 }

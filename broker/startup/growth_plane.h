@@ -9,6 +9,7 @@
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/replica/partition/partition_registry.h"
+#include "broker/server/fetch/grown_topic_readers.h"
 #include "broker/startup/listeners.h"
 #include "broker/startup/private_link.h"
 #include "lib/env/running_tasks.h"
@@ -25,6 +26,7 @@ class GrowthPlane : public metadata::MetadataPublisher {
     controller::Controller& controller;
     const replica::PartitionRegistry& partitions;
     coordinator::GroupCoordinator& groups;
+    server::GrownTopicReaders& readers;
     const Listeners& listeners;
     server::PrivateServices& services;
     bool refreshes_clients = true;  // See ReplicationRules::refresh_clients.

@@ -165,7 +165,7 @@ std::optional<KeyOrder> KeyOrder::Of(const Settings& settings, int32_t partition
   order.partitioner = ParsePartitioner(WithoutSpaces(named->second));
   order.partitions = partition_count;
   if (const auto late = settings.find(kLateRecordsProperty); late != settings.end())
-    order.accepts_late_records = WithoutSpaces(late->second) == kAcceptLateRecords;
+    order.accepts_late_records = WithoutSpaces(late->second) != kRefuseLateRecords;
   if (const auto stored = settings.find(kGrowthsProperty); stored != settings.end())
     order.growths = KeyGrowths::Parse(stored->second, partition_count);
   return order;

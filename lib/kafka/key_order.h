@@ -31,8 +31,8 @@ inline constexpr std::string_view kUnknownPartitioner = "unknown";
 
 // The value selects how a parent treats a record of a key that has moved to an open child.
 inline constexpr std::string_view kLateRecordsProperty = "dohle.key.order.late.records";
-inline constexpr std::string_view kRefuseLateRecords = "refuse";  // This is the default.
-inline constexpr std::string_view kAcceptLateRecords = "accept";
+inline constexpr std::string_view kAcceptLateRecords = "accept";  // This is the default.
+inline constexpr std::string_view kRefuseLateRecords = "refuse";
 
 enum class Partitioner : uint8_t {
   kMurmur2,  // The default of the Java client, franz-go and KafkaJS.
@@ -60,8 +60,12 @@ inline constexpr std::string_view kMatchingKeysMetric = "dohle_partition_matchin
 inline constexpr int32_t kKeysMismatch = -1;
 // A counter of each leader, with the labels topic and partition. It counts refused and accepted late records.
 inline constexpr std::string_view kLateRecordsMetric = "dohle_partition_late_records_total";
-// A gauge with the labels topic, partition and client_id. It names the recent producers that a growth could fail.
+// A gauge with the labels topic, partition and client_id. It names the producers of recent late records.
+inline constexpr std::string_view kLateProducerMetric = "dohle_partition_late_producer";
+// A gauge with the same labels. It names the recent producers that cannot follow the pause of a growth.
 inline constexpr std::string_view kProducerAtRiskMetric = "dohle_partition_producer_at_risk";
+// If a ListOffsets request names this format, the field `history` lists those producers, one on each line.
+inline constexpr std::string_view kProducersAtRiskFormat = "producers-at-risk";
 
 // Combines the values of kMatchingKeysMetric of several partitions.
 constexpr int32_t AddMatchingKeys(int32_t a, int32_t b) { return a < 0 || b < 0 ? kKeysMismatch : a + b; }
@@ -142,7 +146,7 @@ struct KeyGrowths {
 // The decoded settings of a topic that keeps the order of its keys.
 struct KeyOrder {
   std::optional<Partitioner> partitioner;  // It is absent for kUnknownPartitioner.
-  bool accepts_late_records = false;
+  bool accepts_late_records = true;
   int32_t partitions = 0;  // The topic's current count.
   KeyGrowths growths;
 

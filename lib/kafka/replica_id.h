@@ -1,7 +1,8 @@
-// Declares the ids with which a client marks its requests as monitoring.
+// Declares the ids with which a client marks its requests as monitoring, or as those of Dohle itself.
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace dohle::kafka {
 
@@ -11,5 +12,8 @@ inline constexpr int32_t kDebuggingReplicaId = -2;
 
 // Brokers do not take the offset lookups of this client id for the start position of a consumer.
 inline constexpr char kMonitorClientId[] = "dohle-lag-monitor";
+
+// Dohle's own clients send this name of their library (KIP-511). Only they get private fields without asking for them.
+inline constexpr std::string_view kDohleSoftwareName = "dohle";
 
 }  // namespace dohle::kafka

@@ -31,7 +31,7 @@ SourceTopic ToSourceTopic(const kafka::MetadataResponse::MetadataResponseTopic& 
     const auto index = static_cast<size_t>(partition.partition_index);
     if (index >= topic.partitions.size())
       return {.status = UnavailableError("the source omits a partition"), .id = topic.id, .partitions = {}};
-    const int32_t leader = partition.leader_id >= 0 ? partition.leader_id : partition.closed_leader_id;
+    const int32_t leader = partition.leader_id;
     topic.partitions[index] = {NodeId(std::max(leader, -1)), std::max(partition.leader_epoch, -1)};
     std::vector<NodeId>& followers = topic.partitions[index].followers;
     for (const int32_t node : partition.isr_nodes) {

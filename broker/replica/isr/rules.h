@@ -49,13 +49,13 @@ struct ReplicationRules {
   // The remaining rules keep the order of keys while a topic grows (lib/kafka/key_order.h).
   // A broker does not describe a topic whose growth is being prepared, so no client sees its count fall.
   bool hide_prepared_growths = true;
-  // A child has no leader in Metadata and refuses appends until its parent has a barrier.
+  // A child makes its producers wait until its parent has a barrier.
   bool close_children = true;
   // A broker ends the connections of a grown topic's clients, which makes them refresh their metadata.
   bool refresh_clients = true;
   // A barrier is the log's end when the parent stops accepting moved keys, and not when the switch begins.
   bool barrier_covers_moved_keys = true;
-  // A parent refuses the keys that have moved.
+  // A parent refuses the keys that have moved, if its topic asks for that.
   bool refuse_late_records = true;
 };
 

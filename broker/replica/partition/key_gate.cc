@@ -7,6 +7,37 @@
 #include "lib/base/check.h"
 
 namespace dohle::replica {
+namespace {
+
+// The name appears in messages and in lists of lines, so it is short and printable. Many producers share the default id
+// of their library, and only the host distinguishes those.
+std::string NameOf(const KeyProducer& producer, bool with_host) {
+  constexpr size_t kMaxIdBytes = 64;
+  std::string name(producer.client_id.substr(0, kMaxIdBytes));
+  std::ranges::replace_if(name, [](char c) { return c < ' ' || c > '~'; }, '?');
+  if (name.empty()) return std::string(producer.host);
+  if (with_host && !producer.host.empty()) name.append(" at ").append(producer.host);
+  return name;
+}
+
+}  // namespace
+
+void KeyGate::RecentNames::Add(std::string name, int64_t now_ms) {
+  constexpr size_t kMaxNames = 4;
+  if (!until_ms_.contains(name)) {
+    std::erase_if(until_ms_, [now_ms](const auto& entry) { return entry.second <= now_ms; });
+    if (until_ms_.size() >= kMaxNames) name = "(others)";
+  }
+  until_ms_[std::move(name)] = now_ms + kMismatchMs;
+}
+
+std::vector<std::string> KeyGate::RecentNames::List(int64_t now_ms) const {
+  std::vector<std::string> names;
+  for (const auto& [name, until_ms] : until_ms_) {
+    if (now_ms < until_ms) names.push_back(name);
+  }
+  return names;
+}
 
 void KeyGate::Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms) {
   DOHLE_CHECK(order != nullptr);
@@ -23,6 +54,7 @@ void KeyGate::Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t no
   if (std::exchange(switching_to_, switching_to) == switching_to) return;
   epoch_ = kNoLeaderEpoch;
   deadline_ms_ = now_ms + kMaxSwitchMs;
+  last_refresh_ms_ = now_ms + kMaxMetadataAgeMs;
   // The server is disconnecting all producers at this time.
   if (switching_to != 0) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
 }
@@ -35,19 +67,23 @@ void KeyGate::EnterEpoch(LeaderEpoch epoch, int64_t now_ms) {
   barrier_.reset();
 }
 
-void KeyGate::AddEvidence(const storage::ScannedKeys& keys, int64_t now_ms) {
+void KeyGate::AddEvidence(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms) {
   samples_ += keys.samples;
   for (size_t i = 0; i < evidence_.size(); ++i) {
     evidence_[i].fingerprints |= keys.matches[i].fingerprints;
-    if (keys.matches[i].mismatch) evidence_[i] = {0, now_ms + kMismatchMs};
+    if (keys.matches[i].mismatch)
+      evidence_[i] = {0, now_ms + kMismatchMs, NameOf(producer, /*with_host=*/true)};
   }
 }
 
-KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, LeaderEpoch epoch, int64_t now_ms,
-                                int64_t throttle_ms) {
+KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, const KeyProducer& producer,
+                                LeaderEpoch epoch, int64_t now_ms) {
   EnterEpoch(epoch, now_ms);
-  if (closed_ && rules_.close_children) return {.retry = true};
-  AddEvidence(keys, now_ms);
+  // The address is left out, because an approval concerns an application, whose Pods come and go.
+  if (!producer.follows_growth) producers_at_risk_.Add(NameOf(producer, /*with_host=*/false), now_ms);
+  const bool must_wait = producer.follows_growth || !order_->accepts_late_records;
+  if (closed_ && must_wait && rules_.close_children) return {.retry = true};
+  AddEvidence(keys, producer, now_ms);
   if (!is_parent_ || !order_->partitioner.has_value()) return {};
   if (keys.partitioner != order_->partitioner || keys.checked_count == 0 ||
       keys.checked_count % order_->partitions != 0)
@@ -56,29 +92,27 @@ KeyGate::Verdict KeyGate::Judge(const storage::ScannedKeys& keys, LeaderEpoch ep
   const bool late = keys.moved_at != switching_to_ || sealed_;
   if (late && !order_->accepts_late_records && rules_.refuse_late_records)
     return {.late = true, .refuse = true};
-  if (!late) quiet_at_ms_ = std::max(quiet_at_ms_, now_ms + throttle_ms + kQuietMs);
-  const bool refresh = now_ms >= next_refresh_ms_ && rules_.refresh_clients;
+  if (!late) quiet_at_ms_ = std::max(quiet_at_ms_, now_ms + producer.throttle_ms + kQuietMs);
+  const bool refresh = producer.follows_growth && now_ms >= next_refresh_ms_ && now_ms <= last_refresh_ms_ &&
+                       rules_.refresh_clients;
   if (refresh) next_refresh_ms_ = now_ms + kRefreshIntervalMs;
   return {.late = late, .refresh = refresh};
 }
 
-void KeyGate::NoteProducerAtRisk(std::string_view name, int64_t now_ms) {
-  constexpr size_t kMaxNames = 4, kMaxNameBytes = 64;
-  name = name.substr(0, kMaxNameBytes);
-  auto known = at_risk_until_ms_.find(name);
-  if (known == at_risk_until_ms_.end()) {
-    std::erase_if(at_risk_until_ms_, [now_ms](const auto& entry) { return entry.second <= now_ms; });
-    known =
-        at_risk_until_ms_.try_emplace(std::string(at_risk_until_ms_.size() < kMaxNames ? name : "(others)"))
-            .first;
-  }
-  known->second = now_ms + kMismatchMs;
+void KeyGate::CountLateRecords(const storage::ScannedKeys& keys, const KeyProducer& producer,
+                               int64_t now_ms) {
+  late_records_ += keys.moved_records;
+  late_producers_.Add(NameOf(producer, /*with_host=*/true), now_ms);
 }
 
 KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms) {
   DOHLE_CHECK(high_watermark <= log_end);
   EnterEpoch(epoch, now_ms);
   KeyProgress result{epoch, Statistics(now_ms).matching_keys, {}};
+  for (size_t i = 0; i < evidence_.size(); ++i) {
+    if (result.matching_keys[i] == kafka::kKeysMismatch)
+      result.mismatching_producers[i] = evidence_[i].mismatching_producer;
+  }
   // After a loss or a restore, the groups could otherwise wait for offsets that are never written.
   for (const kafka::KeyGrowth& growth : order_->growths.list) {
     if (partition_.value() >= std::ssize(growth.barriers)) continue;
@@ -88,8 +122,8 @@ KeyProgress KeyGate::Advance(LeaderEpoch epoch, Offset log_end, Offset high_wate
   if (switching_to_ == 0) return result;
   sealed_ = sealed_ || now_ms >= std::min(quiet_at_ms_, deadline_ms_);
   if (!barrier_.has_value() && (sealed_ || !rules_.barrier_covers_moved_keys)) barrier_ = log_end;
-  // A record that is not committed may be lost, and its retry would then be late. That fails a send, but
-  // keeps the order, so it does not justify a longer pause.
+  // A record that is not committed may be lost, and its retry would then be late. That is reported, and
+  // does not justify a longer pause.
   if (sealed_ && (high_watermark >= *barrier_ || now_ms >= deadline_ms_))
     result.barriers.push_back({switching_to_, *barrier_});
   return result;
@@ -103,9 +137,8 @@ KeyStatistics KeyGate::Statistics(int64_t now_ms) const {
                                       : std::popcount(evidence_[i].fingerprints);
   }
   statistics.late_records = late_records_;
-  for (const auto& [name, until_ms] : at_risk_until_ms_) {
-    if (now_ms < until_ms) statistics.producers_at_risk.push_back(name);
-  }
+  statistics.producers_at_risk = producers_at_risk_.List(now_ms);
+  statistics.late_producers = late_producers_.List(now_ms);
   return statistics;
 }
 

@@ -7,7 +7,6 @@
 
 #include <array>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,6 +24,16 @@ struct KeyStatistics {
   kafka::MatchingKeys matching_keys = {};
   int64_t late_records = 0;
   std::vector<std::string> producers_at_risk = {};
+  std::vector<std::string> late_producers = {};
+};
+
+// The sender of a batch. The strings are borrowed.
+struct KeyProducer {
+  std::string_view client_id = {};
+  std::string_view host = {};
+  // True if the producer refreshes its metadata when it is disconnected, and queues records during the pause.
+  bool follows_growth = true;
+  int64_t throttle_ms = 0;  // The time for which a quota keeps the producer from sending.
 };
 
 // Holds a leader's report to the controller during a growth.
@@ -36,6 +45,8 @@ struct KeyProgress {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   kafka::MatchingKeys matching_keys = {};
   std::vector<Barrier> barriers;
+  // For each partitioner with kKeysMismatch, the last producer whose key has contradicted it.
+  std::array<std::string, kafka::kPartitioners.size()> mismatching_producers = {};
 };
 
 class KeyGate {
@@ -47,7 +58,10 @@ class KeyGate {
   // A producer that has refreshed its metadata may still send old batches, so accepted records disconnect
   // their producers no more often than this.
   static constexpr int64_t kRefreshIntervalMs = 2'000;
-  // A key that contradicts a partitioner counts for this long, and so does a batch of a producer at risk.
+  // Every client refreshes its metadata within this time. A producer that still sends late records afterwards chooses
+  // its partitions itself, so a disconnect would not change them.
+  static constexpr int64_t kMaxMetadataAgeMs = 600'000;
+  // A key that contradicts a partitioner counts for this long, and the name of a producer is reported for as long.
   static constexpr int64_t kMismatchMs = 600'000;
 
   struct Verdict {
@@ -62,12 +76,12 @@ class KeyGate {
 
   // Applies the topic's settings. Followers call it too, so that elections cannot prolong a switch.
   void Configure(std::shared_ptr<const kafka::KeyOrder> order, int64_t now_ms);
-  // Judges a batch on the leader. A quota keeps its producer from sending for `throttle_ms`.
-  Verdict Judge(const storage::ScannedKeys& keys, LeaderEpoch epoch, int64_t now_ms, int64_t throttle_ms);
+  // Judges a batch on the leader. A closed child stores the batch of a producer that cannot wait, unless the topic refuses
+  // late records.
+  Verdict Judge(const storage::ScannedKeys& keys, const KeyProducer& producer, LeaderEpoch epoch,
+                int64_t now_ms);
   // Counts the records of a late batch that has turned out to be no duplicate.
-  void CountLateRecords(const storage::ScannedKeys& keys) { late_records_ += keys.moved_records; }
-  // Remembers a producer whose sends could fail in a growth. The number and the length of the names are bounded.
-  void NoteProducerAtRisk(std::string_view name, int64_t now_ms);
+  void CountLateRecords(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
   // Returns the barriers that the metadata lacks, or that are beyond the end of the leader's log. It must be called
   // regularly during a switch.
   KeyProgress Advance(LeaderEpoch epoch, Offset log_end, Offset high_watermark, int64_t now_ms);
@@ -80,11 +94,22 @@ class KeyGate {
   struct Evidence {
     uint64_t fingerprints = 0;  // The keys since the last mismatch.
     int64_t mismatch_until_ms = INT64_MIN;
+    std::string mismatching_producer = {};
+  };
+
+  // Remembers a few names for kMismatchMs.
+  class RecentNames {
+   public:
+    void Add(std::string name, int64_t now_ms);
+    std::vector<std::string> List(int64_t now_ms) const;
+
+   private:
+    std::map<std::string, int64_t> until_ms_;
   };
 
   // A leader starts the wait again in each epoch, because the controller may have refused its barrier.
   void EnterEpoch(LeaderEpoch epoch, int64_t now_ms);
-  void AddEvidence(const storage::ScannedKeys& keys, int64_t now_ms);
+  void AddEvidence(const storage::ScannedKeys& keys, const KeyProducer& producer, int64_t now_ms);
 
   const PartitionIndex partition_;
   const ReplicationRules& rules_;
@@ -97,13 +122,15 @@ class KeyGate {
   int64_t quiet_at_ms_ = 0;
   int64_t deadline_ms_ = 0;
   int64_t next_refresh_ms_ = 0;
+  int64_t last_refresh_ms_ = INT64_MIN;  // No producer is disconnected after this time.
   bool sealed_ = false;  // True if the moved keys are late, although the metadata has no barrier yet.
   std::optional<Offset> barrier_;  // The barrier of this epoch.
 
   std::array<Evidence, kafka::kPartitioners.size()> evidence_ = {};
   int64_t samples_ = 0;
   int64_t late_records_ = 0;
-  std::map<std::string, int64_t, std::less<>> at_risk_until_ms_;  // The keys are the names of producers.
+  RecentNames producers_at_risk_;
+  RecentNames late_producers_;
 };
 
 }  // namespace dohle::replica

@@ -39,8 +39,8 @@ class KeyGateTest : public ::testing::Test {
     for (const std::string& key : keys) scan.Add(key);
     return scanned;
   }
-  KeyGate::Verdict Judge(const std::vector<std::string>& keys, int64_t throttle_ms = 0) {
-    return gate_.Judge(Scan(keys), epoch_, now_ms_, throttle_ms);
+  KeyGate::Verdict Judge(const std::vector<std::string>& keys, const KeyProducer& producer = {}) {
+    return gate_.Judge(Scan(keys), producer, epoch_, now_ms_);
   }
   // Returns the reported barrier, or -1.
   int64_t BarrierAfter(int64_t ms, int64_t log_end = 10, int64_t high_watermark = 10) {
@@ -72,17 +72,21 @@ TEST_F(KeyGateTest, SetsTheBarrierWhenMovedKeysHaveStoppedAndAreCommitted) {
 TEST_F(KeyGateTest, RemembersAFewProducersAtRiskForTenMinutes) {
   using Names = std::vector<std::string>;
   Configure("", 2);
-  for (const char* name : {"a", "b", "c", "d", "e"}) gate_.NoteProducerAtRisk(name, 0);
-  gate_.NoteProducerAtRisk("f", 1);
-  EXPECT_EQ(gate_.Statistics(1).producers_at_risk, (Names{"(others)", "a", "b", "c", "d"}));
-  EXPECT_EQ(gate_.Statistics(KeyGate::kMismatchMs).producers_at_risk, Names{"(others)"});
-  gate_.NoteProducerAtRisk("f", KeyGate::kMismatchMs + 1);
-  EXPECT_EQ(gate_.Statistics(KeyGate::kMismatchMs + 1).producers_at_risk, Names{"f"});
+  Judge({}, {"java"});
+  for (const char* name : {"a", "b", "c", "d", "e"}) Judge({}, {name, "10.0.0.1", /*follows_growth=*/false});
+  ++now_ms_;
+  Judge({}, {"f", "10.0.0.1", false});
+  EXPECT_EQ(gate_.Statistics(now_ms_).producers_at_risk, (Names{"(others)", "a", "b", "c", "d"}));
+  now_ms_ += KeyGate::kMismatchMs;
+  EXPECT_EQ(gate_.Statistics(now_ms_ - 1).producers_at_risk, Names{"(others)"});
+  Judge({}, {"two\nlines", "10.0.0.1", false});
+  Judge({}, {"", "10.0.0.1", false});
+  EXPECT_EQ(gate_.Statistics(now_ms_).producers_at_risk, (Names{"10.0.0.1", "two?lines"}));
 }
 
 TEST_F(KeyGateTest, WaitsForAThrottledProducer) {
   Configure("2>4:?,?", 4);
-  Judge(KeysOfPartition(2, 4), 7'000);
+  Judge(KeysOfPartition(2, 4), {.throttle_ms = 7'000});
   EXPECT_EQ(BarrierAfter(11'000), -1);
   EXPECT_EQ(BarrierAfter(1'000), 10);
 }
@@ -114,12 +118,30 @@ TEST_F(KeyGateTest, RefusesTheKeysOfAnEarlierGrowthDuringTheNextOne) {
   EXPECT_FALSE(Judge(KeysOfPartition(1, 8)).late);
 }
 
-TEST_F(KeyGateTest, AcceptsLateRecordsOnRequest) {
+TEST_F(KeyGateTest, StoresLateRecordsAndDisconnectsTheirProducerOnlyWhileThatCanHelp) {
+  Configure("2>4:?,?", 4);
   Configure("2>4:5,5", 4);
   order_->accepts_late_records = true;
+  now_ms_ += KeyGate::kRefreshIntervalMs;
+  EXPECT_FALSE(Judge(KeysOfPartition(2, 4), {.follows_growth = false}).refresh) << "it could lose a send";
   const KeyGate::Verdict verdict = Judge(KeysOfPartition(2, 4));
   EXPECT_TRUE(verdict.late && verdict.refresh && !verdict.refuse);
   EXPECT_FALSE(Judge(KeysOfPartition(2, 4)).refresh);
+  now_ms_ += KeyGate::kMaxMetadataAgeMs;
+  EXPECT_FALSE(Judge(KeysOfPartition(2, 4)).refresh) << "it chooses its partitions itself";
+  gate_.CountLateRecords(Scan(KeysOfPartition(2, 4)), {"spring", "10.0.0.1"}, now_ms_);
+  EXPECT_EQ(gate_.Statistics(now_ms_).late_producers, std::vector<std::string>{"spring at 10.0.0.1"});
+}
+
+TEST_F(KeyGateTest, AClosedChildFailsNoSendOfAProducerThatCannotWait) {
+  for (const bool accepts : {true, false}) {
+    kafka::KeyOrder order = OrderWith("2>4:?,?", 4);
+    order.accepts_late_records = accepts;
+    KeyGate child(PartitionIndex(2), rules_);
+    child.Configure(std::make_shared<kafka::KeyOrder>(order), now_ms_);
+    EXPECT_TRUE(child.Judge({}, {}, epoch_, now_ms_).retry);
+    EXPECT_EQ(child.Judge({}, {.follows_growth = false}, epoch_, now_ms_).retry, !accepts);
+  }
 }
 
 TEST_F(KeyGateTest, TrustsOnlyAScanThatKnewTheGrowth) {
@@ -129,8 +151,8 @@ TEST_F(KeyGateTest, TrustsOnlyAScanThatKnewTheGrowth) {
   EXPECT_FALSE(Judge(KeysOfPartition(2, 4)).late);
   const storage::ScannedKeys prepared = Scan(KeysOfPartition(2, 4));
   Configure("2>4:5,5", 4);
-  EXPECT_TRUE(gate_.Judge(unaware, epoch_, now_ms_, 0).retry);
-  EXPECT_TRUE(gate_.Judge(prepared, epoch_, now_ms_, 0).refuse);
+  EXPECT_TRUE(gate_.Judge(unaware, {}, epoch_, now_ms_).retry);
+  EXPECT_TRUE(gate_.Judge(prepared, {}, epoch_, now_ms_).refuse);
 }
 
 TEST_F(KeyGateTest, LowersABarrierBeyondTheLog) {
@@ -143,7 +165,7 @@ TEST_F(KeyGateTest, AChildIsClosedUntilItsOwnParentHasABarrier) {
   for (const int32_t child : {2, 3}) {
     KeyGate gate(PartitionIndex(child), rules_);
     gate.Configure(std::make_shared<kafka::KeyOrder>(OrderWith("2>4:5,?", 4)), now_ms_);
-    EXPECT_EQ(gate.Judge({}, epoch_, now_ms_, 0).retry, child == 3);
+    EXPECT_EQ(gate.Judge({}, {}, epoch_, now_ms_).retry, child == 3);
   }
 }
 
@@ -157,7 +179,10 @@ TEST_F(KeyGateTest, CountsDifferentKeysAndRemembersAMismatchForAWhile) {
   EXPECT_GE(keys[0], kafka::RequiredMatchingKeys(4));
   EXPECT_EQ(keys[1], kafka::kKeysMismatch);
   EXPECT_EQ(keys[2], kafka::kKeysMismatch);
-  Judge(KeysOfPartition(1, 4));
+  Judge(KeysOfPartition(1, 4), {"billing", "10.0.0.1"});
+  Judge(KeysOfPartition(0, 4), {"shop", "10.0.0.2"});
+  EXPECT_EQ(gate_.Advance(epoch_, Offset(10), Offset(10), now_ms_).mismatching_producers[0],
+            "billing at 10.0.0.1");
   EXPECT_EQ(gate_.Statistics(now_ms_).matching_keys[0], kafka::kKeysMismatch);
   EXPECT_EQ(gate_.Statistics(now_ms_ + KeyGate::kMismatchMs).matching_keys[0], 0);
 }

@@ -173,10 +173,11 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
     co_return appended.status();
   }
   if (verdict.late && (appended->bytes > 0 || appended->rejection == kafka::ErrorCode::kInvalidRecord))
-    key_gate_->CountLateRecords(*options.keys);
+    key_gate_->CountLateRecords(*options.keys, options.producer, role_.context().NowMs());
   if (appended->rejection != kafka::ErrorCode::kNone) co_return Reject(batches, *appended);
   Appended result{*appended, epoch};
   result.stale_producer = verdict.refresh;
+  result.late = verdict.late;
   Notifications notifications;
   OnAppend(result, options.now_ms, notifications);
   const absl::Duration pause = local_.PaceAppend(WritePriority::kLeader);
@@ -197,10 +198,8 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
 
 KeyGate::Verdict Partition::JudgeKeys(const AppendOptions& options) {
   if (options.keys == nullptr) return {};
-  if (!options.producer_at_risk.empty())
-    key_gate_->NoteProducerAtRisk(options.producer_at_risk, role_.context().NowMs());
-  const KeyGate::Verdict verdict = key_gate_->Judge(*options.keys, role_.leadership().leader_epoch,
-                                                    role_.context().NowMs(), options.throttle_ms);
+  const KeyGate::Verdict verdict = key_gate_->Judge(*options.keys, options.producer,
+                                                    role_.leadership().leader_epoch, role_.context().NowMs());
   has_key_samples_.store(key_gate_->has_enough_samples(), std::memory_order_relaxed);
   return verdict;
 }
@@ -436,6 +435,8 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       fetched.leader = kNoNode;  // The hint would lead the client back to this broker (KIP-951).
     }
   }
+  if (key_gate_ != nullptr && ok())
+    local_.log().history().lookups.OnFetch(options.client_port, options.offset.value());
   LeaderState* leader = role_.leader_state();
   if (options.follower && ok() &&
       (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {

@@ -47,9 +47,7 @@ struct AppendOptions {
   std::optional<bool> has_keys = std::nullopt;  // See storage::Log::Append().
   // The keys of a producer's batch, for KeyGate. They must outlive the append.
   const storage::ScannedKeys* keys = nullptr;
-  int64_t throttle_ms = 0;  // The time for which a quota keeps the producer from sending.
-  // If it is not empty, it is passed to KeyGate::NoteProducerAtRisk().
-  std::string_view producer_at_risk = {};
+  KeyProducer producer = {};  // The sender of the batch, for KeyGate.
 };
 
 struct Appended : storage::AppendedRecords {
@@ -58,6 +56,7 @@ struct Appended : storage::AppendedRecords {
   bool committed = false;
   // True if the producer should refresh its metadata, because the topic has grown.
   bool stale_producer = false;
+  bool late = false;  // True if a key of the batch has moved to another partition.
 };
 
 // The offsets that limit the reads of a partition.

@@ -67,6 +67,14 @@ void FetchSession::Forget(const FetchPartitionKey& key) {
   }
 }
 
+std::vector<FetchPartitionKey> FetchSession::AllPartitions() const {
+  std::vector<FetchPartitionKey> keys;
+  for (const Entries* entries : {&order_, &idle_}) {
+    for (const Entry& entry : *entries) keys.push_back(entry.request.key);
+  }
+  return keys;
+}
+
 void FetchSession::MarkIdle(const FetchPartitionKey& key, ChangeCounter changes, uint64_t seen) {
   const auto found = by_key_.find(key);
   if (found == by_key_.end() || found->second->idle_index != kAwake) return;

@@ -143,6 +143,8 @@ class FetchSession {
   void Forget(const FetchPartitionKey& key);
   // Returns the active partitions, in the order in which a fetch must read them. Idle partitions are omitted.
   std::vector<FetchPartitionRequest> Partitions() const;
+  // Returns the active and the idle partitions, in no particular order.
+  std::vector<FetchPartitionKey> AllPartitions() const;
 
   // A counter that a partition increments whenever its state changes.
   using ChangeCounter = std::shared_ptr<const std::atomic<uint64_t>>;

@@ -76,7 +76,7 @@ env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const Fetch
   FetchSessionContext use;
   if (request.session_epoch == kInitialFetchEpoch || request.session_epoch == kFinalFetchEpoch) {
     if (request.session_id != kNoFetchSession) co_await cache.Remove(request.session_id, reader.client);
-    if (request.session_epoch == kInitialFetchEpoch && !request.topics.empty()) {
+    if (request.session_epoch == kInitialFetchEpoch && !request.topics.empty() && reader.may_open_session) {
       SessionOwner owner{reader.follower,
                          reader.broker_epoch,
                          std::string(reader.client_id.substr(0, kMaxOwnerIdBytes)),
@@ -110,6 +110,7 @@ env::Task<std::vector<FetchPartitionRequest>> ApplyRequestToSession(FetchSession
     }
     if (use.session->epoch() != request.session_epoch) {
       use.error = ErrorCode::kInvalidFetchSessionEpoch;
+      use.repeats_epoch = request.session_epoch == use.session->epoch() - 1;
       co_return std::vector<FetchPartitionRequest>();
     }
     use.session->AdvanceEpoch();

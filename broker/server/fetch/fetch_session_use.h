@@ -38,6 +38,7 @@ struct FetchReader {
   // True if the sender is a consumer, and this broker's metadata is stale. Leaders then refuse the fetch, although
   // their change counters have not advanced.
   bool metadata_stale = false;
+  bool may_open_session = true;  // See ConnectionInfo::repeats_fetch_epochs.
 
   // Returns whether the sender is a follower.
   bool follows() const { return follower != kNoNode; }
@@ -60,6 +61,7 @@ struct FetchSessionContext {
   std::shared_ptr<FetchSession> session;             // Null if the request has no session.
   bool incremental = false;                          // True if the response omits unchanged partitions.
   kafka::ErrorCode error = kafka::ErrorCode::kNone;  // The top-level error of the response.
+  bool repeats_epoch = false;  // True if the error is due to the epoch of the session's previous request.
 };
 
 // Looks up the session that an incremental request names, and sets FETCH_SESSION_ID_NOT_FOUND if it does not

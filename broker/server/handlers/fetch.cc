@@ -56,6 +56,7 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
   }
   reader.only_from_leader = context.api_version < kFirstVersionWithReadReplicas;
   reader.metadata_stale = components.progress != nullptr && components.progress->metadata_stale();
+  reader.may_open_session = !context.connection.repeats_fetch_epochs;
   const bool chooses = components.config.rack_aware_replica_selector;
   if (chooses && !reader.only_from_leader) reader.rack = request.rack_id.view();
   return reader;
@@ -204,6 +205,7 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const FetchCompo
   options.current_leader_epoch = item.request.current_leader_epoch;
   options.last_fetched_epoch = item.request.last_fetched_epoch;
   options.only_from_leader = reader.only_from_leader;
+  options.client_port = context.connection.client_port;
   options.from_debugging_replica = ReplicaIdOf(request, context.api_version) == kafka::kDebuggingReplicaId;
   // A rebuild delays compaction, so it needs the permission of a broker.
   options.for_rebuild =
@@ -442,6 +444,26 @@ void RecognizeFollower(RequestContext& context, const FetchComponents& component
   std::exchange(context.connection.mark_as_node, nullptr)();
 }
 
+// Reports all partitions that a consumer is fetching. With a session, `items` lacks the idle ones.
+env::Task<void> ReportReader(RequestContext& context, GrownTopicReaders& readers, FetchSession* session,
+                             const std::vector<FetchItem>& items) {
+  constexpr size_t kMaxClientIdBytes = 64;
+  std::vector<FetchPartitionKey> partitions;
+  if (session != nullptr) {
+    env::LaneGuard in_lane = co_await session->lane.Enter();
+    partitions = session->AllPartitions();
+  } else {
+    for (const FetchItem& item : items) partitions.push_back(item.request.key);
+  }
+  const auto may_read = [&context](std::string_view topic) {
+    return IsAllowed(context, AclOperation::kRead, AclResource::Topic(topic), Audit::kNever);
+  };
+  std::string client(context.client_id.substr(0, kMaxClientIdBytes));
+  std::ranges::replace_if(client, [](char c) { return c < ' ' || c > '~'; }, '?');
+  readers.Report(context.connection.next_reader_report, client + " at " + context.connection.client_host,
+                 partitions, may_read, context.received_at);
+}
+
 size_t MemoryOfItems(const std::vector<FetchPartitionRequest>& requested) {
   size_t bytes = requested.size() * sizeof(FetchItem);
   for (const FetchPartitionRequest& one : requested) bytes += one.key.topic.size();
@@ -497,6 +519,7 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
   FetchPoll poll = BeginPoll(context, components, request);
   if (use.error == ErrorCode::kNone) requested = co_await ApplyRequestToSession(use, request, reader, &poll);
   if (use.error != ErrorCode::kNone) {
+    if (use.repeats_epoch) context.connection.repeats_fetch_epochs = true;
     if (use.error == ErrorCode::kFetchSessionIdNotFound && use.session != nullptr)
       co_await components.sessions.Remove(use.session->id(), reader.client);
     response.error_code = Code(use.error);
@@ -514,6 +537,10 @@ env::Task<FetchResponse> HandleFetch(RequestContext& context, const FetchRequest
       if (item.partition != nullptr) context.connection.usage.OnRead(item.partition->topic_id());
     }
   }
+  GrownTopicReaders* const readers = components.grown_topic_readers;
+  if (counted && replica_id < 0 && readers != nullptr &&
+      readers->WantsReport(context.connection.next_reader_report, context.received_at))
+    co_await ReportReader(context, *readers, use.session.get(), items);
   co_await ReadOrWait(context, components, request, reader, poll, use.session.get(), items);
   if (context.quota != nullptr && ThrottleFetch(context, EstimateResponseBytes(items)))
     co_return co_await WithholdResponse(components, use, reader);

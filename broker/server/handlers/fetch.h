@@ -9,6 +9,7 @@
 #include "broker/server/api/local_partitions.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/fetch/grown_topic_readers.h"
 #include "broker/server/node/progress_monitor.h"
 #include "lib/env/clock.h"
 #include "lib/kafka/messages/fetch_request.h"
@@ -28,7 +29,9 @@ struct FetchComponents {
   WaitingRequests& waiting;
   const env::Clock& clock;
   const LiveConfig& live_config;
-  const ProgressMonitor* progress = nullptr;  // It may be null in tests.
+  // These two may be null in tests.
+  const ProgressMonitor* progress = nullptr;
+  GrownTopicReaders* grown_topic_readers = nullptr;
 };
 
 env::Task<kafka::FetchResponse> HandleFetch(RequestContext& context, const kafka::FetchRequest& request,

@@ -15,6 +15,7 @@
 #include "lib/kafka/messages/alter_replica_log_dirs_response.h"
 #include "lib/kafka/messages/describe_log_dirs_request.h"
 #include "lib/kafka/messages/describe_log_dirs_response.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
 namespace {
@@ -169,6 +170,8 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
       co_return response;
     wanted = co_await RequestedPartitions(request);
   }
+  // Some libraries fail on a tagged field that they do not know.
+  const bool with_extensions = context.connection.client_software_name == kafka::kDohleSoftwareName;
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const replica::DirectorySummary& directory : co_await replicas.directories().Describe()) {
     DescribeLogDirsResponse::DescribeLogDirsResult result;
@@ -182,7 +185,8 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
     // The count reads the whole directory, and it only matters for tiered records.
-    if (result.is_cordoned || !live_config.Current()->config.dohle_object_storage_url.empty())
+    if (with_extensions &&
+        (result.is_cordoned || !live_config.Current()->config.dohle_object_storage_url.empty()))
       result.unverified_copies = co_await replicas.directories().CountUnverifiedCopies(directory);
     std::map<std::string, DescribeLogDirsResponse::DescribeLogDirsTopic> topics;
     const auto add = [&](const TopicPartition& partition, uint64_t size_bytes, int64_t lag, bool future) {
@@ -207,7 +211,7 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
     response.results.push_back(std::move(result));
   }
   for (DescribeLogDirsResponse::DescribeLogDirsResult& result : response.results) {
-    if (!result.is_cordoned) continue;
+    if (!result.is_cordoned || !with_extensions) continue;
     result.unreported_losses = co_await losses.CountUnreported();
     // The operator keeps the volumes while this count is positive, which also protects the former replicas.
     result.unreported_losses += co_await replicas.former().CountLastCopies();

@@ -158,6 +158,19 @@ env::Task<Status> SearchRemote(RequestContext& context, RecordWorkers& workers, 
   co_return OkStatus();
 }
 
+// Only a client that may add partitions learns the names of the producers.
+env::Task<OffsetResult> ListProducersAtRisk(RequestContext& context, replica::Partition& partition) {
+  OffsetResult result;
+  result.partition_index = partition.name().partition.value();
+  result.error_code =
+      Code(Authorize(context, AclOperation::kAlter, AclResource::Topic(partition.name().topic)));
+  if (result.error_code != 0) co_return result;
+  const replica::PartitionSummary summary = co_await partition.Summarize();
+  if (summary.key_order)
+    result.history = kafka::Text(fmt::format("{}", fmt::join(summary.key_order->producers_at_risk, "\n")));
+  co_return result;
+}
+
 // Returns nothing if the lookup must search remote records and `remote_deadline` is not set.
 env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const LocalPartitions& partitions,
                                                   RecordWorkers& workers, const env::Clock& clock,
@@ -184,6 +197,8 @@ env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const
     result.error_code = Code(ErrorCode::kClusterAuthorizationFailed);
     co_return result;
   }
+  if (request.history_format && request.history_format->view() == kafka::kProducersAtRiskFormat)
+    co_return co_await ListProducersAtRisk(context, *partition);
   const bool only_from_leader = request.replica_id != kDebuggingReplica;
   // `dohle topic recall` frees the objects once every replica has reported that it holds all records.
   if (!only_from_leader && requested.timestamp == kEarliestLocal && partition->local_log().damaged()) {
@@ -211,7 +226,7 @@ env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const
     const bool refused = check->high_watermark_lags && requested.timestamp == kLatest;
     if (request.replica_id == kConsumer && result.offset >= 0 && !refused && !MeasuresLag(context.client_id))
       log.history().lookups.Add(kafka::OffsetLookups::HashClientId(context.client_id), result.offset,
-                                clock.WallTimeMs());
+                                clock.WallTimeMs(), context.connection.client_port);
     return OkStatus();
   };
   std::optional<storage::RemoteReadPlan> remote;

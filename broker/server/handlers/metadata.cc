@@ -21,6 +21,7 @@
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/key_order.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::server {
 namespace {
@@ -105,6 +106,12 @@ MetadataResponse::MetadataResponsePartition DescribeMetadata(
   return partition;
 }
 
+// Returns whether a client should see no leader for a closed child, so that it queues its records. The child stores
+// the records of other clients at once, unless it refuses late records. Dohle's own clients must not take it for offline.
+bool HidesClosedLeaders(const kafka::KeyOrder& order, std::string_view software) {
+  return WaitsForLeaders(software) || (!order.accepts_late_records && software != kafka::kDohleSoftwareName);
+}
+
 MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& context,
                                                          const MetadataImage& image,
                                                          const metadata::TopicImage& topic, bool operations,
@@ -122,18 +129,17 @@ MetadataResponse::MetadataResponseTopic DescribeMetadata(const RequestContext& c
     described.error_code = Code(ErrorCode::kLeaderNotAvailable);
     return described;
   }
-  const bool has_closed_children = stage == kafka::KeyGrowth::Stage::kSwitching && rules.close_children;
+  const bool hides_leaders = stage == kafka::KeyGrowth::Stage::kSwitching && rules.close_children &&
+                             HidesClosedLeaders(*order, context.connection.client_software_name);
   const int32_t count = topic.partition_count();
   described.partitions.reserve(static_cast<size_t>(count));
   for (PartitionIndex index(0); index < PartitionIndex(count); ++index) {
     const metadata::PartitionRegistration* registration = topic.Partition(index);
     if (registration == nullptr) continue;
     described.partitions.push_back(DescribeMetadata(context, image, index, *registration));
-    if (!has_closed_children || !order->growths.IsClosed(index)) continue;
-    // Producers queue the records of a partition without a leader, and report no error.
-    MetadataResponse::MetadataResponsePartition& child = described.partitions.back();
-    child.closed_leader_id = std::exchange(child.leader_id, kNoNode.value());
-    child.error_code = Code(ErrorCode::kLeaderNotAvailable);
+    // The entry has no error code, because some consumers stop after a few errors even if they do not read the partition.
+    if (hides_leaders && order->growths.IsClosed(index))
+      described.partitions.back().leader_id = kNoNode.value();
   }
   return described;
 }
@@ -310,14 +316,10 @@ env::Task<void> WaitForSuspectedLeaders(RequestContext& context, SuspectedBroker
 }
 
 // Returns whether the response should wait for the growth of one of `topics`, or of any topic for `all`.
-bool ShouldAwaitGrowth(const ConnectionInfo& client, const MetadataImage& image, const DistinctTopics& topics,
-                       bool all) {
+bool ShouldAwaitGrowth(const MetadataImage& image, const DistinctTopics& topics, bool all) {
   const auto must_wait = [&](const metadata::TopicImage* topic) {
     const std::optional<kafka::KeyOrder> order = image.KeyOrderOf(topic);
-    if (!order.has_value()) return false;
-    const kafka::KeyGrowth::Stage stage = order->growths.stage();
-    if (stage != kafka::KeyGrowth::Stage::kSwitching) return stage == kafka::KeyGrowth::Stage::kPreparing;
-    return client.usage.ShouldAwaitLeaders(topic->id, client.client_software_name);
+    return order.has_value() && order->growths.stage() == kafka::KeyGrowth::Stage::kPreparing;
   };
   for (const auto* topic : topics) {
     if (must_wait(FindRequested(image, *topic))) return true;
@@ -338,7 +340,7 @@ env::Task<metadata::ImagePtr> WaitForGrowths(RequestContext& context, const meta
   const env::Clock& clock = env::Executor::Current()->clock();
   for (;;) {
     metadata::ImagePtr image = metadata.Current();
-    if (!ShouldAwaitGrowth(context.connection, *image, topics, all) ||
+    if (!ShouldAwaitGrowth(*image, topics, all) ||
         clock.Now() - context.received_at > absl::Milliseconds(kMaxGrowthWaitMs) ||
         clock.WallTimeMs() - image->provenance.last_contained_log_time_ms > kMaxGrowthWaitMs)
       co_return image;
@@ -378,7 +380,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
   image = metadata.Current();
-  if (components.rules.hide_prepared_growths && ShouldAwaitGrowth(context.connection, *image, topics, all))
+  if (components.rules.hide_prepared_growths && ShouldAwaitGrowth(*image, topics, all))
     image = co_await WaitForGrowths(context, metadata, topics, all);
   AddReachableBrokers(context, config.node_id, components.departed_brokers, *image, &response);
   response.cluster_id = kafka::Text::Copy(components.cluster_id);

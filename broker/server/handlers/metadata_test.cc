@@ -138,6 +138,7 @@ class MetadataHandlerTest : public testing::Test {
 };
 
 TEST_F(MetadataHandlerTest, WaitsForAPreparedGrowthAndHidesTheLeadersOfClosedChildren) {
+  connection_.client_software_name = "apache-kafka-java";
   PublishGrowths("2>4", 2);
   const auto call = RequestTopic("t");
   EXPECT_FALSE(call->response);
@@ -148,23 +149,17 @@ TEST_F(MetadataHandlerTest, WaitsForAPreparedGrowthAndHidesTheLeadersOfClosedChi
   ASSERT_EQ(partitions.size(), 4U);
   EXPECT_EQ(partitions[2].leader_id, kDead.value());
   EXPECT_EQ(partitions[3].leader_id, -1);
-  EXPECT_EQ(partitions[3].closed_leader_id, kDead.value());
+  EXPECT_EQ(partitions[3].error_code, 0) << "Platformatic's consumer stops after four errors";
 }
 
-TEST_F(MetadataHandlerTest, DelaysTheRetriesOfSaramaForABoundedTimeWhileAChildIsClosed) {
-  connection_.client_software_name = "sarama";
+TEST_F(MetadataHandlerTest, OtherLibrariesNeverSeeAClosedChild) {
   PublishGrowths("2>4:7,?", 4);
-  EXPECT_TRUE(RequestTopic("t")->response);
-  const auto second = RequestTopic("t");
-  EXPECT_FALSE(second->response);
-  world_.RunFor(absl::Seconds(5));
-  EXPECT_TRUE(second->response);
-  PublishGrowths("2>4:7,?", 4);
-  const auto third = RequestTopic("t");
-  PublishGrowths("2>4:7,9", 4);
-  world_.RunFor(absl::Milliseconds(20));
-  ASSERT_TRUE(third->response);
-  EXPECT_EQ(third->response->topics.front().partitions.back().leader_id, kDead.value());
+  for (const char* software : {"", "sarama", "platformatic-kafka", "dohle"}) {
+    connection_.client_software_name = software;
+    const auto call = RequestTopic("t");
+    ASSERT_TRUE(call->response) << software;
+    EXPECT_EQ(call->response->topics.front().partitions.back().leader_id, kDead.value()) << software;
+  }
 }
 
 TEST_F(MetadataHandlerTest, NeverRevealsTheOldCountOfAPreparedGrowth) {

@@ -75,15 +75,11 @@ void RefuseRecords(storage::ValidationResult& invalid, bool explain, PartitionRe
   Refuse(invalid.error, invalid.include_message_in_response ? std::move(invalid.message) : "", reply);
 }
 
-// Makes a producer that has missed a growth refresh its metadata.
-void RefreshProducer(ConnectionInfo& connection) {
-  if (SurvivesDisconnect(connection.client_software_name)) connection.draining = true;
-}
-
 // Refuses a batch with keys that have moved to another partition, and makes its producer refresh its metadata.
 void RefuseLateRecords(RequestContext& context, const TopicPartition& partition, bool explain,
                        PartitionResult* reply) {
-  RefreshProducer(context.connection);
+  // KafkaJS, which does not name its library, can lose records after a disconnect.
+  if (!context.connection.client_software_name.empty()) context.connection.draining = true;
   if (!explain) return Refuse(ErrorCode::kInvalidRecord, "", reply);
   log::LimitedWarning("server",
                       "Refused late records for {} from client {} at {}, which has missed a growth.",
@@ -177,10 +173,10 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   options.has_keys = valid.has_keys;
   options.keys = &valid.keys;
   if (config->key_order.has_value()) [[unlikely]] {
-    options.throttle_ms = context.throttle_us / 1000;
     const ConnectionInfo& client = context.connection;
-    if (!client.usage.FollowsKeyGrowth(client.client_software_name))
-      options.producer_at_risk = context.client_id.empty() ? client.client_host : context.client_id;
+    options.producer = {context.client_id, client.client_host,
+                        client.usage.FollowsKeyGrowth(client.client_software_name),
+                        context.throttle_us / 1000};
   }
   const kafka::RecordBatchView header(std::string_view(valid.batch.data(), valid.batch.size()));
   context.connection.usage.OnProduce(partition->topic_id(), header.has_producer_id());
@@ -206,7 +202,14 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     co_return reply;
   }
   const replica::Appended& result = *appended;
-  if (result.stale_producer) RefreshProducer(context.connection);
+  if (result.stale_producer) context.connection.draining = true;
+  if (result.late) {
+    log::LimitedWarning(
+        "server",
+        "Stored late records for {} from client {} at {}, which has missed a growth. Their keys "
+        "may be read out of order.",
+        ToString(partition->name()), log::Shorten(context.client_id), context.connection.client_host);
+  }
   reply.base_offset = result.first_offset.value();
   reply.log_append_time_ms = result.log_append_time_ms;
   reply.log_start_offset = result.log_start_offset.value();

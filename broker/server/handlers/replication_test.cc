@@ -357,6 +357,22 @@ TEST_F(ReplicationHandlersTest, ForgottenPartitionDoesNotWakeSession) {
   EXPECT_FALSE(waiting->response);
 }
 
+TEST_F(ReplicationHandlersTest, AConnectionThatRepeatsASessionEpochGetsNoFurtherSession) {
+  const auto fetch = [this](int32_t session, int32_t epoch) {
+    auto call = NewFetch(0);
+    call->request.session_id = session;
+    call->request.session_epoch = epoch;
+    return *Fetch(call)->response;
+  };
+  constexpr int16_t kInvalidEpoch = kafka::ToCode(kafka::ErrorCode::kInvalidFetchSessionEpoch);
+  int32_t session = fetch(0, 0).session_id;
+  EXPECT_EQ(fetch(session, 9).error_code, kInvalidEpoch);
+  session = fetch(session, 0).session_id;
+  EXPECT_EQ(fetch(session, 1).error_code, 0);
+  EXPECT_EQ(fetch(session, 1).error_code, kInvalidEpoch);
+  EXPECT_EQ(fetch(session, 0).session_id, 0);
+}
+
 TEST_F(ReplicationHandlersTest, FollowerGetsSessionWhenCacheIsFull) {
   for (int i = 0; i < 2; ++i) {
     auto consumer = NewFetch(0);

@@ -23,11 +23,13 @@
 #include "broker/server/config/internal_topics.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/fetch/grown_topic_readers.h"
 #include "broker/server/metrics/process_metrics.h"
 #include "broker/server/monitoring/partition_metrics.h"
 #include "broker/server/network/kafka_server.h"
 #include "lib/env/env.h"
 #include "lib/env/time_slice.h"
+#include "lib/kafka/growth_obstacle.h"
 #include "lib/kafka/lag/lag_series.h"
 #include "lib/kafka/volume_reserve.h"
 
@@ -134,6 +136,22 @@ void WriteLag(const GroupsSample& groups, MetricsView view, Exposition& out) {
     if (view == MetricsView::kOperator && !only_known_here) continue;
     BeginFamily(out, family.name);
     kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
+  }
+}
+
+void WriteGrownTopicReaders(GrownTopicReaders* readers, const metadata::MetadataImage& image,
+                            env::MonotonicTime now, Exposition& out) {
+  std::vector<GrownTopicReaders::Counts> topics;
+  if (readers != nullptr) topics = readers->Count(now);
+  std::erase_if(topics, [&image](const auto& topic) { return image.topics.Find(topic.id) == nullptr; });
+  BeginFamily(out, kafka::kPartitionsBeforeGrowthMetric);
+  for (const auto& topic : topics) out.Sample({{"topic", topic.topic}}, int64_t{topic.partitions_before});
+  BeginFamily(out, kafka::kPartitionReadersMetric);
+  for (const auto& topic : topics) {
+    for (const auto& [key, count] : topic.readers)
+      out.Sample(
+          {{"topic", topic.topic}, {"partition", std::to_string(key.first)}, {"client_id", key.second}},
+          count);
   }
 }
 
@@ -438,6 +456,7 @@ env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry&
     WriteLag(groups, MetricsView::kOperator, out);
     if (components_.write_archive) components_.write_archive(out);
     WritePartitionTraffic(partitions, out);
+    WriteGrownTopicReaders(components_.grown_topic_readers, *image, env_.clock.Now(), out);
     WriteProcessStat(env_.file_system, out);
   });
   co_return out.Take();
@@ -477,6 +496,7 @@ env::Task<std::string> BrokerMetricsSource::ScrapeAll(metrics::Registry& registr
     if (components_.write_archive) components_.write_archive(out);
     if (components_.include_archive) std::ranges::for_each(partitions, components_.include_archive);
     WritePartitionMetrics(partitions, *image, now_ms, config_.transaction_max_timeout_ms, out);
+    WriteGrownTopicReaders(components_.grown_topic_readers, *image, env_.clock.Now(), out);
     WriteProcessMetrics(env_.file_system, out);
     WriteMetric(out, "dohle_scrape_partitions", partitions.size());
     WriteMetric(out, "dohle_scrape_duration_seconds", absl::ToDoubleSeconds(env_.clock.Now() - started));

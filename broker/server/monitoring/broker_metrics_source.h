@@ -35,6 +35,7 @@ struct LogsHealth;
 namespace dohle::server {
 
 class FetchSessionCache;
+class GrownTopicReaders;
 class KafkaServer;
 class LiveConfig;
 struct GroupsSample;
@@ -63,6 +64,7 @@ class BrokerMetricsSource {
     share::SharePersister* share_persister = nullptr;  // It may be null in tests.
     // Returns LogsHealth::damaged_replicas without waiting for a disk. It may be null in tests.
     std::function<uint64_t()> count_damaged_replicas = nullptr;
+    GrownTopicReaders* grown_topic_readers = nullptr;  // It may be null in tests.
   };
 
   // `env` must outlive this object.

@@ -110,14 +110,19 @@ void WriteKeyedProducers(std::span<const PartitionSample> samples, Exposition& o
                 {"partition", std::to_string(sample.partition.partition.value())}},
                sample.key_order->late_records);
   }
-  BeginFamily(out, kafka::kProducerAtRiskMetric);
-  for (const PartitionSample& sample : samples) {
-    if (!sample.key_order.has_value()) continue;
-    const std::string index = std::to_string(sample.partition.partition.value());
-    for (const std::string& client : sample.key_order->producers_at_risk)
-      out.Sample({{"topic", sample.partition.topic}, {"partition", index}, {"client_id", client}},
-                 int64_t{1});
-  }
+  const auto write = [&](std::string_view metric,
+                         std::vector<std::string> replica::KeyStatistics::* producers) {
+    BeginFamily(out, metric);
+    for (const PartitionSample& sample : samples) {
+      if (!sample.key_order.has_value()) continue;
+      const std::string index = std::to_string(sample.partition.partition.value());
+      for (const std::string& client : (*sample.key_order).*producers)
+        out.Sample({{"topic", sample.partition.topic}, {"partition", index}, {"client_id", client}},
+                   int64_t{1});
+    }
+  };
+  write(kafka::kLateProducerMetric, &replica::KeyStatistics::late_producers);
+  write(kafka::kProducerAtRiskMetric, &replica::KeyStatistics::producers_at_risk);
 }
 
 void WriteTraffic(const ReplicaRows& led) {

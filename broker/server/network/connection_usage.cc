@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/kafka/replica_id.h"
+
 namespace dohle::server {
 namespace {
 
@@ -12,11 +14,11 @@ bool IsLibrdkafka(std::string_view software) {
   return software.starts_with("confluent-kafka") || software.find("rdkafka") != std::string_view::npos;
 }
 
-bool RejectsLeaderlessPartitions(std::string_view software) {
-  return software.empty() || software == "sarama";
-}
-
 }  // namespace
+
+bool WaitsForLeaders(std::string_view software) {
+  return software == kJavaSoftware || IsLibrdkafka(software);
+}
 
 void ConnectionUsage::NoteRequest(int16_t api_key) {
   using enum kafka::ApiKey;
@@ -59,30 +61,25 @@ const ConnectionUsage::UsedTopic* ConnectionUsage::Find(const TopicId& topic) co
   return at != topics_.end() && at->id == topic ? &*at : nullptr;
 }
 
-bool ConnectionUsage::ShouldAwaitLeaders(const TopicId& topic, std::string_view software) const {
-  const UsedTopic* used = Find(topic);
-  return used != nullptr && last_produced_ == TopicId() && RejectsLeaderlessPartitions(software);
-}
-
 bool ConnectionUsage::ShouldEnd(const GrownTopic& topic, std::string_view software) const {
   const UsedTopic* used = Find(topic.id);
-  if (used == nullptr || !SurvivesDisconnect(software)) return false;
-  if (topic.keeps_key_order && used->produces) return true;
-  if (!repeatable_ || sends_without_acks_ || RejectsLeaderlessPartitions(software)) return false;
+  // franz-go refreshes its metadata when it has to repeat a batch or a fetch.
+  if (used == nullptr || sends_without_acks_ || (!WaitsForLeaders(software) && software != "kgo"))
+    return false;
+  if (topic.keeps_key_order && used->produces && WaitsForLeaders(software)) return true;
+  if (!repeatable_) return false;
   if (IsLibrdkafka(software) && topic.spares_librdkafka) return false;
   // A producer that knows the topic may write to it next. librdkafka keeps the order of its retries even without
   // idempotence, and a drained connection has stored no batch that it has not answered.
   if (topic.keeps_key_order) return idempotent_ || IsLibrdkafka(software);
   if (!idempotent_) return false;
   // A connection that has only described topics may be about to carry the first batch of a producer with retries=0.
-  const bool retries = fetches_ || last_produced_ != TopicId();
-  // franz-go refreshes its metadata when it has to repeat a batch or a fetch.
-  return retries && (software == kJavaSoftware || IsLibrdkafka(software) || software == "kgo");
+  return fetches_ || last_produced_ != TopicId();
 }
 
 bool ConnectionUsage::FollowsKeyGrowth(std::string_view software) const {
-  if (sends_without_acks_) return false;
-  return software == kJavaSoftware || IsLibrdkafka(software) || software == "dohle";
+  // `dohle topic produce` refreshes its metadata every two seconds.
+  return !sends_without_acks_ && (WaitsForLeaders(software) || software == kafka::kDohleSoftwareName);
 }
 
 }  // namespace dohle::server

@@ -21,10 +21,10 @@ struct GrownTopic {
   bool spares_librdkafka = false;
 };
 
-// Returns whether a growth may end a connection of the library `software` (KIP-511) at all. KafkaJS, which sends no
-// name, partitions a whole send() again after a disconnect, and then skips the brokers that have already responded.
-// It would report success for records that it has never stored.
-inline bool SurvivesDisconnect(std::string_view software) { return !software.empty(); }
+// Returns whether the library `software` (KIP-511) is known to queue the records of a partition without a leader, and to
+// lose nothing when it is disconnected. Others fail sends after a few attempts. KafkaJS, which sends no name, even
+// reports success for records that it has never stored, because it partitions a whole send() again after a disconnect.
+bool WaitsForLeaders(std::string_view software);
 
 class ConnectionUsage {
  public:
@@ -43,16 +43,11 @@ class ConnectionUsage {
 
   // Returns true if the client cannot know whether a request was served, and therefore never repeats one.
   bool sends_without_acks() const { return sends_without_acks_; }
-  // Returns whether the connection should end because `topic` has grown, which requires SurvivesDisconnect(). If the
-  // topic keeps the order of its keys, that includes its producers, whose records would otherwise be refused. Any
-  // other connection ends only if its client loses nothing. After an ordinary growth, the client must also have shown
-  // that it is a consumer or an idempotent producer, because any other producer may be configured not to retry.
+  // Returns whether the connection should end because `topic` has grown. It ends only if its client loses nothing, and
+  // refreshes its metadata afterwards. After an ordinary growth, the client must also have shown that it is a consumer or
+  // an idempotent producer, because any other producer may be configured not to retry.
   bool ShouldEnd(const GrownTopic& topic, std::string_view software) const;
-  // Returns whether a Metadata response about `topic` should wait while that topic has closed children. KafkaJS and
-  // Sarama reject a response with a leaderless partition, and fail after a few attempts. The first response never
-  // waits, so that a producer learns the new count. Neither does one that would delay the responses to batches.
-  bool ShouldAwaitLeaders(const TopicId& topic, std::string_view software) const;
-  // Returns whether this producer is known to fail no send while a topic grows in the order of its keys.
+  // Returns whether this producer is known to follow the pause while a topic grows in the order of its keys.
   bool FollowsKeyGrowth(std::string_view software) const;
 
  private:

@@ -17,18 +17,7 @@ TEST(ConnectionUsageTest, EndsOnlyTheKnownClientsOfTheTopic) {
   usage.OnRead(kGrownTopic);
   EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, false}, "apache-kafka-java"));
   EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, false}, "other"));
-  EXPECT_TRUE(usage.ShouldEnd({kGrownTopic, true}, "other"));
-}
-
-TEST(ConnectionUsageTest, OnlyRepeatedRequestsOfImpatientClientsAwaitLeaders) {
-  ConnectionUsage usage;
-  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
-  usage.OnRead(kGrownTopic);
-  EXPECT_TRUE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
-  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "kgo"));
-  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "sarama"));
-  usage.OnProduce(kUnchangedTopic, /*idempotent=*/false);
-  EXPECT_FALSE(usage.ShouldAwaitLeaders(kGrownTopic, "sarama"));
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "other"));
 }
 
 TEST(ConnectionUsageTest, OnlyJavaAndLibrdkafkaWithAcksFollowAGrowth) {
@@ -40,10 +29,13 @@ TEST(ConnectionUsageTest, OnlyJavaAndLibrdkafkaWithAcksFollowAGrowth) {
   EXPECT_FALSE(usage.FollowsKeyGrowth("apache-kafka-java"));
 }
 
-TEST(ConnectionUsageTest, NeverEndsAClientThatCouldBeKafkaJs) {
+TEST(ConnectionUsageTest, NeverEndsAProducerThatCouldLoseASend) {
   ConnectionUsage usage;
   usage.OnProduce(kGrownTopic, /*idempotent=*/true);
-  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, ""));
+  for (const char* software : {"", "sarama", "kafka-python"})
+    EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, software)) << software;
+  usage.OnProduceWithoutAcks();
+  EXPECT_FALSE(usage.ShouldEnd({kGrownTopic, true}, "apache-kafka-java"));
 }
 
 TEST(ConnectionUsageTest, SparesAConnectionWhoseRequestsMayNotBeRepeated) {
@@ -81,7 +73,7 @@ TEST(ConnectionUsageTest, AnOrdinaryGrowthSparesEveryProducerThatMayNotRetry) {
   }
 }
 
-TEST(ConnectionUsageTest, OneBrokerKeepsTheConnectionsOfLibrdkafkaUnlessRecordsWouldBeRefused) {
+TEST(ConnectionUsageTest, OneBrokerKeepsTheConnectionsOfLibrdkafkaUnlessRecordsWouldBeLate) {
   ConnectionUsage usage;
   usage.OnRequest(static_cast<int16_t>(kafka::ApiKey::kFetch));
   usage.OnRead(kGrownTopic);

@@ -69,6 +69,11 @@ struct ConnectionInfo {
   // it. The connection resets the pointer when it has ended, which closes those sessions.
   std::shared_ptr<ShareConnection> share_connection;
   ConnectionUsage usage = {};
+  std::shared_ptr<env::MonotonicTime> next_reader_report = nullptr;  // See GrownTopicReaders::Connection.
+  // True once a consumer has sent two Fetch requests with the same session epoch. After a leader has moved, Platformatic
+  // runs two fetch loops in one session, and stops after their fourth collision. The connection therefore gets no further
+  // session, which KIP-227 allows.
+  bool repeats_fetch_epochs = false;
   // A handler sets this to get the effect of ClientConnection::Drain().
   bool draining = false;
 };

@@ -28,6 +28,7 @@
 #include "lib/kafka/messages/unregister_broker_response.h"
 #include "lib/kafka/messages/update_features_request.h"
 #include "lib/kafka/messages/update_features_response.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::kafka::client {
 namespace {
@@ -341,7 +342,7 @@ env::Task<StatusOr<std::vector<FeatureDescription>>> ClusterAdmin::DescribeFeatu
 
 env::Task<StatusOr<BrokerVersions>> ClusterAdmin::DescribeVersions() {
   ApiVersionsRequest request;
-  request.client_software_name = "dohle";
+  request.client_software_name = Text::Copy(kDohleSoftwareName);
   request.client_software_version = "1";
   // Before version 4, brokers omit features whose minimum level is 0 (KAFKA-17011).
   const VersionRange versions{3, 4};

@@ -12,6 +12,7 @@
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
+#include "lib/kafka/replica_id.h"
 
 namespace dohle::kafka::client {
 
@@ -87,7 +88,7 @@ struct NodeClient::Session {
 
   env::Task<Status> Negotiate() {
     ApiVersionsRequest request;
-    request.client_software_name = "dohle";
+    request.client_software_name = Text::Copy(kDohleSoftwareName);
     request.client_software_version = "1";
     // Version 4 is the first that reports features whose minimum level is 0 (KAFKA-17011).
     const int16_t version = options.negotiation == Negotiation::kVersionsAndFeatures ? 4 : 3;

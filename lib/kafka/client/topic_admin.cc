@@ -33,8 +33,7 @@ TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) 
   for (const auto& partition : topic.partitions) {
     PartitionDescription& to = description.partitions.emplace_back();
     to.index = partition.partition_index;
-    // A closed child hides its leader only to make producers wait, and is not offline.
-    to.leader = NodeId(partition.leader_id >= 0 ? partition.leader_id : partition.closed_leader_id);
+    to.leader = NodeId(partition.leader_id);
     for (const int32_t id : partition.replica_nodes) to.replicas.emplace_back(id);
     for (const int32_t id : partition.isr_nodes) to.isr.emplace_back(id);
   }

@@ -20,7 +20,7 @@ DOHLE_SETTING(delete_retention_ms, kLong, "86400000", kMedium, kDynamic, AtLeast
  .synonyms = "log.cleaner.delete.retention.ms")
 DOHLE_KEY(dohle_key_order_growths, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
  "The growths that have kept the order of the keys, with their barriers. Only the controller can change it.")
-DOHLE_KEY(dohle_key_order_late_records, kString, "refuse", kLow, kDynamic, OneOf("refuse,accept"), kHonoured, kDohleOnly | kInternal,
+DOHLE_KEY(dohle_key_order_late_records, kString, "accept", kLow, kDynamic, OneOf("refuse,accept"), kHonoured, kDohleOnly | kInternal,
  "Whether a partition stores a record whose key has moved to a new partition. Such a record may be read out of order.")
 DOHLE_KEY(dohle_key_order_partitioner, kString, "none", kLow, kDynamic, OneOf("none,unknown,murmur2,crc32,fnv1a"), kHonoured, kDohleOnly | kInternal,
  "The producers' partitioner. With any value except none, the topic grows only if the order of its keys is kept.")

@@ -29,7 +29,6 @@ EXTENSIONS = {
     ("DescribeLogDirsResponse", "unreported_losses"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("DescribeConfigsResponse", "known_view"),
-    ("MetadataResponse", "closed_leader_id"),
     ("FetchRequest", "reader_purpose"),
     ("FetchResponse", "compaction_state"),
     ("ListOffsetsRequest", "history_format"),
