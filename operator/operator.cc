@@ -140,9 +140,7 @@ struct Operator::Parts {
                       .shares = &shares}),
         partition_scaler({.executor = executor,
                           .samples = Samples(),
-                          .lag = std::bind_front(&Measurements::Lag, &measurements),
-                          .time_since_broker_loss = std::bind_front(
-                              &reconcile::ClusterReconciler::TimeSinceBrokerLoss, &clusters.reconciler())}),
+                          .lag = std::bind_front(&Measurements::Lag, &measurements)}),
         broker_scaler({.executor = executor,
                        .client = gated,
                        .events = events,

@@ -98,6 +98,20 @@ Status TopicClient::Refresh(Route from, bool auto_create) {
   return OkStatus();
 }
 
+StatusOr<std::optional<kafka::KeyOrder>> TopicClient::ReadKeyOrder() {
+  DOHLE_ASSIGN_OR_RETURN(auto* client, session_.Connect());
+  std::optional<kafka::KeyOrder> order;
+  const Status status = session_.Retry([&] {
+    const auto settings = session_.Wait(kafka::client::TopicAdmin(*client).DescribeTopicConfigs({name_}))[0];
+    if (settings.ok()) order = kafka::KeyOrder::Of({settings->begin(), settings->end()}, partition_count());
+    // A broker may not have learned of a new topic yet.
+    if (absl::IsNotFound(settings.status())) return absl::UnavailableError(settings.status().message());
+    return absl::IsPermissionDenied(settings.status()) ? OkStatus() : settings.status();
+  });
+  DOHLE_RETURN_IF_ERROR(TopicFailure(session_, "read the settings of", name_, status));
+  return order;
+}
+
 Status TopicClient::CheckPartition(int64_t partition) const {
   if (partition >= 0 && partition < partition_count()) return OkStatus();
   return MakeStatus(StatusCode::kNotFound, "Topic {} has no partition {}. Its last partition is {}.", name_,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 
 #include "cli/core/command_spec.h"
 #include "cli/core/session.h"
+#include "lib/kafka/key_order.h"
 
 namespace dohle::cli {
 
@@ -70,6 +72,10 @@ class TopicClient {
   int32_t partition_count() const { return static_cast<int32_t>(leaders_.size()); }
   // The partition must exist.
   Leader leader(int32_t partition) const { return leaders_[static_cast<size_t>(partition)]; }
+
+  // Returns the settings of a topic that keeps the order of its keys. Returns nothing for any other topic, and if the user
+  // may not read the settings.
+  StatusOr<std::optional<kafka::KeyOrder>> ReadKeyOrder();
 
   // Returns kNotFound unless the partition exists.
   Status CheckPartition(int64_t partition) const;

@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "absl/strings/escaping.h"
-#include "lib/kafka/key_order.h"
 
 namespace dohle::cli {
 namespace {
@@ -69,10 +68,6 @@ StatusOr<InputRecord> ParseJsonRecord(std::string_view line) {
   record.timestamp_ms = JsonInteger(json.get(), "timestamp");
   record.partition = JsonInteger(json.get(), "partition");
   return record;
-}
-
-int32_t PartitionOfKey(std::string_view key, int32_t partitions) {
-  return static_cast<int32_t>(kafka::KeyHash(kafka::Partitioner::kMurmur2, key)) % partitions;
 }
 
 }  // namespace dohle::cli

@@ -1,4 +1,4 @@
-// Pure functions that convert the input of `topic produce` to records, and choose their partitions.
+// Pure functions that convert the input of `topic produce` to records.
 #pragma once
 
 #include <cstdint>
@@ -32,8 +32,5 @@ StatusOr<InputRecord> ParseTextRecord(std::string_view line, std::string_view ke
 // Parses a line of RecordFormat::JsonLines(), or returns kInvalidArgument. Only the value is required, so that
 // a misspelled field cannot create a tombstone. Unknown fields are ignored.
 StatusOr<InputRecord> ParseJsonRecord(std::string_view line);
-
-// Returns the partition that the Java client chooses for `key`. `partitions` must be positive.
-int32_t PartitionOfKey(std::string_view key, int32_t partitions);
 
 }  // namespace dohle::cli

@@ -98,12 +98,28 @@ Status RefuseInternalTopic(const Session& session, std::string_view action, cons
                       absl::FailedPreconditionError("the brokers would lose the state that they keep in it"));
 }
 
-Status ConfirmGrowth(Session& session, ClusterClient& client, const TopicClient& topic, int64_t partitions) {
-  const kafka::client::TopicReaders readers = session.Wait(kafka::client::FindTopicReaders(client));
-  if (const auto obstacle = kafka::client::FindGrowthObstacle(readers, topic.name())) {
-    session.Note(fmt::format("Warning: More partitions for {} may stop an application, because {}.",
+// The keys of a topic that keeps their order pause for a while, and a script's next command should find them writable.
+void AwaitKeySwitch(Session& session, TopicClient& topic) {
+  constexpr absl::Duration kMaxPause = absl::Seconds(35);
+  bool paused = false;
+  PollUntil(session, kMaxPause, [&] {
+    const auto order = topic.Refresh().ok() ? topic.ReadKeyOrder().value_or(std::nullopt) : std::nullopt;
+    paused = order && order->growths.stage() != kafka::KeyGrowth::Stage::kDone;
+    return !paused;
+  });
+  if (paused) session.Note("Some keys are still paused. Check that all partitions have leaders.");
+}
+
+Status ConfirmGrowth(Session& session, ClusterClient& client, TopicClient& topic, int64_t partitions) {
+  const auto warn = [&](const std::optional<kafka::GrowthObstacle>& obstacle) {
+    if (!obstacle) return;
+    session.Note(fmt::format("Warning: More partitions for {} may harm an application, because {}.",
                              topic.name(), obstacle->cause));
-  }
+  };
+  warn(
+      kafka::client::FindGrowthObstacle(session.Wait(kafka::client::FindTopicReaders(client)), topic.name()));
+  DOHLE_ASSIGN_OR_RETURN(const auto order, topic.ReadKeyOrder());
+  if (order) warn(session.Wait(kafka::client::FindProducerObstacle(client, topic.name())));
   // Partitions cannot be removed, so the operator only reports the difference.
   if (const auto mark = TopicMark(session, topic.name()).value_or(std::nullopt))
     session.Note(fmt::format("The topic will no longer match its spec. {}", ManagerText(*mark)));
@@ -140,6 +156,7 @@ Status RunTopicAlter(const Invocation& invocation, Session& session) {
     const Status status = GrowTopic(session, *client, {name, static_cast<int32_t>(partitions)});
     if (!status.ok() && !changes.empty()) session.Note("The settings were changed.");
     DOHLE_RETURN_IF_ERROR(TopicFailure(session, "add partitions to", name, status));
+    AwaitKeySwitch(session, topic);
   }
   return ReportChangedTopics(session, "Altered", "altered", {name}, OkStatus());
 }
@@ -284,7 +301,7 @@ CommandSpec TopicAlterCommand() {
       "Partitions cannot be removed again. Adding them sends most keys to another partition, and a consumer "
       "with auto.offset.reset=latest may skip the first records of a new partition. A topic with "
       "dohle.key.order.partitioner keeps the order of its keys and skips nothing, but grows only to a "
-      "multiple of its partitions.\n\n"
+      "multiple of its partitions. The command then returns when all keys can be written again.\n\n"
       "  dohle topic alter orders --config retention.ms=3600000"};
 }
 

@@ -22,7 +22,8 @@ using kafka::client::StatusFromKafka;
 
 class TopicProducer {
  public:
-  TopicProducer(Session& session, TopicClient& topic, kafka::Codec codec) : session_(session), topic_(topic) {
+  TopicProducer(Session& session, TopicClient& topic, kafka::Partitioner partitioner, kafka::Codec codec)
+      : session_(session), topic_(topic), partitioner_(partitioner) {
     batch_options_.codec = codec;
   }
 
@@ -46,9 +47,10 @@ class TopicProducer {
   // Queues a record, which must have a timestamp. Its partition must be absent or exist.
   void Add(InputRecord record) {
     const size_t size = kafka::MaxRecordSize(record.key, record.value, HeadersOf(record));
-    if (!record.partition)
+    if (!record.partition && record.key && (!record.key->empty() || kafka::HashesEmptyKey(partitioner_)))
       record.partition =
-          record.key ? PartitionOfKey(*record.key, topic_.partition_count()) : StickyPartition(size);
+          kafka::KeyHash(partitioner_, *record.key) % static_cast<uint32_t>(topic_.partition_count());
+    if (!record.partition) record.partition = StickyPartition(size);
     queues_[static_cast<int32_t>(*record.partition)].records.push_back(std::move(record));
     queued_bytes_ += size;
   }
@@ -151,6 +153,7 @@ class TopicProducer {
 
   Session& session_;
   TopicClient& topic_;
+  const kafka::Partitioner partitioner_;
   kafka::BatchOptions batch_options_;
   std::map<int32_t, Queue> queues_;
   std::map<int32_t, int32_t> sequences_;  // The next sequence number of each partition.
@@ -259,6 +262,21 @@ Status OpenForWriting(Session& session, TopicClient& topic, bool auto_create) {
                     session.options().program);
 }
 
+StatusOr<kafka::Partitioner> ChoosePartitioner(Session& session, TopicClient& topic,
+                                               const ProduceOptions& options) {
+  const bool has_keys = options.fixed.key || options.json || !options.key_separator.empty();
+  if (!has_keys || options.fixed.partition || options.keep_partitions) return kafka::Partitioner::kMurmur2;
+  DOHLE_ASSIGN_OR_RETURN(const std::optional<kafka::KeyOrder> order, topic.ReadKeyOrder());
+  if (order && order->partitioner) return *order->partitioner;
+  if (order) {
+    session.Note(fmt::format(
+        "Warning: The partitioner of topic {} is not known yet, so the keys are hashed with murmur2. If its "
+        "producers use another one, name it in the Topic's spec.preserveKeyOrder.partitioner or in {} first.",
+        topic.name(), kafka::kPartitionerProperty));
+  }
+  return kafka::Partitioner::kMurmur2;
+}
+
 Status RunTopicProduce(const Invocation& invocation, Session& session) {
   constexpr size_t kReadBytes = 1 << 20, kMaxLineBytes = 100 << 20;
   // A topic that keeps the order of its keys accepts the former partitions for only five seconds after a growth.
@@ -267,7 +285,8 @@ Status RunTopicProduce(const Invocation& invocation, Session& session) {
   TopicClient topic(session, invocation.arguments[0]);
   DOHLE_RETURN_IF_ERROR(OpenForWriting(session, topic, invocation.Has("--auto-create")));
   DOHLE_RETURN_IF_ERROR(topic.CheckPartition(options.fixed.partition.value_or(0)));
-  TopicProducer producer(session, topic, options.codec);
+  DOHLE_ASSIGN_OR_RETURN(const kafka::Partitioner partitioner, ChoosePartitioner(session, topic, options));
+  TopicProducer producer(session, topic, partitioner, options.codec);
   DOHLE_RETURN_IF_ERROR(producer.Start());
   if (session.terminal().InputIsTerminal())
     session.Note("Type one record on each line. Press Ctrl-D to finish.");
@@ -313,7 +332,8 @@ CommandSpec TopicProduceCommand() {
         "Splits each line into a key and a value at the first TEXT. \\t is a tab."},
        {"-H,--header", "KEY=VALUE", "Adds a header to all records. It may be repeated."},
        {"-p,--partition", "ID",
-        "Writes to this partition. By default, a key goes to the same partition as with the Java client."},
+        "Writes to this partition. By default, the topic's dohle.key.order.partitioner or that of the Java "
+        "client places the keys."},
        {"-z,--compression", "CODEC", "Compresses with gzip, snappy, lz4 or zstd. The default is none."},
        {"--tombstones", "", "Writes an empty value as null, which deletes its key from a compacted topic."},
        {"--from-json", "", "Reads keys, values and headers as `topic consume -o json` prints them."},

@@ -38,14 +38,13 @@ DECISIONS = {
     "MaxPartitions": ("At maximum", WARNING),
     "ClusterIsFull": ("The cluster has no room", WARNING),
     "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
-    "ProducersAtRisk": ("Growth could fail sends", WARNING),
     "Compacted": ("Blocked by compaction", WARNING),
     "CleanupPolicyUnknown": ("The cleanup policy is unknown", WARNING),
     "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING),
     "ConsumerStuck": ("A consumer is stuck", WARNING),
     "ConsumersUnknown": ("The consumers are unknown", NEUTRAL),
     "FewPartitionsBehind": ("Only a few partitions lag", WARNING),
-    "PartitionCountInUse": ("Growth would stop an application", WARNING),
+    "PartitionCountInUse": ("Growth needs approval", WARNING),
     "ReadersUnknown": ("The readers are unknown", WARNING),
 }
 NO_AUTOSCALING = "Off or no data"

@@ -30,13 +30,12 @@ enum class KeyOrder {
 enum class KeyPartitioner { kMurmur2, kCrc32, kFnv1a };
 
 // Selects what happens to a record that a producer sends to the former partition of its key.
-enum class LateRecords { kRefuse, kAccept };
+enum class LateRecords { kAccept, kRefuse };
 
 // Makes every growth of a topic keep the order of its keys.
 struct PreserveKeyOrder {
   std::optional<KeyPartitioner> partitioner;  // If it is unset, the operator adopts the one that matches.
-  LateRecords late_records = LateRecords::kRefuse;
-  bool allow_failed_sends = false;  // If true, autoscaling ignores KeyOrderStatus::producers_at_risk.
+  LateRecords late_records = LateRecords::kAccept;
 };
 
 // Records how a Topic came to manage its Kafka topic.
@@ -121,6 +120,7 @@ struct KeyOrderStatus {
   std::optional<KeyPartitioner> partitioner;  // Unset until one is declared or adopted.
   KeyOrderPhase phase = KeyOrderPhase::kVerifying;
   std::optional<int64_t> late_records;  // Unset until it has been measured.
+  std::vector<std::string> late_producers;
   std::vector<WithheldPartition> waiting;
   std::vector<std::string> groups_without_offsets;
   std::vector<std::string> producers_at_risk;

@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 2> kTopicOrigins = {"Created", "Adopted"}
 constexpr std::array<std::string_view, 2> kAdoptionPolicies = {"Adopt", "Refuse"};
 constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
 constexpr std::array<std::string_view, 3> kKeyPartitioners = {"Murmur2", "CRC32", "FNV1a"};
-constexpr std::array<std::string_view, 2> kLateRecordPolicies = {"Refuse", "Accept"};
+constexpr std::array<std::string_view, 2> kLateRecordPolicies = {"Accept", "Refuse"};
 constexpr std::array<std::string_view, 6> kKeyOrderPhases = {"Verifying", "Mismatch",  "Ready",
                                                              "Preparing", "Switching", "Draining"};
 
@@ -102,14 +102,11 @@ void DescribePreserveKeyOrder(FieldVisitor& v, PreserveKeyOrder& order) {
       kKeyPartitioners, order.partitioner);
   v.EnumChoice(
       {.name = "lateRecords",
-       .doc = "Selects what happens if a producer has missed a growth and sends a key to its former "
-              "partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read "
-              "out of order. If omitted, it is `Refuse`."},
+       .doc =
+           "Selects what happens if a producer has missed a growth and sends a key to its former "
+           "partition. `Accept` stores the record, which may then be read out of order, and `Refuse` fails "
+           "the send. If omitted, it is `Accept`."},
       kLateRecordPolicies, order.late_records);
-  v.Scalar(
-      {.name = "allowFailedSends",
-       .doc = "If true, autoscaling grows the topic even while it has `status.keyOrder.producersAtRisk`."},
-      order.allow_failed_sends);
 }
 
 void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
@@ -284,6 +281,10 @@ void DescribeKeyOrderStatus(FieldVisitor& v, KeyOrderStatus& order) {
       {.name = "lateRecords",
        .doc = "The number of late records that were refused or accepted. It falls when a broker restarts."},
       order.late_records);
+  DescribeNameList(
+      v,
+      {.name = "lateProducers", .doc = "Up to 20 producers that have sent late records within ten minutes."},
+      order.late_producers);
   v.ListOf(
       {.name = "waiting", .doc = "Up to 20 partitions that are withheld from running or stopped groups."},
       order.waiting, DescribeWithheldPartition);
@@ -294,7 +295,8 @@ void DescribeKeyOrderStatus(FieldVisitor& v, KeyOrderStatus& order) {
       order.groups_without_offsets);
   DescribeNameList(v,
                    {.name = "producersAtRisk",
-                    .doc = "Up to 20 client ids of recent producers whose sends could fail in a growth."},
+                    .doc = "Up to 20 client ids of recent producers that cannot follow the pause of a "
+                           "growth, which therefore needs approval."},
                    order.producers_at_risk);
 }
 

@@ -1,12 +1,16 @@
-// Finds the applications that depend on the number of partitions of a topic.
+// Finds the clients that depend on the number of partitions of a topic.
 //
-// Kafka Streams gives its internal topics as many partitions as their inputs have, and it requires the inputs of a
-// join to have the same number. It stops if such a topic grows, and partitions cannot be removed again. No API
-// reveals which inputs are joined, so every topic that a Streams application reads counts. A stopped application
-// with the classic protocol reveals only the inputs for which it has offsets. A further input may be merged or joined
-// with those, and then has at most as many partitions as the application's largest topic. Every such topic is in doubt.
+// A stream processor keeps the state of each input partition in the same partition of a changelog topic. It stops if
+// an input grows, and partitions cannot be removed again. No API reveals such a dependency, so the names of the topics
+// must. A group has a changelog if a topic is named after the group, and is compacted or called a changelog. Every
+// input of that group then counts.
 //
-// The operator and the command-line tool both ask FindGrowthObstacle() before they add partitions.
+// Kafka Streams also requires the inputs of a join to have the same number of partitions, so it counts without a
+// changelog too. A stopped application with the classic protocol reveals only the inputs for which it has offsets. A
+// further input may be merged or joined with those, and then has at most as many partitions as the application's
+// largest topic. Every such topic is in doubt.
+//
+// The operator and the command-line tool both ask the functions of this file before they add partitions.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +26,7 @@
 
 namespace dohle::kafka::client {
 
-// The groups of a cluster that may belong to Kafka Streams, whether or not they have members.
+// The groups of a cluster that may belong to a stream processor, whether or not they have members.
 struct TopicReaders {
   struct Group {
     std::string id;
@@ -33,6 +37,7 @@ struct TopicReaders {
     std::set<std::string, std::less<>> topics = {};  // The topics of its members, topology and offsets.
     // True if `topics` comes from members or a topology, and not only from offsets.
     bool lists_all_inputs = false;
+    std::set<std::string, std::less<>> changelogs = {};  // The topics that seem to hold the group's state.
   };
   std::vector<Group> groups;
   std::map<std::string, size_t, std::less<>> partitions = {};  // The number of partitions of each topic.
@@ -47,5 +52,10 @@ env::Task<TopicReaders> FindTopicReaders(ClusterClient& client);
 
 // Returns why `topic` must not grow without the user's consent, or nullopt if it may. The function is pure.
 std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, std::string_view topic);
+
+// Asks the replicas of `topic`, which must keep the order of its keys, for recent producers that cannot follow the pause
+// of a growth. Returns nullopt if there are none. The principal must be allowed to alter the topic. The task does not
+// retry, and runs on the executor of `client`, which must outlive it.
+env::Task<std::optional<GrowthObstacle>> FindProducerObstacle(ClusterClient& client, std::string topic);
 
 }  // namespace dohle::kafka::client

@@ -5,6 +5,8 @@
 #include "lib/env/sim/run_in_world.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/messages/consumer_group_describe_request.h"
+#include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/describe_configs_request.h"
@@ -13,6 +15,8 @@
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
@@ -180,9 +184,69 @@ TEST_F(TopicReadersTest, AStoppedApplicationMayJoinWithoutAnInternalTopic) {
   EXPECT_EQ(Verdict("other"), "needed");
 }
 
+TEST_F(TopicReadersTest, AGroupWithAChangelogOfAnyLibraryDependsOnItsInputs) {
+  Subscribe("range");
+  AddTopic("changelog__application--default");
+  EXPECT_EQ(Verdict(), "free") << "the changelog belongs to another group";
+  AddTopic("changelog__app--default", 2);
+  EXPECT_EQ(Verdict(), "needed");
+  EXPECT_EQ(Verdict("other"), "free");
+}
+
+TEST_F(TopicReadersTest, ACompactedTopicOfTheGroupIsAChangelogIfItHasAsManyPartitions) {
+  AddTopic("wide", 2);
+  Commit("wide");
+  Commit("clicks");
+  AddTopic("app-table");
+  auto& topic = settings_.results.emplace_back();
+  topic.resource_name = "app-table";
+  EXPECT_EQ(Verdict(), "free");
+  auto& setting = topic.configs.emplace_back();
+  setting.config_source = 1;  // The topic itself has this setting.
+  setting.name = "cleanup.policy";
+  setting.value = Text(std::string("compact"));
+  EXPECT_EQ(Verdict(), "needed");
+  EXPECT_EQ(Verdict("wide"), "free");
+}
+
+TEST_F(TopicReadersTest, AGroupWithTheConsumerProtocolCanHaveAChangelogToo) {
+  listed_.groups[0].group_type = "Consumer";
+  ConsumerGroupDescribeResponse described;
+  described.groups.emplace_back().group_id = "app";
+  described.groups[0].members.emplace_back().subscribed_topic_names.emplace_back("clicks");
+  Serve<ConsumerGroupDescribeRequest>(&described);
+  EXPECT_EQ(Verdict(), "free");
+  AddTopic("app.changelog");
+  EXPECT_EQ(Verdict(), "needed");
+}
+
+TEST_F(TopicReadersTest, QuixStreamsNamesItsInputEvenIfItsGroupHasExpired) {
+  AddTopic("changelog__gone--clicks--default");
+  EXPECT_EQ(Verdict(), "needed");
+  EXPECT_EQ(Verdict("other"), "free");
+}
+
+TEST_F(TopicReadersTest, NamesTheProducersThatCannotFollowAPause) {
+  metadata_.topics.erase(metadata_.topics.begin());
+  metadata_.topics.resize(1);
+  metadata_.topics[0].partitions[0].isr_nodes = {0};
+  ListOffsetsResponse listed;
+  auto& partition = listed.topics.emplace_back().partitions.emplace_back();
+  Serve<ListOffsetsRequest>(&listed);
+  const auto find = [&] {
+    return env::RunInWorld(world_, executor_, FindProducerObstacle(client_, "clicks")).value();
+  };
+  EXPECT_EQ(find(), std::nullopt);
+  partition.history = Text(std::string("sarama\nkafkajs"));
+  EXPECT_TRUE(find().value().cause.starts_with("the producers kafkajs, sarama cannot follow"));
+  partition.error_code = ToCode(ErrorCode::kNotLeaderOrFollower);
+  EXPECT_FALSE(find().value().certain);
+}
+
 TEST_F(TopicReadersTest, InternalTopicsNeedNoReader) {
-  for (const char* topic : {"gone-by-key-repartition", "gone-totals-changelog", "__transaction_state",
-                            "gone-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic"})
+  for (const char* topic :
+       {"gone-by-key-repartition", "gone-totals-changelog", "__transaction_state",
+        "repartition__gone--clicks--by-user", "gone-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic"})
     EXPECT_EQ(Verdict(topic), "needed") << topic;
   EXPECT_EQ(Verdict("product-changelog"), "free");
 }

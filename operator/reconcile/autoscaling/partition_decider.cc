@@ -193,10 +193,6 @@ bool RespectsKeys(const PartitionLimits& limits, const PartitionObservation& obs
          (limits.preserves_key_order || observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
 }
 
-bool RisksSends(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return observed.producers_at_risk && !limits.allows_failed_sends;
-}
-
 // Applies the key order and the limits to a decision to grow.
 PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObservation& observed,
                               PartitionDecision decision) {
@@ -247,19 +243,8 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
         "a broker's volume is full, and a new partition on it could not be written. The status of the "
         "cluster names the volume.");
   }
-  if (observed.broker_recently_lost) {
-    return blocked(partition_reason::kBrokerRecentlyLost,
-                   "a broker may have disappeared without an orderly stop, so a growth could fail sends that "
-                   "wait on a dead connection. Autoscaling resumes ten minutes after that outage.");
-  }
-  if (RisksSends(limits, observed)) {
-    return blocked(
-        partition_reason::kProducersAtRisk,
-        "a growth could fail sends of status.keyOrder.producersAtRisk, or a broker has not reported its "
-        "producers. Use the Java client or librdkafka with acknowledgements, or set "
-        "spec.preserveKeyOrder.allowFailedSends.");
-  }
-  return observed.obstacle ? BlockedBy(*observed.obstacle, std::move(decision)) : decision;
+  if (!observed.obstacle || decision.wanted <= limits.approved_partitions) return decision;
+  return BlockedBy(*observed.obstacle, std::move(decision));
 }
 
 PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObservation& observed,
@@ -282,16 +267,13 @@ bool IsOutdated(std::string_view reason, const PartitionLimits& limits,
                 const PartitionObservation& observed) {
   if (reason == partition_reason::kCompacted) return observed.compacted == false;
   if (reason == partition_reason::kUnknownPolicy) return observed.compacted.has_value();
-  if (reason == partition_reason::kProducersAtRisk) return !RisksSends(limits, observed);
-  if (reason == partition_reason::kBrokerRecentlyLost) return !observed.broker_recently_lost;
   return reason == partition_reason::kKeyOrder && RespectsKeys(limits, observed);
 }
 
 // Returns true if `reason` replaces another reason that is still being held.
 bool IsReportedAtOnce(std::string_view reason) {
   return reason == partition_reason::kCompacted || reason == partition_reason::kCountInUse ||
-         reason == partition_reason::kUnknownReaders || reason == partition_reason::kProducersAtRisk ||
-         reason == partition_reason::kBrokerRecentlyLost;
+         reason == partition_reason::kUnknownReaders;
 }
 
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
@@ -327,13 +309,12 @@ PartitionLimits LimitsOf(const api::TopicSpec& spec) {
           .bytes_per_second = static_cast<double>(bytes),
           .lag_seconds = static_cast<double>(autoscaling.target_lag_seconds.value_or(0)),
           .key_order = autoscaling.key_order,
-          .preserves_key_order = spec.preserve_key_order.has_value(),
-          .allows_failed_sends = spec.preserve_key_order && spec.preserve_key_order->allow_failed_sends};
+          .preserves_key_order = spec.preserve_key_order.has_value()};
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return RespectsKeys(limits, observed) && !RisksSends(limits, observed) && !observed.obstacle &&
-         !observed.broker_recently_lost && !observed.has_full_volume;
+  return RespectsKeys(limits, observed) && !observed.has_full_volume &&
+         (!observed.obstacle || observed.partitions < limits.approved_partitions);
 }
 
 bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,
@@ -344,10 +325,12 @@ bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observ
 PartitionDecision BlockedBy(const kafka::GrowthObstacle& obstacle, PartitionDecision decision) {
   decision.grow = false;
   decision.reason = obstacle.certain ? partition_reason::kCountInUse : partition_reason::kUnknownReaders;
-  decision.note += fmt::format(
-      " The load needs {} partitions, but {}. {}", decision.wanted, StatusText(obstacle.cause),
-      obstacle.certain ? "To grow the topic anyway, raise spec.partitions and approve that change."
-                       : "The operator keeps checking.");
+  decision.note +=
+      fmt::format(" The load needs {} partitions, but {}. ", decision.wanted, StatusText(obstacle.cause));
+  decision.note += obstacle.certain
+                       ? fmt::format("To grow the topic anyway, set the annotation {} to \"{}\" or more.",
+                                     kApprovePartitionsAnnotation, decision.wanted)
+                       : "The operator keeps checking.";
   return decision;
 }
 

@@ -38,7 +38,7 @@ struct PartitionLimits {
   api::KeyOrder key_order = api::KeyOrder::kStrict;
   // If true, the brokers keep the order of the keys, so `key_order` has no effect. The topic grows by whole factors.
   bool preserves_key_order = false;
-  bool allows_failed_sends = false;  // If true, PartitionObservation::producers_at_risk has no effect.
+  int32_t approved_partitions = 0;  // Up to this number, PartitionObservation::obstacle has no effect.
 };
 // `spec` must have autoscaling.
 PartitionLimits LimitsOf(const api::TopicSpec& spec);
@@ -69,10 +69,6 @@ struct PartitionObservation {
   std::optional<std::vector<GroupLag>> groups;
   // Set if growth could stop an application. Finding that out is expensive, so see WouldGrow().
   std::optional<kafka::GrowthObstacle> obstacle;
-  // True if the topic keeps the order of its keys, and its brokers have not ruled out producers that growth would fail.
-  bool producers_at_risk = false;
-  // True if the topic keeps the order of its keys, and producers may still have dead connections to a lost broker.
-  bool broker_recently_lost = false;
   // True if a broker refuses new records for lack of space. Like `obstacle`, it is only determined before a growth.
   bool has_full_volume = false;
 };
@@ -87,8 +83,6 @@ inline constexpr std::string_view kNoData = "NothingKnownYet";
 inline constexpr std::string_view kMaxPartitions = "MaxPartitions";
 inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
-inline constexpr std::string_view kProducersAtRisk = "ProducersAtRisk";
-inline constexpr std::string_view kBrokerRecentlyLost = "BrokerRecentlyLost";
 inline constexpr std::string_view kVolumeFull = "VolumeFull";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";

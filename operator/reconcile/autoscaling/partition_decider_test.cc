@@ -136,31 +136,17 @@ TEST(PartitionDecider, ATopicThatPreservesKeyOrderGrowsByWholeFactors) {
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kMaxPartitions);
 }
 
-TEST(PartitionDecider, ProducersAtRiskPreventGrowthUnlessFailedSendsAreAllowed) {
-  PartitionLimits limits{.max_partitions = 12, .bytes_per_second = 1, .preserves_key_order = true};
+TEST(PartitionDecider, AnApprovalOverrulesAnObstacleUpToItsNumber) {
+  PartitionLimits limits{.max_partitions = 12, .bytes_per_second = 1, .approved_partitions = 11};
   PartitionObservation observed{
-      .partitions = 6, .bytes_in_per_second = 100, .compacted = false, .producers_at_risk = true};
+      .partitions = 6, .bytes_in_per_second = 100, .keyless = true, .compacted = false};
+  observed.obstacle = {true, "an application reads it"};
   PartitionScalingState state;
   for (; observed.time_ms < kMinuteMs; observed.time_ms += kSecondMs)
     ASSERT_FALSE(DecidePartitions(limits, observed, state).grow);
-  EXPECT_EQ(DecidePartitions(limits, observed, state).reason, partition_reason::kProducersAtRisk);
-  EXPECT_FALSE(IsSafeToGrow(limits, observed));
-  limits.allows_failed_sends = true;
-  observed.time_ms += kSecondMs;
-  EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
-}
-
-TEST(PartitionDecider, RecentlyLostBrokerDelaysGrowthEvenIfFailedSendsAreAllowed) {
-  const PartitionLimits limits{
-      .max_partitions = 12, .bytes_per_second = 1, .preserves_key_order = true, .allows_failed_sends = true};
-  PartitionObservation observed{
-      .partitions = 6, .bytes_in_per_second = 100, .compacted = false, .broker_recently_lost = true};
-  PartitionScalingState state;
-  for (; observed.time_ms < kMinuteMs; observed.time_ms += kSecondMs)
-    ASSERT_FALSE(DecidePartitions(limits, observed, state).grow);
-  EXPECT_EQ(DecidePartitions(limits, observed, state).reason, partition_reason::kBrokerRecentlyLost);
-  EXPECT_FALSE(IsSafeToGrow(limits, observed));
-  observed.broker_recently_lost = false;
+  EXPECT_TRUE(
+      DecidePartitions(limits, observed, state).note.ends_with("approve-partitions to \"12\" or more."));
+  limits.approved_partitions = 12;
   observed.time_ms += kSecondMs;
   EXPECT_TRUE(DecidePartitions(limits, observed, state).grow);
 }

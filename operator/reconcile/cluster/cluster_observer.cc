@@ -524,33 +524,7 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
     if (!history.pods_observed && WasReportedReady(*observation->cluster, pod))
       served[pod.id] = ProcessOf(pod);
   }
-  // A Pod that has replaced one on a lost Node looks like the result of an orderly restart. If the Cluster has run
-  // before this operator started, the last outage of each broker therefore counts as a loss.
-  if (!std::exchange(history.pods_observed, true) &&
-      !observation->cluster->status.last_known_voters.empty()) {
-    const int64_t now_ms = context_.env.clock.WallTimeMs();
-    int64_t ended_ms = 0;
-    for (const PodState& pod : observation->brokers())
-      ended_ms = std::max(ended_ms, pod.ready ? std::max(pod.ready_since_ms, pod.started_ms) : now_ms);
-    if (ended_ms > 0)
-      history.broker_lost_at =
-          context_.env.clock.Now() + absl::Milliseconds(std::min(ended_ms, now_ms) - now_ms);
-  }
-  // Only the Pod reveals a loss that has taken the quorum down, or that has ended before this observation.
-  for (const PodState& pod : observation->brokers()) {
-    if (pod.deleting) continue;
-    const std::string& process = served[pod.id];
-    const bool crashed = pod.exit_code != 0 && process.starts_with(pod.uid) && process != ProcessOf(pod);
-    const bool silent = pod.kubelet_silent && !observation->local_mode &&
-                        (topology == nullptr || !IsServing(*topology, pod.id));
-    if (crashed || silent) history.broker_lost_at = context_.env.clock.Now();
-    // The Pod also records a crash from before this operator started. The outage lasted until the next start.
-    if (process.empty() && pod.exit_code != 0 && pod.container_running) {
-      const int64_t age_ms = std::max<int64_t>(context_.env.clock.WallTimeMs() - pod.started_ms, 0);
-      const env::MonotonicTime restarted_at = context_.env.clock.Now() + absl::Milliseconds(-age_ms);
-      history.broker_lost_at = std::max(history.broker_lost_at.value_or(restarted_at), restarted_at);
-    }
-  }
+  history.pods_observed = true;
   if (topology == nullptr) return;
   for (const PodState& pod : before) {
     if (pod.started && IsServing(*topology, pod.id)) served[pod.id] = ProcessOf(pod);
@@ -559,15 +533,6 @@ void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,
     if (pod.started && !pod.deleting && !IsServing(*topology, pod.id) && served[pod.id] == ProcessOf(pod))
       observation->dropped_out.push_back(pod.id);
   }
-  if (!observation->dropped_out.empty()) history.broker_lost_at = context_.env.clock.Now();
-}
-
-absl::Duration ClusterObserver::TimeSinceBrokerLoss(const std::string& key) const {
-  for (const auto& [name, history] : histories_) {
-    if (history.broker_lost_at && ToString(name) == key)
-      return context_.env.clock.Now() - *history.broker_lost_at;
-  }
-  return absl::InfiniteDuration();
 }
 
 env::Task<bool> ClusterObserver::HaveBrokersChanged(k8s::ObjectName cluster) {

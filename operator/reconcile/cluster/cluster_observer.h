@@ -89,11 +89,6 @@ class ClusterObserver {
   // without it, a running Observe() stops waiting for the topology, so that the Pod can be recreated at once.
   void OnPodDeleted(const ClusterResource& cluster);
 
-  // Returns the time since a broker of the Cluster `key` ("NAMESPACE/NAME") was last seen to be down without an
-  // orderly stop. Any outage that began before this operator's first observation counts too, because its cause
-  // is unknown. The time is infinite if there was neither.
-  absl::Duration TimeSinceBrokerLoss(const std::string& key) const;
-
   // Discards the history of a Cluster that no longer exists. It must not be called while Observe() is in
   // progress for that Cluster.
   void Forget(const k8s::ObjectName& cluster);
@@ -125,7 +120,6 @@ class ClusterObserver {
     // Identifies the last process of each broker that was seen to serve.
     std::map<NodeId, std::string> served;
     bool pods_observed = false;  // True after the first observation by this operator process.
-    std::optional<env::MonotonicTime> broker_lost_at;  // See TimeSinceBrokerLoss().
     std::vector<kafka::health::HangingTransaction> hanging_transactions;
     env::MonotonicTime next_transaction_search;
     int64_t failed_transaction_searches = 0;
@@ -149,7 +143,6 @@ class ClusterObserver {
   env::Task<void> ObserveStart(const PodState& pod, ClusterObservation* observation);
 
   // Sets `observation->dropped_out`. `before` holds the brokers' Pods from before the topology was read.
-  // Also updates History::broker_lost_at.
   void FindDroppedBrokers(const std::vector<PodState>& before, ClusterObservation* observation);
 
   // Sets `observation->object_storage`, and discounts the uploaded bytes in its topology.

@@ -72,10 +72,6 @@ class ClusterReconciler {
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // Returns the latest status and progress of each Cluster.
   const StatusReporter& reporter() const { return reporter_; }
-  // See ClusterObserver::TimeSinceBrokerLoss().
-  absl::Duration TimeSinceBrokerLoss(const std::string& key) const {
-    return observer_.TimeSinceBrokerLoss(key);
-  }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;

@@ -177,6 +177,9 @@ inline constexpr char kReasonForeignThrottle[] = "ForeignThrottle";
 inline constexpr char kReasonDiffersFromRequest[] = "DiffersFromRequest";
 inline constexpr char kReasonRemovedKeyKept[] = "RemovedKeyKept";
 
+// On Topics: the number of partitions that the user wants even if the growth harms a client.
+inline constexpr std::string_view kApprovePartitionsAnnotation = "dohle.dev/approve-partitions";
+
 namespace topic_reason {
 inline constexpr char kReady[] = "Ready";
 inline constexpr char kMorePartitions[] = "ExtraPartitions";
@@ -206,6 +209,7 @@ inline constexpr char kWaitingForBrokers[] = "WaitingForBrokers";
 inline constexpr char kCountInUse[] = "PartitionCountInUse";
 inline constexpr char kUnknownReaders[] = "ReadersUnknown";
 inline constexpr char kKeyOrderAtRisk[] = "KeyOrderAtRisk";
+inline constexpr char kPartitionsUnread[] = "PartitionsUnread";
 inline constexpr char kKeysPaused[] = "KeysPaused";
 inline constexpr char kWaitingForLink[] = "WaitingForLink";
 inline constexpr char kReadOnly[] = "ReadOnly";

@@ -18,9 +18,6 @@ constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
 // The topic reconciler reads the groups again before it adds partitions, so an older result does no harm.
 constexpr absl::Duration kTopicReadersTtl = absl::Seconds(5);
-// A lost broker can leave a producer with a dead connection, on which its next batch would wait throughout a
-// growth and then be refused. The Java client drops idle connections after nine minutes.
-constexpr absl::Duration kGrowthDelayAfterBrokerLoss = absl::Minutes(10);
 
 bool IsBehind(const GroupLag& group, double seconds) {
   return std::any_of(group.partitions.begin(), group.partitions.end(),
@@ -88,8 +85,10 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
                                           env::StopSignal* stop) {
   kafka::client::Admin* const admin = &input.client->admin;
   Names names;
-  for (const TopicRef& resource : input.resources)
-    names.emplace(resource->KafkaName(), LimitsOf(resource->spec));
+  for (const TopicRef& resource : input.resources) {
+    PartitionLimits& limits = names.emplace(resource->KafkaName(), LimitsOf(resource->spec)).first->second;
+    limits.approved_partitions = resource->approved_partitions;
+  }
   Cluster& cluster = clusters_[key];
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
   std::vector<std::string> requested;
@@ -113,11 +112,6 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (fresh) observed.bytes_in_per_second = cluster.window.BytesInPerSecond(topic.name);
     Topic& known = cluster.topics[topic.name];
     observed.keyless = fresh && sample.IsKeyless(topic.name, observed.partitions);
-    if (names.at(topic.name).preserves_key_order) {
-      const std::optional<KeyOrderMeasurement> order = sample.KeyOrderOf(topic.name);
-      observed.producers_at_risk = !fresh || !order || !order->producers_at_risk.empty();
-      observed.broker_recently_lost = dependencies_.time_since_broker_loss(key) < kGrowthDelayAfterBrokerLoss;
-    }
     if (policies[i].ok() && !policies[i]->empty())
       observed.compacted = policies[i]->find("compact") != std::string::npos;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
@@ -195,8 +189,7 @@ env::Task<void> PartitionScaler::CheckObstacles(KafkaClient* kafka, Cluster* clu
   observed->obstacle = kafka::client::FindGrowthObstacle(cluster->readers, name);
   observed->has_full_volume = cluster->has_full_volume;
   // The pause after a request that is now withdrawn would claim that the topic has enough partitions.
-  if (observed->obstacle || observed->broker_recently_lost || observed->has_full_volume)
-    topic.state.grown_ms.reset();
+  if (!IsSafeToGrow(limits, *observed)) topic.state.grown_ms.reset();
 }
 
 bool PartitionScaler::Decide(Topic& topic, const PartitionLimits& limits,

@@ -36,8 +36,6 @@ class PartitionScaler {
     SampleSource samples;
     // Returns the latest consumer lag, or null if it has not been measured yet.
     std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
-    // See ClusterObserver::TimeSinceBrokerLoss().
-    std::function<absl::Duration(const std::string& key)> time_since_broker_loss;
   };
   explicit PartitionScaler(Dependencies dependencies) : dependencies_(std::move(dependencies)) {}
 

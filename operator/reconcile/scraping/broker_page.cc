@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/numbers.h"
+#include "lib/kafka/growth_obstacle.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -72,6 +73,7 @@ void AddKeyOrderValue(const MetricSample& sample, const std::string& topic, int3
   if (sample.name == kReleasedMetric) order().groups_without_offsets.emplace(sample.Label("consumergroup"));
   if (sample.name == kafka::kProducerAtRiskMetric)
     order().producers_at_risk.emplace(sample.Label("client_id"));
+  if (sample.name == kafka::kLateProducerMetric) order().late_producers.emplace(sample.Label("client_id"));
   if (sample.name != kafka::kMatchingKeysMetric || order().partitions > kafka::kMaxOrderedPartitions) return;
   const std::optional<kafka::Partitioner> partitioner = kafka::ParsePartitioner(sample.Label("partitioner"));
   if (!partitioner) return;
@@ -113,7 +115,12 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   const size_t group = sample.Label("consumergroup").size();
   if (group > 0 || sample.name == kGroupStartMetric || sample.name == kWithheldMetric)
     page.estimated_bytes += 3 * kPageMapNodeBytes + group + name.size();
-  if (sample.name == kafka::kProducerAtRiskMetric) page.estimated_bytes += sample.Label("client_id").size();
+  const size_t client = sample.Label("client_id").size();
+  if (client > 0 || sample.name == kafka::kPartitionsBeforeGrowthMetric ||
+      sample.name == kafka::kPartitionReadersMetric)
+    page.estimated_bytes += 3 * kPageMapNodeBytes + client + name.size();
+  if (sample.name == kafka::kPartitionsBeforeGrowthMetric)
+    page.grown_topics[name].partitions_before = static_cast<int32_t>(std::min<double>(value, INT32_MAX));
   const size_t slots = page.topics.capacity();
   BrokerPage::Topic& topic = page.topics[name];
   page.estimated_bytes += (page.topics.capacity() - slots) * (sizeof(void*) + 1);
@@ -133,6 +140,9 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   page.estimated_bytes +=
       kPageMapNodeBytes * (topic.partitions.size() + topic.uploaded_local_bytes.size() - nodes);
   AddKeyOrderValue(sample, name, index, page);
+  if (sample.name == kafka::kPartitionReadersMetric)
+    page.grown_topics[name].connections[std::string(sample.Label("client_id"))][index] =
+        static_cast<int32_t>(std::min<double>(value, INT32_MAX));
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
 }
@@ -173,7 +183,10 @@ MetricsParser BrokerPageParser(BrokerPage* page) {
                         kLoadedShardMetric,
                         kafka::kMatchingKeysMetric,
                         kafka::kProducerAtRiskMetric,
-                        kafka::kLateRecordsMetric},
+                        kafka::kLateProducerMetric,
+                        kafka::kLateRecordsMetric,
+                        kafka::kPartitionsBeforeGrowthMetric,
+                        kafka::kPartitionReadersMetric},
                        [page](const MetricSample& sample) { AddToPage(sample, *page); });
 }
 

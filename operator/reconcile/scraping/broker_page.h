@@ -36,6 +36,13 @@ struct KeyOrderMeasurement {
   std::map<std::pair<int32_t, std::string>, int32_t> withheld;
   std::set<std::string> groups_without_offsets;
   std::set<std::string> producers_at_risk;  // See kafka::kProducerAtRiskMetric.
+  std::set<std::string> late_producers;
+};
+
+// Holds a broker's report about the consumers of a topic that has grown (lib/kafka/growth_obstacle.h).
+struct GrownTopicReaders {
+  int32_t partitions_before = 0;
+  std::map<std::string, std::map<int32_t, int64_t>> connections;  // The keys are a client and a partition.
 };
 
 // The state of one broker at one moment. Counters start at zero when the broker starts.
@@ -72,6 +79,7 @@ struct BrokerPage {
   absl::node_hash_map<std::string, Topic, StringHash, StringEqual> topics;
   // The reports about the topics that keep the order of their keys, by topic.
   std::map<std::string, KeyOrderMeasurement, std::less<>> key_orders;
+  std::map<std::string, GrownTopicReaders, std::less<>> grown_topics;
   // The positions of the groups that have not committed an offset, by group, topic and partition.
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
   // The number of partitions of __consumer_offsets, and the number of those whose groups this page covers.

@@ -35,6 +35,7 @@ std::optional<KeyOrderMeasurement> ClusterSample::KeyOrderOf(std::string_view to
     all.withheld.insert(one.withheld.begin(), one.withheld.end());
     all.groups_without_offsets.insert(one.groups_without_offsets.begin(), one.groups_without_offsets.end());
     all.producers_at_risk.insert(one.producers_at_risk.begin(), one.producers_at_risk.end());
+    all.late_producers.insert(one.late_producers.begin(), one.late_producers.end());
   }
   if (!complete || loaded_shards < shards) return std::nullopt;
   return all;

@@ -17,9 +17,13 @@ constexpr absl::Duration kApprovalPoll = absl::Seconds(5);
 constexpr absl::Duration kUnknownReadersPoll = absl::Seconds(2);
 
 // Returns the number of partitions that the topic may have despite an obstacle.
-int32_t ApprovedPartitions(const TopicResource& resource, const ObservedTopic& topic) {
-  const int32_t wanted = resource.spec.MinPartitions();
-  return std::max(topic.partitions, resource.approved_partitions == wanted ? wanted : 0);
+int32_t ApprovedPartitions(const TopicResource& resource, const ObservedTopic& topic,
+                           const std::optional<TopicScaling>& scaling) {
+  const int32_t approved = resource.approved_partitions;
+  const int32_t by_hand = resource.spec.MinPartitions();
+  const int32_t desired = DesiredPartitions(resource.spec, scaling);
+  if (desired > by_hand && desired <= approved) return std::max(topic.partitions, desired);
+  return std::max(topic.partitions, approved == by_hand ? by_hand : 0);
 }
 
 void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
@@ -47,7 +51,14 @@ void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
                   const std::optional<TopicScaling>& scaling) {
   return !resource.meta.deleting() &&
-         DesiredPartitions(resource.spec, scaling) > ApprovedPartitions(resource, topic);
+         DesiredPartitions(resource.spec, scaling) > ApprovedPartitions(resource, topic, scaling);
+}
+
+std::optional<kafka::GrowthObstacle> CombineObstacles(std::optional<kafka::GrowthObstacle> first,
+                                                      std::optional<kafka::GrowthObstacle> second) {
+  if (!first || (second && second->certain && !first->certain)) return second;
+  if (second && second->certain) first->cause += ", and because " + second->cause;
+  return first;
 }
 
 ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
@@ -56,7 +67,8 @@ ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
   const api::TopicSpec& spec = input.resource->spec;
   const int32_t desired = std::max(input.topic->partitions, DesiredPartitions(spec, input.scaling));
   ReviewedGrowth growth{desired, input.scaling};
-  if (input.growth_obstacle) growth.partitions = ApprovedPartitions(*input.resource, *input.topic);
+  if (input.growth_obstacle)
+    growth.partitions = ApprovedPartitions(*input.resource, *input.topic, input.scaling);
   DOHLE_CHECK(growth.partitions <= desired);
   if (growth.partitions < desired)
     decision.requeue_after = input.growth_obstacle->certain ? kApprovalPoll : kUnknownReadersPoll;

@@ -1,8 +1,7 @@
-// Decides how far a topic may grow if an application could depend on its number of partitions
-// (lib/kafka/client/topic_readers.h). Every growth by the operator passes this review. The autoscaler never
-// overrules an obstacle, and spec.partitions does so only with kApprovePartitionsAnnotation. The brokers
-// themselves review the growth of a topic that keeps the order of its keys, and nothing overrules them.
-// All functions are pure.
+// Decides how far a topic may grow if that could harm a client (lib/kafka/client/topic_readers.h). Every growth by the
+// operator passes this review, and only kApprovePartitionsAnnotation overrules an obstacle. The annotation must equal
+// spec.partitions, and lets the autoscaler grow the topic up to its number. The brokers themselves refuse a growth that
+// cannot keep the order of the keys, and nothing overrules them. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +16,10 @@ namespace dohle::reconcile {
 // Returns true if ReviewGrowth() needs TopicInput::growth_obstacle.
 bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
                   const std::optional<TopicScaling>& scaling);
+
+// Returns one obstacle that names all clients, because one approval overrules both arguments.
+std::optional<kafka::GrowthObstacle> CombineObstacles(std::optional<kafka::GrowthObstacle> first,
+                                                      std::optional<kafka::GrowthObstacle> second);
 
 struct ReviewedGrowth {
   int32_t partitions = 0;  // The number that the topic should have. It is never below the current one.

@@ -58,25 +58,30 @@ void ChoosePartitioner(TopicDecision& decision, const TopicInput& input,
                   input.resource->KafkaName(), api::Name(*chosen));
 }
 
+std::vector<std::string> FirstNames(const std::set<std::string>& clients) {
+  std::vector<std::string> names;
+  for (const std::string& client : clients) {
+    if (names.size() < kMaxKeyOrderEntries) names.push_back(StatusText(client));
+  }
+  return names;
+}
+
 void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
                             const KeyOrderMeasurement& measured) {
   api::KeyOrderStatus& order = *decision.status.key_order;
   const std::string& name = input.resource->KafkaName();
-  const int64_t added = measured.late_records - order.late_records.value_or(0);
-  if (added > 0) {
-    const bool accepted = input.resource->spec.preserve_key_order->late_records == api::LateRecords::kAccept;
+  order.late_records = measured.late_records;
+  order.producers_at_risk = FirstNames(measured.producers_at_risk);
+  const std::vector<std::string> known_late =
+      std::exchange(order.late_producers, FirstNames(measured.late_producers));
+  const bool accepted = input.resource->spec.preserve_key_order->late_records == api::LateRecords::kAccept;
+  for (const std::string& producer : order.late_producers) {
+    if (std::ranges::count(known_late, producer) > 0) continue;
     decision.Warn(
         "LateRecords",
-        "A producer has sent {} to the former partitions of their keys in topic {}. {} The log of each "
-        "partition's leader names the producer. Check that it refreshes its metadata.",
-        CountText(added, "record"), name,
-        accepted ? "They were stored, and may be read out of order." : "They were refused.");
-  }
-  order.late_records = measured.late_records;
-  order.producers_at_risk.clear();
-  for (const std::string& client : measured.producers_at_risk) {
-    if (order.producers_at_risk.size() < kMaxKeyOrderEntries)
-      order.producers_at_risk.push_back(StatusText(client));
+        "The producer {} has sent records to the former partitions of their keys in topic {}. {} That ends "
+        "when the producer refreshes its metadata or restarts, unless it chooses the partitions itself.",
+        producer, name, accepted ? "They were stored, and may be read out of order." : "They were refused.");
   }
   order.waiting.clear();
   for (const auto& [key, parent] : measured.withheld) {
@@ -88,19 +93,10 @@ void ReportMeasuredKeyOrder(TopicDecision& decision, const TopicInput& input,
     order.groups_without_offsets.push_back(group);
     if (std::ranges::count(known, group) > 0) continue;
     decision.Warn("KeyOrderNotGuaranteed",
-                  "Group {} has got new partitions of topic {} although it has committed no offset in their "
-                  "parents, so it may read a key out of order. Make the group commit its offsets.",
+                  "Group {} has got new partitions of topic {} although it has committed no offset in the "
+                  "topic, so it may read a key out of order. Make the group commit its offsets.",
                   StatusText(group), name);
   }
-}
-
-void WarnAboutProducersAtRisk(TopicDecision& decision) {
-  const std::vector<std::string>& producers = decision.status.key_order->producers_at_risk;
-  if (producers.empty()) return;
-  decision.Warn(
-      "ProducersAtRisk",
-      "The growth can fail sends of {}. Restart these producers, and send the failed records again.",
-      StatusText(JoinWithAnd(producers)));
 }
 
 // Returns the phase while no switch is in progress.
@@ -150,8 +146,6 @@ void ReportKeyOrder(TopicDecision& decision, const TopicInput& input) {
   const KeyOrderMeasurement* measured = is_current ? &*input.key_order : nullptr;
   ChoosePartitioner(decision, input, measured);
   if (measured != nullptr) ReportMeasuredKeyOrder(decision, input, *measured);
-  // ReportKeySwitch() covers the operator's own growths, and this covers those by other tools.
-  if (input.status->key_order && partitions > input.status->partitions) WarnAboutProducersAtRisk(decision);
   const std::string text = ObservedSetting(input, kafka::kGrowthsProperty);
   const kafka::KeyGrowths growths = kafka::KeyGrowths::Parse(text, partitions);
   const bool contradictory = (growths.list.empty() && !text.empty()) || partitions < input.status->partitions;
@@ -171,7 +165,6 @@ void ReportKeySwitch(TopicDecision& decision) {
   if (!decision.grow || !decision.status.key_order) return;
   decision.status.key_order->phase = KeyOrderPhase::kSwitching;
   decision.requeue_after = kKeySwitchPoll;
-  WarnAboutProducersAtRisk(decision);
 }
 
 }  // namespace dohle::reconcile

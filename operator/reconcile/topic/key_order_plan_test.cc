@@ -88,7 +88,8 @@ TEST_F(KeyOrderPlanTest, ReportsEachStepOfAGrowthOnlyWhenItIsObserved) {
   configs_["dohle.key.order.growths"] = "6>12:1,2,3,4,5,6";
   EXPECT_EQ(Pass(), "KeysSwitched ");
   EXPECT_EQ(order().phase, api::KeyOrderPhase::kDraining) << "the measurement precedes the growth";
-  measured_ = KeyOrderMeasurement{12, {40, -1, -1}, 3, {{{7, "billing"}, 1}}, {"cache"}};
+  measured_ =
+      KeyOrderMeasurement{12, {40, -1, -1}, 3, {{{7, "billing"}, 1}}, {"cache"}, {}, {"shop at 10.0.0.1"}};
   EXPECT_EQ(Pass(), "LateRecords KeyOrderNotGuaranteed ");
   EXPECT_EQ(order().waiting, (std::vector<api::WithheldPartition>{{"billing", 7, 1}}));
   measured_->withheld.clear();
@@ -96,16 +97,15 @@ TEST_F(KeyOrderPlanTest, ReportsEachStepOfAGrowthOnlyWhenItIsObserved) {
   EXPECT_TRUE(configs_.contains("dohle.key.order.growths"));
 }
 
-TEST_F(KeyOrderPlanTest, NamesTheProducersAtRiskAndWarnsAboutEachGrowth) {
-  measured_ = KeyOrderMeasurement{6, {40, -1, -1}};
-  measured_->producers_at_risk.insert("sarama");
-  Pass();
+TEST_F(KeyOrderPlanTest, WarnsOnceAboutEachLateProducer) {
+  measured_ = KeyOrderMeasurement{6, {40, -1, -1}, 3, {}, {}, {"sarama"}, {"sarama at 10.0.0.1"}};
+  EXPECT_EQ(Pass(), "PartitionerAdopted LateRecords ConfigChanged ");
+  EXPECT_EQ(configs_["dohle.key.order.late.records"], "accept");
   EXPECT_EQ(order().producers_at_risk, std::vector<std::string>{"sarama"});
-  topic_.partitions = 12;
-  EXPECT_EQ(Pass(), "ProducersAtRisk ");
+  measured_->late_records = 300;
   EXPECT_EQ(Pass(), "");
-  resource_.spec.partitions = 24;
-  EXPECT_EQ(Pass(), "PartitionsGrown ProducersAtRisk ");
+  measured_->late_producers.insert("sarama at 10.0.0.2");
+  EXPECT_EQ(Pass(), "LateRecords ");
 }
 
 TEST_F(KeyOrderPlanTest, OnlyRemovingTheFieldForgetsTheBarriers) {

@@ -219,7 +219,7 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker, en
   if (!stopped_) groups_.erase(key);
 }
 
-TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorker& worker) {
+TopicInputs TopicController::InputsOf(const std::string& key, ClusterWorker& worker) {
   TopicInputs inputs;
   for (const auto& [name, topic] : topics_.Under(key)) inputs.topics.push_back(topic);
   inputs.total_topics = topics_.CountIn(worker.cluster.ns);
@@ -269,10 +269,19 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
   }
   if (dependencies_.metrics) inputs.metrics = std::bind_front(dependencies_.metrics, key);
   if (dependencies_.scaling) inputs.scaling = std::bind_front(dependencies_.scaling, key);
-  inputs.key_order = [this, key](const std::string& topic) -> std::optional<KeyOrderMeasurement> {
+  const auto current_sample = [this, key] {
     const SampleRef sample = dependencies_.samples ? dependencies_.samples(key) : nullptr;
-    if (sample == nullptr || context_.executor.clock().Now() > sample->expires) return std::nullopt;
-    return sample->KeyOrderOf(topic);
+    return sample != nullptr && sample->complete && context_.executor.clock().Now() <= sample->expires
+               ? sample
+               : nullptr;
+  };
+  inputs.key_order = [current_sample](const std::string& topic) {
+    const SampleRef sample = current_sample();
+    return sample == nullptr ? std::nullopt : sample->KeyOrderOf(topic);
+  };
+  inputs.unread_partitions = [current_sample, &worker](const std::string& topic, int32_t partitions) {
+    const SampleRef sample = current_sample();
+    return sample == nullptr ? std::nullopt : worker.unread.Check(*sample, topic, partitions);
   };
   return inputs;
 }

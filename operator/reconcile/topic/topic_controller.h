@@ -19,6 +19,7 @@
 #include "operator/reconcile/topic/external_cluster.h"
 #include "operator/reconcile/topic/ignored_topics.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
+#include "operator/reconcile/topic/unread_partitions.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/informer.h"
 
@@ -75,6 +76,7 @@ class TopicController : public ResourceController {
     std::unique_ptr<ExternalCluster> external;  // Null for a Cluster resource.
     std::shared_ptr<env::OneShot<bool>> wake;
     bool changed = true;
+    UnreadPartitions unread;
   };
   // Returns the workers by KafkaKey(). A worker is removed some time after its last Topic has been deleted.
   const std::map<std::string, ClusterWorker>& groups() const { return groups_; }
@@ -86,7 +88,7 @@ class TopicController : public ResourceController {
   runtime::Reflector::Scope TopicScope();
   void Wake(const std::string& key);
   env::Task<void> Loop(std::string key, ClusterWorker* worker, env::RunningTasks::Hold);
-  TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker);
+  TopicInputs InputsOf(const std::string& key, ClusterWorker& worker);
   // Completes when the pending deletions have been read, or when the controller stops.
   env::Task<void> LoadDeletions();
   void OnDeletionsChanged();

@@ -101,10 +101,12 @@ struct TopicInput {
   bool creation_unconfirmed = false;                     // A request to create the topic got no response.
   std::optional<api::TopicMetrics> metrics;              // Unset if nothing has been measured yet.
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
-  // Set if the topic is about to grow, and that could stop an application (see growth_review.h).
+  // Set if the topic is about to grow, and that could harm a client (see growth_review.h).
   std::optional<kafka::GrowthObstacle> growth_obstacle;
   // Unset without spec.preserveKeyOrder, and while it is unknown.
   std::optional<KeyOrderMeasurement> key_order;
+  // Describes the readers that a growth has left behind. It is empty if there are none, and unset while that is unknown.
+  std::optional<std::string> unread_partitions;
 };
 
 struct TopicDecision {

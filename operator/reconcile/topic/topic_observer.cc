@@ -147,13 +147,17 @@ bool TopicObserver::NeedsBrokerConfig(const TopicResource& resource, bool full_r
 
 env::Task<void> ObserveReaders(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
                                const TopicInputs* inputs, TopicSnapshot* snapshot) {
-  const bool needed = std::ranges::any_of(*candidates, [&](const TopicCandidate& candidate) {
+  for (const TopicCandidate& candidate : *candidates) {
     const TopicResource& resource = *candidate.resource;
     const ObservedTopic* topic = FindByTopic(snapshot->topics, resource);
-    return topic != nullptr && candidate.owns_topic() &&
-           NeedsReaders(resource, *topic, ScalingOf(resource, *inputs));
-  });
-  if (needed) snapshot->readers = co_await kafka::client::FindTopicReaders(kafka->client);
+    if (topic == nullptr || !candidate.owns_topic() ||
+        !NeedsReaders(resource, *topic, ScalingOf(resource, *inputs)))
+      continue;
+    if (!snapshot->readers) snapshot->readers = co_await kafka::client::FindTopicReaders(kafka->client);
+    if (!resource.spec.preserve_key_order) continue;
+    auto obstacle = co_await kafka::client::FindProducerObstacle(kafka->client, resource.KafkaName());
+    snapshot->producer_obstacles[resource.KafkaName()] = std::move(obstacle);
+  }
 }
 
 std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const TopicSnapshot& snapshot,
@@ -183,9 +187,14 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
   if (input.topic != nullptr && candidate.owns_topic() && inputs.review_growth &&
       NeedsReaders(resource, *input.topic, input.scaling)) {
     // The autoscaler may have made its request after the observation.
-    if (!snapshot.readers) return std::nullopt;
-    input.growth_obstacle = kafka::client::FindGrowthObstacle(*snapshot.readers, name);
+    const auto* of_producers = FindByTopic(snapshot.producer_obstacles, resource);
+    if (!snapshot.readers || (resource.spec.preserve_key_order && of_producers == nullptr))
+      return std::nullopt;
+    input.growth_obstacle = CombineObstacles(kafka::client::FindGrowthObstacle(*snapshot.readers, name),
+                                             of_producers == nullptr ? std::nullopt : *of_producers);
   }
+  if (input.topic != nullptr && inputs.unread_partitions)
+    input.unread_partitions = inputs.unread_partitions(name, input.topic->partitions);
   if (resource.spec.preserve_key_order && inputs.key_order) input.key_order = inputs.key_order(name);
   if (candidate.in_slice && inputs.metrics) input.metrics = inputs.metrics(name);
   return input;

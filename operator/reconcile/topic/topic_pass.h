@@ -34,6 +34,8 @@ struct TopicInputs {
   std::function<std::optional<api::TopicMetrics>(const std::string& topic)> metrics;
   // Returns what the brokers have recently reported about the order of a topic's keys, if all of them have.
   std::function<std::optional<KeyOrderMeasurement>(const std::string& topic)> key_order;
+  // Returns the result of UnreadPartitions::Check(), or nothing without a current measurement.
+  std::function<std::optional<std::string>(const std::string& topic, int32_t partitions)> unread_partitions;
   // Returns the autoscaler's decision for a topic, if there is one.
   std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
   // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it
@@ -87,6 +89,8 @@ struct TopicSnapshot {
   Topology topology;  // It is only fetched if replication factors or throttles need attention.
   StringMap<ObservedReplication> replication;
   std::optional<kafka::client::TopicReaders> readers;  // They are only read if a topic is about to grow.
+  // Has an entry for each topic that is about to grow in the order of its keys. See FindProducerObstacle().
+  StringMap<std::optional<kafka::GrowthObstacle>> producer_obstacles;
 };
 
 // A Topic that needs an action or a write in this pass.

@@ -282,7 +282,7 @@ bool HadNoSurplusReplicas(const api::TopicStatus& status) {
   return cause == reason::kUnwritable || cause == reason::kMorePartitions ||
          cause == reason::kRetentionKept || cause == reason::kKeysPaused || cause == reason::kReadOnly ||
          cause == reason::kWaitingForBrokers || cause == reason::kCountInUse ||
-         cause == reason::kUnknownReaders;
+         cause == reason::kUnknownReaders || cause == reason::kPartitionsUnread;
 }
 
 // Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
@@ -325,6 +325,15 @@ bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const Obse
   return true;
 }
 
+// Returns the message about the readers that a growth has left behind, or an empty string. It warns about new ones.
+std::string ReportUnreadPartitions(TopicDecision& decision, const TopicInput& input) {
+  const api::Condition* ready = api::FindCondition(input.status->conditions, kReadyCondition);
+  const std::string before = ReadyReason(*input.status) == reason::kPartitionsUnread ? ready->message : "";
+  std::string message = input.unread_partitions.value_or(before);
+  if (!message.empty() && message != before) decision.Warn(reason::kPartitionsUnread, "{}", message);
+  return message;
+}
+
 void DecideExisting(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const api::TopicSpec& spec = input.resource->spec;
   const std::string& name = input.resource->KafkaName();
@@ -365,6 +374,8 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
     SetReady(decision, input, observed, true, reason::kKeysPaused,
              "The keys that move to new partitions are paused for up to 30 seconds, and beyond that while "
              "their old partition has no leader or the Cluster has no active controller.");
+  } else if (std::string unread = ReportUnreadPartitions(decision, input); !unread.empty()) {
+    SetReady(decision, input, observed, true, reason::kPartitionsUnread, std::move(unread));
   } else if (topic.partitions > max_partitions) {
     SetReady(
         decision, input, observed, true, reason::kMorePartitions,
@@ -432,7 +443,7 @@ void CheckDecision(const TopicDecision& decision, const TopicInput& input, const
   }
   if (decision.grow) {
     DOHLE_CHECK(decision.grow->partitions > input.topic->partitions);
-    DOHLE_CHECK(!input.growth_obstacle || decision.grow->partitions == input.resource->approved_partitions);
+    DOHLE_CHECK(!input.growth_obstacle || decision.grow->partitions <= input.resource->approved_partitions);
     DOHLE_CHECK(decision.grow->partitions <=
                 std::max(spec.MinPartitions(), spec.autoscaling ? spec.autoscaling->max_partitions : 0));
   }

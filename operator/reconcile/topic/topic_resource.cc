@@ -5,6 +5,7 @@
 
 #include "lib/base/parse_number.h"
 #include "operator/api/decode.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/ownership/attachment.h"
 
 namespace dohle::reconcile {

@@ -16,8 +16,6 @@ namespace dohle::reconcile {
 
 // On Topics: a copy of status.topicId, which survives a restore from a backup that drops the status.
 inline constexpr std::string_view kTopicIdAnnotation = "dohle.dev/topic-id";
-// On Topics: the value of spec.partitions that the user wants even if it stops an application.
-inline constexpr std::string_view kApprovePartitionsAnnotation = "dohle.dev/approve-partitions";
 
 struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
