@@ -8,6 +8,7 @@ import pty
 import re
 import subprocess
 import textwrap
+import zlib
 
 import pytest
 
@@ -165,6 +166,36 @@ def test_keys_go_where_the_java_client_puts_them(cluster, dohle, new_topic):
         *(sorted(kcat(cluster, topic, "-f", r"%k=%p\n").split()) for topic in (theirs, ours)),
         "the partitions",
     )
+
+
+@pytest.mark.parametrize("kind", ["dohle"])
+def test_keys_follow_the_partitioner_of_the_topic_and_a_growth_names_other_producers(
+    cluster, dohle, new_topic
+):
+    topic = new_topic(6, configs={"dohle.key.order.partitioner": "crc32"})
+    text = lines(f"key-{n}:value" for n in range(100))
+    dohle("topic", "produce", topic, "--key-separator", ":", stdin=text)
+    for key, partition in (line.split("=") for line in kcat(cluster, topic, "-f", r"%k=%p\n").split()):
+        equal(zlib.crc32(key.encode()) % 6, int(partition), f"the partition of {key}")
+
+    kcat(
+        cluster,
+        topic,
+        "-K:",
+        "-X",
+        "acks=0",
+        "-X",
+        "client.id=hasty",
+        "-X",
+        "partitioner=murmur2",
+        stdin=text,
+    )
+    eventually(
+        lambda: len(kcat(cluster, topic).split()) == 200, "the records without acknowledgements arrive"
+    )
+    shown = " ".join(dohle.run("topic", "alter", topic, "-p", 12, "--yes", code=1).err.split())
+    contains(shown, "the producer hasty cannot follow", "the warning")
+    contains(shown, "the producer hasty at 127.0.0.1 does not use crc32", "the refusal")
 
 
 @pytest.mark.quick

@@ -20,7 +20,7 @@ def test_key_order_status_follows_a_growth(world):
     world.up(brokers=1)
 
     def apply(partitions):
-        spec = {"partitions": partitions, "preserveKeyOrder": {"lateRecords": "Accept"}}
+        spec = {"partitions": partitions, "preserveKeyOrder": {}}
         world.write("orders.yaml", topic("orders", **spec))
 
     def await_status(timeout_s=LONG, **expected):
@@ -77,8 +77,8 @@ def test_key_order_status_follows_a_growth(world):
     world.command("topic", "trim", "orders", "--offset", "end")
     await_status(phase="Ready")
 
-    produce("-p", "0")
-    world.until("Topic", "orders", lambda t: t["status"]["keyOrder"]["lateRecords"] > 0, "late records", LONG)
+    produce("-p", "0", "-X", "client.id=stubborn")
+    contains(world.event("orders", "LateRecords", LONG), "The producer stubborn at ", "the warning")
     steps = {"PartitionerAdopted", "KeysSwitched", "KeyOrderNotGuaranteed", "GroupsCaughtUp", "LateRecords"}
     eventually(
         lambda: steps <= {event["reason"] for event in world.objects("Event")}, "each step has an event"
@@ -86,7 +86,7 @@ def test_key_order_status_follows_a_growth(world):
     equal(8, world.get("Topic", "orders")["status"]["partitions"], "the number of partitions")
 
 
-def test_a_new_latest_group_is_named_while_it_waits_and_skips_nothing_after_a_reset(world):
+def test_a_new_latest_group_skips_nothing_although_it_waits(world):
     def apply(partitions):
         world.write("orders.yaml", topic("orders", partitions=partitions, preserveKeyOrder={}))
 
@@ -101,19 +101,6 @@ def test_a_new_latest_group_is_named_while_it_waits_and_skips_nothing_after_a_re
         run(["kcat", "-b", world.bootstrap, "-P", "-t", "orders", "-K:"], stdin=lines)
         return values
 
-    def consumer(group, *flags):
-        return [
-            "kcat",
-            "-b",
-            world.bootstrap,
-            "-X",
-            "auto.offset.reset=latest",
-            *flags,
-            "-G",
-            group,
-            "orders",
-        ]
-
     world.up(brokers=1)
     apply(2)
     await_order(lambda order: order.get("phase") == "Verifying", "the brokers examine the keys")
@@ -123,14 +110,39 @@ def test_a_new_latest_group_is_named_while_it_waits_and_skips_nothing_after_a_re
     world.event("orders", "KeysSwitched")
     produce("history")
 
-    unprepared = Child(consumer("unprepared"), world.scratch / "unprepared.err")
-    world.cleanup.callback(unprepared.kill)
-    waiting = [{"group": "unprepared", "partition": parent + 2, "waitsFor": parent} for parent in (0, 1)]
-    await_order(lambda order: order.get("waiting") == waiting, "the status names the new group")
-
-    world.command("group", "reset", "prepared", "--topic", "orders", "--to", "end")
+    log = world.scratch / "consumer.err"
+    consumer = Child(["kcat", "-b", world.bootstrap, "-u", "-G", "new", "orders"], log)
+    world.cleanup.callback(consumer.kill)
+    eventually(
+        lambda: "Reached end of topic" in log.read_text(), "the member has found the end of a parent", LONG
+    )
     expected = produce("after")
-    equal(sorted(expected), sorted(run(consumer("prepared", "-e"))[1].split()), "the records of the group")
+    equal(
+        sorted(expected),
+        sorted(consumer.next_line(LONG).strip() for _ in expected),
+        "the records of the group",
+    )
+
+
+def test_a_reader_without_a_group_that_misses_the_new_partitions_is_named(world):
+    def ready():
+        conditions = world.get("Topic", "orders")["status"]["conditions"]
+        return next(condition for condition in conditions if condition["type"] == "Ready")
+
+    world.up(brokers=1)
+    world.write("orders.yaml", topic("orders", partitions=2))
+    world.event("orders", "TopicCreated")
+    log = world.scratch / "reader.err"
+    reader = Child(["kcat", "-b", world.bootstrap, "-C", "-t", "orders", "-X", "client.id=fixed"], log)
+    world.cleanup.callback(reader.kill)
+    eventually(
+        lambda: "Reached end of topic" in log.read_text(), "the reader has listed the partitions", LONG
+    )
+    world.write("orders.yaml", topic("orders", partitions=4))
+    contains(world.event("orders", "PartitionsUnread", LONG), "the consumer fixed at ", "the warning")
+    eventually(lambda: ready()["reason"] == "PartitionsUnread", "the condition names the reader")
+    reader.kill()
+    eventually(lambda: ready()["reason"] == "Ready", "the report ends with the reader", LONG)
 
 
 def test_the_tools_producer_follows_a_growth_while_it_is_idle(world):
@@ -154,14 +166,14 @@ def test_the_tools_producer_follows_a_growth_while_it_is_idle(world):
 
 
 def test_autoscaling_spares_producers_at_risk(world):
-    """kcat does not wait for acknowledgements here, so it would not notice a refused record."""
+    """kcat does not wait for acknowledgements here, so a disconnect could lose its records."""
     world.up(brokers=1)
 
-    def apply(**order):
+    def apply(annotations):
         autoscaling = {"maxPartitions": 4, "targetBytesPerSecondPerPartition": "1k"}
-        world.write(
-            "orders.yaml", topic("orders", partitions=2, preserveKeyOrder=order, autoscaling=autoscaling)
-        )
+        resource = topic("orders", partitions=2, preserveKeyOrder={}, autoscaling=autoscaling)
+        resource["metadata"]["annotations"] = annotations
+        world.write("orders.yaml", resource)
 
     def produce_until(what, condition):
         def produced():
@@ -172,17 +184,17 @@ def test_autoscaling_spares_producers_at_risk(world):
 
         eventually(produced, what, LONG, 0.5)
 
-    apply()
+    apply({})
     world.until("Topic", "orders", lambda t: "keyOrder" in t.get("status", {}), "the topic exists")
     produce_until(
         "the producer is named", lambda status: status["keyOrder"].get("producersAtRisk") == ["hasty"]
     )
     produce_until(
-        "growth is blocked", lambda status: status.get("autoscaling", {}).get("reason") == "ProducersAtRisk"
+        "growth is blocked",
+        lambda status: status.get("autoscaling", {}).get("reason") == "PartitionCountInUse",
     )
-    contains(world.event("orders", "PartitionsNotGrown"), "allowFailedSends", "the remedy")
+    contains(world.event("orders", "PartitionsNotGrown"), "the producer hasty cannot follow", "the warning")
     equal(2, world.partitions("orders"), "the number of partitions")
 
-    apply(allowFailedSends=True)
+    apply({"dohle.dev/approve-partitions": "4"})
     produce_until("the topic has grown", lambda status: status["partitions"] == 4)
-    contains(world.event("orders", "ProducersAtRisk"), "hasty", "the warning")

@@ -180,7 +180,7 @@ TEST_F(KeyGateTest, CountsDifferentKeysAndRemembersAMismatchForAWhile) {
   EXPECT_EQ(keys[1], kafka::kKeysMismatch);
   EXPECT_EQ(keys[2], kafka::kKeysMismatch);
   Judge(KeysOfPartition(1, 4), {"billing", "10.0.0.1"});
-  Judge(KeysOfPartition(0, 4), {"shop", "10.0.0.2"});
+  Judge(KeysOfPartition(2, 4), {"shop", "10.0.0.2"});
   EXPECT_EQ(gate_.Advance(epoch_, Offset(10), Offset(10), now_ms_).mismatching_producers[0],
             "billing at 10.0.0.1");
   EXPECT_EQ(gate_.Statistics(now_ms_).matching_keys[0], kafka::kKeysMismatch);

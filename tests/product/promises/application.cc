@@ -44,6 +44,8 @@ StatusOr<ApplicationOptions> ParseApplication(std::span<const std::string> words
       options.keyed = true;
     } else if (word == "ordered") {
       options.ordered = true;
+    } else if (word == "refusing") {
+      options.refuses_late_records = true;
     } else if (word == "dead-letters" || word == "dead-copies") {
       options.dead_letters = true;
       options.copies_records = word == "dead-copies";
@@ -207,7 +209,10 @@ env::Task<void> Application::WatchTopic() {
 
 void Application::StartKeyedProducers() {
   const auto start = [this](const char* suffix, ProducerKind kind) {
-    keyed_producers_.emplace_back(context_, history_, journal_, options_.topic, name_ + suffix, kind).Start();
+    keyed_producers_
+        .emplace_back(context_, history_, journal_, options_.topic, name_ + suffix, kind,
+                      options_.refuses_late_records)
+        .Start();
   };
   start("-busy0", ProducerKind::kBusy);
   start("-busy1", ProducerKind::kBusy);

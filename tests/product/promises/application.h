@@ -33,6 +33,7 @@ struct ApplicationOptions {
   bool tombstones = true;     // Whether some keyed records are tombstones.
   // Whether the producers are those of keyed_producer.h. One of them is transactional if `transactional` is set.
   bool ordered = false;
+  bool refuses_late_records = false;  // It must match the topic's setting.
   // Whether the application only reads a restored topic from its start, as one of History::restored_groups.
   bool replays = false;
   GroupKind group = GroupKind::kNone;

@@ -115,6 +115,17 @@ TEST_F(KeyOrderCheckerTest, AGroupCommitsTheFirstRecordBeforeItReceivesTheSecond
   EXPECT_EQ(Verdict(), "A key is out of order");
 }
 
+TEST_F(KeyOrderCheckerTest, OnlyAFrozenProducerMayStoreALateRecord) {
+  group().commits[0][1].at_ms = 21'000;
+  h_.keyed_sends[0] = {"a", ProducerKind::kBusy, 10'000, {0, 0}, 2, true};
+  h_.keyed_sends[1] = {"b", ProducerKind::kBusy, 20'000, {1, 0}, 1, true};
+  EXPECT_EQ(Verdict(), "A key is out of order");
+  h_.keyed_sends[1].kind = ProducerKind::kFrozen;
+  EXPECT_EQ(Verdict(), "");
+  h_.keyed_sends[1].stored_if_late = false;
+  EXPECT_EQ(Verdict(), "A key is out of order");
+}
+
 TEST_F(KeyOrderCheckerTest, AMovedKeyPausesBriefly) {
   second().times.acknowledged_ms = 30'000;
   EXPECT_EQ(Verdict(), "");

@@ -54,7 +54,9 @@ struct KeyedSend {
   std::string producer;
   ProducerKind kind = ProducerKind::kBusy;
   int64_t queued_ms = 0;
-  sim::RecordId id;  // It is not tracked until the record is in a batch.
+  sim::RecordId id;             // It is not tracked until the record is in a batch.
+  int32_t partitions = 0;       // The number of partitions that the producer knew.
+  bool stored_if_late = false;  // False if the topic refuses late records.
 };
 
 // A member's request to commit an offset. Even a request that has failed may have taken effect.

@@ -40,6 +40,8 @@ class KeyOrderChecker {
   // Checks that the status names the group, if `first` has long kept it from the partition of `second`.
   void CheckWaitIsNamed(const std::string& name, const Group& group, const KeyedRecord& first,
                         const KeyedRecord& second) const;
+  // Returns whether `record` may have been stored behind the barrier of a growth that `other` has followed.
+  bool MayBeLate(const KeyedRecord& record, const KeyedRecord& other) const;
   bool IsCalm(int64_t from_ms, int64_t until_ms) const;
   double Seconds(int64_t ms) const { return static_cast<double>(ms - h_.began_ms) / 1000; }
 
@@ -58,6 +60,21 @@ int64_t FirstCommitAbove(const Group& group, int32_t partition, int64_t offset) 
   return kNever;
 }
 
+bool KeyOrderChecker::MayBeLate(const KeyedRecord& record, const KeyedRecord& other) const {
+  // A parent waits five seconds for moved keys, and a busy producer notices the growth within two of them.
+  constexpr int64_t kMinSwitchMs = 3000;
+  const KeyedSend& send = *record.send;
+  const int64_t stored_ms = std::min(record.written->times.acknowledged_ms, h_.ended_ms);
+  if (!send.stored_if_late || send.partitions >= other.send->partitions) return false;
+  const auto first_to_notice = std::ranges::find_if(records_, [&](const KeyedRecord& any) {
+    return any.written->partition.topic == record.written->partition.topic &&
+           any.send->partitions > send.partitions;
+  });
+  const int64_t grown_ms = first_to_notice->send->queued_ms;
+  if (context_.is_disturbed(std::min(grown_ms, send.queued_ms), stored_ms)) return true;
+  return send.kind == ProducerKind::kFrozen && stored_ms >= grown_ms + kMinSwitchMs;
+}
+
 void KeyOrderChecker::CheckOrder(const std::string& name, const Group& group, bool restored) const {
   std::map<std::string_view, std::vector<KeyedRecord>> keys;
   for (KeyedRecord second : records_) {
@@ -71,6 +88,7 @@ void KeyOrderChecker::CheckOrder(const std::string& name, const Group& group, bo
       if (first.written->times.acknowledged_ms >= second.send->queued_ms &&
           first.send->producer != second.send->producer)
         continue;
+      if (MayBeLate(first, second) || MayBeLate(second, first)) continue;
       if (!restored) CheckWaitIsNamed(name, group, first, second);
       if (first.passed_ms <= second.received_ms || context_.may_be_gone(first.send->id, second.received_ms))
         continue;

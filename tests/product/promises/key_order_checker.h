@@ -3,7 +3,7 @@
 //
 //  - Take two acknowledged records with the same key, which one producer has sent in this order, or of which the first was
 //    acknowledged before the second was sent. A group commits the first before it receives the second from another
-//    partition.
+//    partition. The only exception is a stored late record, which needs a frozen producer or a fault.
 //  - While the Cluster has no fault and no plan, a growth delays a record only briefly.
 //  - The status names a group that waits for a partition, and no other group.
 #pragma once

@@ -53,10 +53,12 @@ std::string KeyOrderGenerator::DrawTopic() {
     config += ", remote.storage.enable: true, local.retention.ms: 10000";
   expires_ = Draw(0.3, "ordered-retention");
   if (expires_) config += ", retention.ms: 120000";
-  const char* partitioner = Draw(0.4, "adopt-partitioner") ? "" : "partitioner: Murmur2";
+  std::string order =
+      drawn_.features.contains("refuse-late-records") ? "lateRecords: Refuse" : "lateRecords: Accept";
+  if (!Draw(0.4, "adopt-partitioner")) order += ", partitioner: Murmur2";
   std::string text = fmt::format(
       "topic ordered\n  partitions: {}\n  replicas: {}\n  config: {{{}}}\n  preserveKeyOrder: {{{}}}\n",
-      partitions_, replicas, config, partitioner);
+      partitions_, replicas, config, order);
   autoscaled_ = Draw(0.3, "grow-by-autoscaler");
   // Only the higher load of DrawGrowth() exceeds the target.
   if (autoscaled_)
@@ -114,7 +116,8 @@ void KeyOrderGenerator::Run() {
     if (lines[i].starts_with("clients ")) last_clients = i;
     if (lines[i].starts_with("sleep ") && (places.empty() || lines[i].ends_with("ms\n"))) places.push_back(i);
   }
-  lines[last_clients] += "clients ordered ordered ";
+  lines[last_clients] +=
+      Draw(0.4, "refuse-late-records") ? "clients ordered ordered refusing " : "clients ordered ordered ";
   lines[last_clients] += OneOf({"classic", "classic cooperative", "consumer", "consumer"});
   lines[last_clients] += Draw(0.5, "ordered-transactions") ? " 2 transactional\n" : " 2\n";
   lines[last_clients] += "wait field Topic/ordered status.keyOrder.partitioner == Murmur2\n";

@@ -16,6 +16,8 @@ constexpr uint32_t kKeyCount = 48;
 // Half of the records have one of the first keys, so that writers often meet in a key.
 constexpr uint32_t kHotKeyCount = 12;
 constexpr int64_t kMetadataMaxAgeMs = 300'000;
+// The brokers treat a producer according to its library when a topic grows.
+constexpr char kJavaSoftwareName[] = "apache-kafka-java";
 constexpr Backoff kJavaRetryBackoff = Backoff::FromMs(100, 1000);
 
 uint32_t JavaHash(std::string_view key) { return kafka::KeyHash(kafka::Partitioner::kMurmur2, key); }
@@ -23,19 +25,20 @@ uint32_t JavaHash(std::string_view key) { return kafka::KeyHash(kafka::Partition
 }  // namespace
 
 KeyedProducer::KeyedProducer(const sim::ClientContext& context, History& history, Journal& journal,
-                             std::string topic, std::string name, ProducerKind kind)
+                             std::string topic, std::string name, ProducerKind kind,
+                             bool refuses_late_records)
     : context_(context),
       history_(history),
       journal_(journal),
       topic_(std::move(topic)),
       kind_(kind),
+      refuses_late_records_(refuses_late_records),
       random_(context.env.random.Below(UINT64_MAX)),
       metadata_(context.env, context.brokers, name, context.kind),
       client_(context.env, context.brokers, name, context.kind),
       writer_{context, client_, journal, kJavaRetryBackoff, [this] { outdated_ = true; }},
       keys_(kKeyCount) {
-  // The brokers treat a producer according to its library when a topic grows.
-  for (sim::Client* client : {&metadata_, &client_}) client->set_software_name("apache-kafka-java");
+  for (sim::Client* client : {&metadata_, &client_}) client->set_software_name(kJavaSoftwareName);
   for (uint32_t number = 0, found = 0; found < kKeyCount; ++number) {
     std::string key = fmt::format("key{}", number);
     std::string& place = keys_[JavaHash(key) % kKeyCount];
@@ -75,7 +78,8 @@ void KeyedProducer::Enqueue(int count) {
   for (int i = 0; i < count; ++i) {
     const std::string& key = keys_[i % 2 == 0 ? next_key_++ % kKeyCount : random_.Below(kHotKeyCount)];
     const auto index = static_cast<int32_t>(JavaHash(key) % static_cast<uint32_t>(partitions_));
-    KeyedSend& send = history_.keyed_sends.emplace_back(KeyedSend{client_.id(), kind_, client_.wall_ms()});
+    KeyedSend& send = history_.keyed_sends.emplace_back(
+        KeyedSend{client_.id(), kind_, client_.wall_ms(), {}, partitions_, !refuses_late_records_});
     lanes_[index].queue.push_back({{.partition = {topic_, PartitionIndex(index)}, .key = key}, &send});
   }
 }
@@ -124,14 +128,15 @@ env::Task<void> KeyedProducer::Drain(int32_t index) {
     if (error == kafka::ErrorCode::kNone) continue;
     lane.producer.producer_id = kNoProducerId;
     // This is the error that the guide announces for a producer that has missed the growth.
-    if (kind_ != ProducerKind::kFrozen || error != kafka::ErrorCode::kInvalidRecord)
+    if (!refuses_late_records_ || kind_ != ProducerKind::kFrozen || error != kafka::ErrorCode::kInvalidRecord)
       journal_.Fail(fmt::format("a send of {} failed with {}", where, kafka::Name(error)));
   }
   lane.draining = false;
 }
 
 env::Task<void> KeyedProducer::Transact() {
-  const sim::TransactionalOptions options{.transactional_id = client_.id(), .duplicates = false};
+  const sim::TransactionalOptions options{
+      .transactional_id = client_.id(), .duplicates = false, .software_name = kJavaSoftwareName};
   sim::TransactionalProducer producer(context_, options);
   while (!context_.control.stopping) {
     Wait* wait = journal_.BeginWait("the transactions of " + client_.id());

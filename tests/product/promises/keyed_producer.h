@@ -17,8 +17,9 @@ namespace dohle::product::promises {
 class KeyedProducer {
  public:
   // `context`, `history` and `journal` must outlive this object. It stops when `context.control.stopping` is set.
+  // No send may fail, unless the topic refuses late records and the producer is frozen.
   KeyedProducer(const sim::ClientContext& context, History& history, Journal& journal, std::string topic,
-                std::string name, ProducerKind kind);
+                std::string name, ProducerKind kind, bool refuses_late_records);
 
   void Start();
   // Sets the number of records that a busy producer sends about once in a second.
@@ -50,6 +51,7 @@ class KeyedProducer {
   Journal& journal_;
   const std::string topic_;
   const ProducerKind kind_;
+  const bool refuses_late_records_;
   Xoshiro random_;
   sim::Client metadata_;
   sim::Client client_;

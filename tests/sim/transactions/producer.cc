@@ -124,7 +124,9 @@ TransactionalProducer::TransactionalProducer(ClientContext context, Transactiona
       options_(std::move(options)),
       coordinator_(RequestTarget::TransactionCoordinatorOf(options_.transactional_id)),
       client_(context_.env, context_.brokers, options_.transactional_id, context_.kind),
-      delayed_client_(context_.env, context_.brokers, options_.transactional_id + "-delayed") {}
+      delayed_client_(context_.env, context_.brokers, options_.transactional_id + "-delayed") {
+  client_.set_software_name(options_.software_name);
+}
 
 template <typename Response, typename Request>
 env::Task<void> TransactionalProducer::SendDelayed(RequestTarget target, Request request, int16_t version) {

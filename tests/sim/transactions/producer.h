@@ -24,7 +24,8 @@ struct TransactionalOptions {
   bool version2 = true;
   // Whether a producer of the first version keeps its epoch after a transaction without delayed requests.
   bool reuse_epoch = false;
-  bool duplicates = true;  // Whether the producer sends delayed duplicates.
+  bool duplicates = true;          // Whether the producer sends delayed duplicates.
+  std::string software_name = {};  // See Client::set_software_name().
 };
 
 // The transaction timeout of the impatient producers.
