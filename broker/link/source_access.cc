@@ -18,15 +18,26 @@ namespace {
 // Neither a transport nor a Kafka error has this code, so it identifies unusable settings.
 constexpr StatusCode kUnusableLinkSettings = StatusCode::kAborted;
 
+// The budget has room for the largest batch, and for this much beside it.
+constexpr size_t kOrdinaryResponsesBytes = size_t{96} << 20;
+constexpr size_t kMinDecodedBytes = size_t{4} << 20, kMaxDecodedBytes = size_t{128} << 20;
+
 // A small response could otherwise make the decoder allocate many times its size.
 class SourceGate final : public kafka::client::ResponseGate {
  public:
+  explicit SourceGate(std::shared_ptr<const ResponseBudget> budget) : budget_(std::move(budget)) {}
+
   Status AdmitFrame(const env::Endpoint&, kafka::ApiKey, size_t) override { return OkStatus(); }
   absl::Duration Pause() override { return absl::ZeroDuration(); }
-  size_t MaxDecodedBytes() const override { return size_t{128} << 20; }
+  size_t MaxDecodedBytes() const override {
+    return std::clamp(budget_->free_bytes(), kMinDecodedBytes, kMaxDecodedBytes);
+  }
   Status AdmitDecoded(const env::Endpoint&, kafka::ApiKey, size_t, const kafka::DecodeLimit&) override {
     return OkStatus();
   }
+
+ private:
+  const std::shared_ptr<const ResponseBudget> budget_;
 };
 
 }  // namespace
@@ -96,11 +107,13 @@ struct SourceAccess::Credentials {
 SourceAccess::SourceAccess(env::Env& env, const kafka::BrokerSettings& settings)
     : bootstrap_servers_(settings.dohle_link_bootstrap_servers),
       endpoints_(kafka::client::ParseBootstrapServers(bootstrap_servers_)),
-      credentials_(std::make_shared<Credentials>(env, settings.dohle_link_client_config)) {}
+      credentials_(std::make_shared<Credentials>(env, settings.dohle_link_client_config)),
+      budget_(std::make_shared<ResponseBudget>(static_cast<size_t>(settings.socket_request_max_bytes) +
+                                               kOrdinaryResponsesBytes)) {}
 
-kafka::client::ConnectionOptions SourceAccess::WithLimits(kafka::client::ConnectionOptions options) {
+kafka::client::ConnectionOptions SourceAccess::WithLimits(kafka::client::ConnectionOptions options) const {
   if (options.client_id.empty()) options.client_id = "dohle-link";
-  if (options.gate == nullptr) options.gate = std::make_shared<SourceGate>();
+  if (options.gate == nullptr) options.gate = std::make_shared<SourceGate>(budget_);
   return options;
 }
 
@@ -118,11 +131,13 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> SourceAccess::Connect(env:
   if (!endpoints_.ok()) co_return MakeStatus(kUnusableLinkSettings, "{}", Message(endpoints_.status()));
   // This object may be destroyed while the task waits.
   const std::shared_ptr<Credentials> credentials = credentials_;
+  const std::shared_ptr<ResponseBudget> budget = budget_;
   const Credentials::Loaded security = co_await env::RunOn(*credentials->env.executors.front(),
                                                            Credentials::Renew(credentials, /*stop=*/false));
   if (!security.ok()) co_return security.status();
   auto connection = co_await (*security)->transport().Connect(executor, std::move(endpoint), timeout);
-  if (!connection.ok()) credentials->failed = true;
+  if (connection.ok()) co_return budget->Limit(*std::move(connection));
+  credentials->failed = true;
   co_return connection;
 }
 

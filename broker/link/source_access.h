@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/link/response_budget.h"
 #include "broker/metadata/image.h"
 #include "lib/env/env.h"
 #include "lib/kafka/client/cluster_client.h"
@@ -26,7 +27,7 @@ std::optional<Mirror> MirrorOf(const metadata::MetadataImage& image, std::string
 
 // Opens connections with the TLS and SASL settings of dohle.link.client.config, and never with the node's own
 // credentials. It reads those files on demand, and again after a failure or a minute, so that rotated Secrets take
-// effect. Unusable settings only make the connections fail.
+// effect. Unusable settings only make the connections fail. The responses of all connections share budget().
 class SourceAccess final : public env::Transport {
  public:
   // The transport of `env` must be plain TCP. `env` must outlive this object, and this object its clients.
@@ -41,7 +42,9 @@ class SourceAccess final : public env::Transport {
   std::unique_ptr<kafka::client::ClusterClient> NewClient(env::Executor& executor,
                                                           kafka::client::ClusterClientOptions options = {});
   // Returns `options` with the same additions, for a NodeClient that uses this object as its transport.
-  static kafka::client::ConnectionOptions WithLimits(kafka::client::ConnectionOptions options);
+  kafka::client::ConnectionOptions WithLimits(kafka::client::ConnectionOptions options) const;
+  // A caller that keeps a response or its content while it waits must charge that memory here.
+  ResponseBudget& budget() const { return *budget_; }
 
   // Explains the failure of a request to the source, with the remedy. `topic` is the topic that the request was
   // about, if any. The result names it unless the error concerns the whole link.
@@ -64,6 +67,7 @@ class SourceAccess final : public env::Transport {
   const std::string bootstrap_servers_;
   const StatusOr<std::vector<env::Endpoint>> endpoints_;
   const std::shared_ptr<Credentials> credentials_;  // An abandoned attempt to connect keeps them alive.
+  const std::shared_ptr<ResponseBudget> budget_;
 };
 
 }  // namespace dohle::link

@@ -95,6 +95,15 @@ struct CopyJob : FetchedMirror {
   bool retired = false;
 };
 
+// The leader of a partition in the source, and its log.
+struct SourcePlace {
+  CopyOutcome problem;  // If it is set, the remaining fields mean nothing.
+  TopicId topic_id = {};
+  SourcePartition leader = {};
+  env::Endpoint broker = {};
+  SourceLog log = {};
+};
+
 bool HasLostAllFollowers(const SourcePartition& source) {
   return source.followers.empty() && !source.all_in_sync;
 }
@@ -224,7 +233,7 @@ struct Copier::Driver {
         const Status aborted = co_await AbortTransactions(*job);
         if (!aborted.ok()) problem = job->CannotWrite(aborted);
       } else if (job->copies()) {
-        problem = co_await Connect(*job);
+        problem = co_await Connect(job);
         if (job->fetcher != nullptr) problem = co_await Copy(*job);
       }
       if (job->mirror->stopped && job->mirror->phase != Phase::kFailingOver)
@@ -388,8 +397,45 @@ struct Copier::Driver {
     lookup->done.Stop();
   }
 
-  // Finds the source's leader, and adds the job to its fetcher.
-  env::Task<CopyOutcome> Connect(CopyJob& job) {
+  // Asks the source about a log that was copied up to `copied_end`. It can take minutes.
+  env::Task<SourcePlace> Locate(const CopyJob& job, Offset copied_end) {
+    const auto failure = [&](const Status& error) {
+      return SourcePlace{context.source.ProblemOf(error, job.name.topic)};
+    };
+    const std::shared_ptr<SourceLookup> lookup = LookUp(job.name.topic);
+    co_await lookup->done.SleepFor(absl::InfiniteDuration());
+    if (!lookup->view.ok() || !lookup->listing.ok())
+      co_return failure(lookup->view.ok() ? lookup->listing.status() : lookup->view.status());
+    const SourceTopic& topic = lookup->listing->topics.at(job.name.topic);
+    CopyOutcome other = job.state.CheckIdentity(*job.mirror, lookup->view->cluster_id, TopicId());
+    if (!other)
+      other = job.state.CheckIdentity(*job.mirror, lookup->listing->cluster_id,
+                                      topic.status.ok() ? topic.id : TopicId());
+    // The client would stay with the brokers of that cluster.
+    if (other && other->reason == Reason::kOtherCluster && client == lookup->client) client = nullptr;
+    if (other) co_return SourcePlace{other};
+    if (!topic.status.ok()) co_return failure(topic.status);
+    const SourcePartition leader = LeaderIn(topic, job.name);
+    const auto broker =
+        std::ranges::find(lookup->view->brokers, leader.leader, &kafka::client::BrokerAddress::id);
+    if (broker == lookup->view->brokers.end())
+      co_return failure(UnavailableError("partition {} has no leader", job.name.partition.value()));
+    const StatusOr<SourceLog> source =
+        co_await DescribeSourceLog(*lookup, job.name, leader, copied_end, job.compared_epoch);
+    if (!source.ok()) co_return failure(source.status());
+    co_return SourcePlace{std::nullopt, topic.id, leader, broker->endpoint, *source};
+  }
+
+  env::Task<void> RunLocate(std::shared_ptr<CopyJob> job, Offset copied_end,
+                            std::shared_ptr<std::optional<SourcePlace>> result, env::RunningTasks::Hold) {
+    *result = co_await Locate(*job, copied_end);
+    job->wake.Notify();
+  }
+
+  // Finds the source's leader, and adds the job to its fetcher. A job's coroutine never awaits the source itself, but
+  // only `wake`, so that a failover interrupts it.
+  env::Task<CopyOutcome> Connect(std::shared_ptr<CopyJob> shared_job) {
+    CopyJob& job = *shared_job;
     const auto failure = [&](const Status& error) { return context.source.ProblemOf(error, job.name.topic); };
     if (!context.source.configured()) co_return failure(absl::UnavailableError(""));
     replica::RestoredLog copied = job.log();
@@ -406,48 +452,19 @@ struct Copier::Driver {
       job.max_complete_ms = *last_ms;
     }
 
-    const std::shared_ptr<SourceLookup> lookup = LookUp(job.name.topic);
-    co_await lookup->done.SleepFor(absl::InfiniteDuration());
-    if (!lookup->view.ok() || !lookup->listing.ok())
-      co_return failure(lookup->view.ok() ? lookup->listing.status() : lookup->view.status());
-    if (lookup->listing->cluster_id != job.mirror->cluster_id ||
-        lookup->view->cluster_id != job.mirror->cluster_id) {
-      // The client would stay with the brokers of that cluster.
-      if (client == lookup->client) client = nullptr;
-      co_return Problem{
-          Reason::kOtherCluster, job.name.topic, -1,
-          fmt::format(
-              "The mirror {} belongs to the cluster {}, but the link leads to the cluster {}. Correct "
-              "the link's address.",
-              job.name.topic, job.mirror->cluster_id, lookup->listing->cluster_id)};
-    }
-    const SourceTopic& topic = lookup->listing->topics.at(job.name.topic);
-    if (!topic.status.ok()) co_return failure(topic.status);
-    if (!topic.id.is_zero() && !job.mirror->topic_id.is_zero() && topic.id != job.mirror->topic_id) {
-      co_return Problem{
-          Reason::kTopicRecreated, job.name.topic, -1,
-          fmt::format("The source has created the topic {} again. Stop the mirror's consumers and delete it, "
-                      "so that the "
-                      "link copies the new topic, or keep its records with `dohle link failover`.",
-                      job.name.topic)};
-    }
-    const SourcePartition leader = LeaderIn(topic, job.name);
-    const auto broker =
-        std::ranges::find(lookup->view->brokers, leader.leader, &kafka::client::BrokerAddress::id);
-    if (broker == lookup->view->brokers.end())
-      co_return failure(UnavailableError("partition {} has no leader", job.name.partition.value()));
-
-    const StatusOr<SourceLog> source =
-        co_await DescribeSourceLog(*lookup, job.name, leader, local->end_offset, job.compared_epoch);
-    if (!source.ok()) co_return failure(source.status());
+    const auto found = std::make_shared<std::optional<SourcePlace>>();
+    env::Spawn(context.executor, RunLocate(shared_job, local->end_offset, found, running.Take()));
+    while (job.copies() && !found->has_value()) co_await job.wake.WaitFor(absl::InfiniteDuration());
     if (!job.copies()) co_return std::nullopt;
-    if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), *source, context.NowMs()))
+    const SourcePlace& source = **found;
+    if (source.problem) co_return source.problem;
+    if (CopyOutcome refused = job.state.Begin(*local, *std::move(last), source.log, context.NowMs()))
       co_return refused;
-    job.state.SetLeader(leader, context.NowMs());
+    job.state.SetLeader(source.leader, context.NowMs());
     job.committed = local->end_offset;
-    job.source_epoch = leader.leader_epoch;
+    job.source_epoch = source.leader.leader_epoch;
     job.has_old_leader = false;
-    if (Attach(job, broker->endpoint, topic.id, LeaderEpoch(leader.leader_epoch))) co_return std::nullopt;
+    if (Attach(job, source.broker, source.topic_id, LeaderEpoch(job.source_epoch))) co_return std::nullopt;
     co_return failure(absl::UnavailableError("another topic has the same id"));
   }
 

@@ -110,6 +110,23 @@ Status CheckCopiedBatch(const RecordBatchView& batch, size_t& decompression_budg
 
 }  // namespace
 
+std::optional<Problem> CopyState::CheckIdentity(const Mirror& mirror, std::string_view cluster_id,
+                                                TopicId topic) const {
+  if (cluster_id != mirror.cluster_id) {
+    return Problem{
+        Reason::kOtherCluster, name_.topic, -1,
+        fmt::format("The mirror {} belongs to the cluster {}, but the link leads to the cluster {}. "
+                    "Correct the link's address.",
+                    name_.topic, mirror.cluster_id, cluster_id)};
+  }
+  if (topic.is_zero() || mirror.topic_id.is_zero() || topic == mirror.topic_id) return std::nullopt;
+  return Problem{
+      Reason::kTopicRecreated, name_.topic, -1,
+      fmt::format("The source has created the topic {} again. Stop the mirror's consumers and delete it, "
+                  "so that the link copies the new topic, or keep its records with `dohle link failover`.",
+                  name_.topic)};
+}
+
 std::optional<Problem> CopyState::Begin(const replica::RestoredLog::State& local, std::string last_header,
                                         const SourceLog& source, int64_t now_ms) {
   DOHLE_CHECK(last_header.empty() || last_header.size() == kafka::kBatchHeaderSize);
@@ -253,7 +270,10 @@ CopyStep CopyState::OnResponse(const FetchedRecords& fetched, const CompactionPo
                 Reason::kMissedTombstones,
                 fmt::format("was behind at offset {} for longer than delete.retention.ms, and the source has "
                             "compacted it since, so deleted keys could reappear",
-                            end_.value()))};
+                            end_.value()),
+                "Raise delete.retention.ms on the source above the time that a whole copy takes, because the "
+                "next "
+                "copy would otherwise stop too. ")};
   }
   return Accept(std::move(step), fetched, now_ms);
 }
@@ -323,13 +343,12 @@ Problem CopyState::Corrupt(Offset offset, const Status& cause) const {
           offset.value(), ToString(name_), Message(cause))};
 }
 
-Problem CopyState::Diverged(Reason reason, std::string_view what) const {
-  return {
-      reason, name_.topic, name_.partition.value(),
-      fmt::format(
-          "The partition {} {}. Stop the mirror's consumers and delete it, so that the link copies it again, "
-          "or keep its records with `dohle link failover`.",
-          ToString(name_), what)};
+Problem CopyState::Diverged(Reason reason, std::string_view what, std::string_view first) const {
+  return {reason, name_.topic, name_.partition.value(),
+          fmt::format("The partition {} {}. {}Stop the mirror's consumers and delete it, so that the link "
+                      "copies it again, "
+                      "or keep its records with `dohle link failover`.",
+                      ToString(name_), what, first)};
 }
 
 PreparedBatches PrepareBatches(std::span<char> batches, LeaderEpoch epoch, size_t max_decompressed_bytes) {

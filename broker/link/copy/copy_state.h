@@ -59,6 +59,9 @@ class CopyState {
  public:
   explicit CopyState(TopicPartition name) : name_(std::move(name)) {}
 
+  // Returns a problem unless `topic` in the cluster `cluster_id` is the one that `mirror` copies. An unknown id passes.
+  std::optional<Problem> CheckIdentity(const Mirror& mirror, std::string_view cluster_id,
+                                       TopicId topic) const;
   // Starts a comparison with a log that is committed up to its end. `last_header` is the header of its last batch, or
   // is empty. Returns a problem if the source is shorter than the log.
   std::optional<Problem> Begin(const replica::RestoredLog::State& local, std::string last_header,
@@ -106,7 +109,8 @@ class CopyState {
   // Returns true if the source has proved to have no batch between the fetch offset and its end.
   bool EndsWithGap(const FetchedRecords& fetched, const CompactionPolicy& policy, int64_t now_ms) const;
   CopyStep Accept(CopyStep step, const FetchedRecords& fetched, int64_t now_ms);
-  Problem Diverged(Reason reason, std::string_view what) const;
+  // `first` has the sentences of the remedy that precede a new copy.
+  Problem Diverged(Reason reason, std::string_view what, std::string_view first = "") const;
 
   const TopicPartition name_;
   std::string last_;

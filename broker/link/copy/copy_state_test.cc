@@ -74,6 +74,16 @@ TEST_F(CopyStateTest, AppendsTheCompleteBatchesBelowTheHighWatermark) {
   EXPECT_EQ(Respond(3, 4, "").start, Offset(3));
 }
 
+TEST_F(CopyStateTest, RecognisesAnotherClusterAndAnotherTopic) {
+  Mirror mirror;
+  mirror.cluster_id = "old";
+  EXPECT_FALSE(state_.CheckIdentity(mirror, "old", TopicId(2, 2)));
+  mirror.topic_id = TopicId(1, 1);
+  EXPECT_FALSE(state_.CheckIdentity(mirror, "old", TopicId()));
+  EXPECT_EQ(state_.CheckIdentity(mirror, "old", TopicId(2, 2)).value().reason, Reason::kTopicRecreated);
+  EXPECT_EQ(state_.CheckIdentity(mirror, "new", TopicId(2, 2)).value().reason, Reason::kOtherCluster);
+}
+
 TEST_F(CopyStateTest, ComparesTheLastBatchBeforeItAppends) {
   ASSERT_FALSE(Begin(SourceBatch(5, 8), 0, 9));
   EXPECT_EQ(state_.fetch_offset(), Offset(7));
@@ -179,6 +189,8 @@ TEST_F(CopyStateTest, StopsAtAGapAfterALongOutage) {
   EXPECT_EQ(Respond(0, 100, SourceBatch(12, 14)).end, Offset(14));
   EXPECT_EQ(ReasonOf(Respond(0, 100, SourceBatch(15, 16))), Reason::kMissedTombstones);
   EXPECT_EQ(ReasonOf(Respond(0, 100, SourceBatch(14, 16, "v", 1))), Reason::kMissedTombstones);
+  EXPECT_NE(Respond(0, 100, SourceBatch(15, 16)).problem->message.find("Raise delete.retention.ms"),
+            std::string::npos);
   policy_.complete_ms = now_ms_ - 1000;
   EXPECT_EQ(Respond(0, 100, SourceBatch(15, 16)).end, Offset(16));
 }

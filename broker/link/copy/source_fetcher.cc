@@ -40,7 +40,7 @@ SourceFetcher::SourceFetcher(SourceFetchContext& context, env::Endpoint broker, 
     : context_(context),
       has_ids_(has_ids),
       client_(context.source, context.executor,
-              {.connection = SourceAccess::WithLimits({.max_response_bytes = context.max_response_bytes})},
+              {.connection = context.source.WithLimits({.max_response_bytes = context.max_response_bytes})},
               std::move(broker)),
       plan_(SourcePlanOptions()) {}
 
@@ -114,6 +114,16 @@ env::Task<StatusOr<SourceFetcher::Reply>> SourceFetcher::Send(kafka::FetchReques
   co_return reply;
 }
 
+std::shared_ptr<const std::string> SourceFetcher::Keep(Reply& reply) const {
+  size_t size = reply.bytes->size();
+  for (const auto& topic : reply.message.responses) {
+    size += sizeof(topic) + topic.partitions.size() * sizeof(kafka::FetchResponse::PartitionData);
+  }
+  const auto kept = std::make_shared<std::pair<ResponseBudget::Charge, std::unique_ptr<const std::string>>>(
+      context_.source.budget().Take(size), std::move(reply.bytes));
+  return {kept, kept->second.get()};
+}
+
 env::Task<Status> SourceFetcher::FetchAll() {
   const int64_t sent_ms = context_.NowMs();
   std::optional<kafka::FetchRequest> request = plan_.Next(BrokerEpoch(-1), sent_ms);
@@ -122,7 +132,7 @@ env::Task<Status> SourceFetcher::FetchAll() {
   const kafka::FetchResponse& response = reply.message;
   if (plan_.OnResponse(response) != replica::SessionResult::kOk)
     co_return absl::UnavailableError("the fetch session was lost");
-  const std::shared_ptr<const std::string> bytes = std::move(reply.bytes);
+  const std::shared_ptr<const std::string> bytes = Keep(reply);
   behind_ = false;
   // Small steps run on this event loop.
   env::TimeSlice slice = env::TimeSlice::WithMaxWork(256 << 10);
@@ -172,7 +182,7 @@ env::Task<Status> SourceFetcher::Probe() {
         now->fetch_offset != position.fetch_offset || now->leader_epoch != position.leader_epoch)
       break;
     const auto& data = topics[0].partitions[0];
-    const std::shared_ptr<const std::string> bytes = std::move(reply.bytes);
+    const std::shared_ptr<const std::string> bytes = Keep(reply);
     Handle(key, data, bytes, sent_ms, reply.message.throttle_time_ms == 0 && data.preferred_read_replica < 0);
     if (bytes->size() > static_cast<size_t>(kMinSourceResponseBytes)) break;
   }

@@ -75,6 +75,8 @@ class SourceFetcher {
   using Reply = kafka::client::DecodedResponse<kafka::FetchResponse>;
 
   env::Task<StatusOr<Reply>> Send(kafka::FetchRequest request);
+  // Takes the bytes out of `reply`. They and the decoded message count against the budget while the result exists.
+  std::shared_ptr<const std::string> Keep(Reply& reply) const;
   env::Task<Status> FetchAll();
   // Fetches stalled partitions one at a time. A shared response omits a large batch, and cannot prove a gap.
   env::Task<Status> Probe();

@@ -29,6 +29,8 @@ namespace dohle::kafka::client {
 namespace {
 
 constexpr size_t kMaxGroupsPerRequest = 200;
+// A cluster can advertise any number of brokers, so the limit for one response does not bound a listing.
+constexpr size_t kMaxListingBytes = size_t{128} << 20;
 constexpr VersionRange kOffsetFetchVersions{8, 9};  // These versions take several groups and topic names.
 
 bool IsAboutCoordinator(const Status& status) {
@@ -390,6 +392,7 @@ env::Task<GroupListings> GroupAdmin::ListGroups() {
     listings.status = view.status();
     co_return listings;
   }
+  size_t bytes = 0;
   for (const BrokerAddress& broker : view->brokers) {
     ListGroupsRequest request;
     auto response = co_await client_.Call<ListGroupsResponse>(Route::Broker(broker.id), std::move(request));
@@ -399,6 +402,14 @@ env::Task<GroupListings> GroupAdmin::ListGroups() {
       continue;
     }
     for (const auto& group : response->message.groups) {
+      // The vector may reserve twice its size.
+      bytes += 2 * sizeof(GroupListing) + group.group_id.size() + group.protocol_type.size() +
+               group.group_state.size() + group.group_type.size();
+      if (bytes > kMaxListingBytes) {
+        listings = {
+            {}, InvalidArgumentError("the cluster lists more than {} MiB of groups", kMaxListingBytes >> 20)};
+        co_return listings;
+      }
       listings.groups.push_back({std::string(group.group_id), std::string(group.protocol_type),
                                  std::string(group.group_state), std::string(group.group_type), broker.id});
     }
