@@ -197,18 +197,17 @@ bool GroupOffsets::HasOwnOffsetOfMirror(std::string_view group) const {
 
 void GroupOffsets::Import(RequestId request, const MirrorOffsets& source, ImportResult* result) {
   const std::optional<TopicLookup::Topic> mirror = FindMirror(source.topic);
-  const Group* group = core_.FindGroup(source.group);
+  Group* group = core_.FindGroup(source.group);
   if (group != nullptr && !group->StoresOffsets()) result->error = ErrorCode::kGroupIdNotFound;
   if (!mirror || mirror->id != source.topic_id) result->error = ErrorCode::kUnknownTopicId;
   if (result->error != ErrorCode::kNone) return core_.Respond(request, kafka::OffsetCommitResponse());
   result->moved = HasOwnOffsetOfMirror(source.group);
-  const bool may_expire = group != nullptr && group->AllowsExpiry() && !group->IsSubscribedTo(source.topic);
+  if (group != nullptr) RemoveVanished(*group, source, result);
   kafka::OffsetCommitRequest commit;
   commit.group_id = source.group;
   auto& topic = commit.topics.emplace_back();
   topic.name = source.topic;
   topic.topic_id = source.topic_id;
-  Tombstones tombstones;
   for (int32_t index = 0; index < std::ssize(source.partitions); ++index) {
     if (HasOwnOffset(source.group, source.topic, source.topic_id, index)) continue;
     const MirrorOffsets::Partition& partition = source.partitions[static_cast<size_t>(index)];
@@ -220,18 +219,45 @@ void GroupOffsets::Import(RequestId request, const MirrorOffsets& source, Import
     if (offset != imported || has_new_metadata) {
       // The source's leader epoch is left out, because a consumer would wait until the mirror has reached it.
       topic.partitions.push_back({index, offset, -1, Own(partition.metadata)});
-    } else if (partition.offset < 0 && !partition.unknown && present != nullptr && may_expire &&
-               IsExpired(*present, *group)) {
-      Erase({source.group, source.topic, index}, tombstones);
     }
   }
-  Flush(tombstones);
   if (!topic.partitions.empty())
     return Commit({.id = request, .from_restore = true, .from_link = true}, commit);
   // The result may depend on offsets that are not replicated yet, so it has an entry for the error of their write.
   kafka::OffsetCommitResponse unchanged;
   unchanged.topics.emplace_back().partitions.emplace_back();
   core_.RespondWhenCommitted(request, std::move(unchanged));
+}
+
+void GroupOffsets::RemoveVanished(Group& group, const MirrorOffsets& source, ImportResult* result) {
+  if (!group.AllowsExpiry() || group.has_unknown_records || group.IsSubscribedTo(source.topic)) return;
+  const bool reads_on_source = std::ranges::any_of(
+      source.partitions, [](const auto& each) { return each.offset >= 0 || each.unknown; });
+  // Only a group that has had members here has a protocol type. They need not commit in idle partitions.
+  const bool has_moved = result->moved || !group.ListedProtocolType().empty();
+  Tombstones tombstones;
+  bool erased = false;
+  for (int32_t index = 0; index < std::ssize(source.partitions); ++index) {
+    const MirrorOffsets::Partition& partition = source.partitions[static_cast<size_t>(index)];
+    const CommittedOffset* present = LatestOf(source.group, source.topic, source.topic_id, index);
+    if (present == nullptr || partition.offset >= 0 || partition.unknown ||
+        HasOwnOffset(source.group, source.topic, source.topic_id, index))
+      continue;
+    // A group that has moved still needs its offsets after it has been deleted on the source. The source never has the
+    // start offset of an added partition.
+    const bool is_needed = has_moved || (source.has_grown && present->offset == 0 && reads_on_source);
+    if (is_needed ? !IsExpired(*present, group) : !source.may_remove) {
+      result->vanished |= !is_needed;
+      continue;
+    }
+    Erase({source.group, source.topic, index}, tombstones);
+    erased = true;
+  }
+  if (erased && !reads_on_source && ExpireGroup(group, tombstones) && group.Is(GroupState::kEmpty)) {
+    log::LimitedInfo(kModule, "Removed group {} because the source of the link has removed it.", group.id());
+    RemoveGroup(group, tombstones);
+  }
+  Flush(tombstones);
 }
 
 std::vector<AwaitedMirror> GroupOffsets::FindAwaitedMirrors(const FetchGroupRequest& request) const {
@@ -246,7 +272,14 @@ std::vector<AwaitedMirror> GroupOffsets::FindAwaitedMirrors(const FetchGroupRequ
       needs_import = true;
       lacks_offset |= LatestOf(request.group_id, topic.name, mirror->id, index) == nullptr;
     }
-    if (needs_import) awaited.push_back({std::string(topic.name.view()), lacks_offset});
+    if (!needs_import) continue;
+    bool has_own = false, has_import = false;
+    for (int32_t index = 0; index < mirror->partition_count; ++index) {
+      const CommittedOffset* offset = LatestOf(request.group_id, topic.name, mirror->id, index);
+      has_own |= offset != nullptr && !offset->imported;
+      has_import |= offset != nullptr && offset->imported && offset->offset > 0;
+    }
+    awaited.push_back({std::string(topic.name.view()), lacks_offset, has_own && !has_import});
   }
   return awaited;
 }

@@ -38,7 +38,7 @@ class GroupOffsets {
   void Commit(const Call& call, const kafka::OffsetCommitRequest& request,
               std::shared_ptr<const TransactionalWrite> transaction = nullptr);
   // Commits those of the source's offsets that have changed, and sets `result` before it returns. An imported offset
-  // of a mirror expires only here, if the source no longer has it. Responds with an OffsetCommitResponse, which has
+  // of a mirror is removed only here, if the source no longer has it. Responds with an OffsetCommitResponse, which has
   // the errors of the commit.
   void Import(RequestId request, const MirrorOffsets& source, ImportResult* result);
   // Returns the mirrors of `request`, whose topics must have their names, that need an import first.
@@ -85,6 +85,8 @@ class GroupOffsets {
                  FetchedGroup& fetched_group) const;
   void FetchAll(std::string_view group_id, const OffsetStore::Topics* offsets, bool stable,
                 FetchedGroup& fetched_group) const;
+  // Removes the imported offsets that the source lacks, and the group if nothing else remains of it.
+  void RemoveVanished(Group& group, const MirrorOffsets& source, ImportResult* result);
   const CommittedOffset* Visible(const Versioned<CommittedOffset>& slot, bool stable) const {
     return stable ? slot.Latest() : slot.Committed(core_.committed());
   }

@@ -7,6 +7,7 @@
 #include "broker/coordinator/group_driver.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/txn_offset_commit.h"
+#include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::coordinator {
@@ -188,6 +189,12 @@ constexpr int16_t kFirstFetchWithTopicIds = 10;
 constexpr int16_t kFirstFetchOfManyGroups = 8;
 constexpr int16_t kFirstFetchWithUnstableOffsets = 7;
 constexpr int16_t kFirstFetchWithGroupError = 2;
+// Sarama and Platformatic give up after four errors, so a fetch that must wait is held for this long. The heartbeats on
+// its connection wait too. Several libraries have a session timeout or a read timeout of ten seconds.
+constexpr absl::Duration kMaxFetchHold = absl::Seconds(9), kHeldFetchInterval = absl::Milliseconds(250);
+// If its assignment has changed during the request, librdkafka uses the offset beside UNSTABLE_OFFSET_COMMIT. It resets
+// its position after -1, whereas this value (RD_KAFKA_OFFSET_STORED) makes it ask again.
+constexpr int64_t kAskAgainOffset = -1000;
 
 template <typename Topics>
 size_t CountFetchElements(const std::optional<Topics>& topics) {
@@ -204,7 +211,9 @@ FetchedTopic TopicFailed(const RequestedTopic& topic, ErrorCode error) {
   failed.topic_id = topic.topic_id;
   for (const int32_t index : topic.partition_indexes) {
     failed.partitions.push_back(
-        {.partition_index = index, .committed_offset = -1, .error_code = Code(error)});
+        {.partition_index = index,
+         .committed_offset = error == ErrorCode::kUnstableOffsetCommit ? kAskAgainOffset : -1,
+         .error_code = Code(error)});
   }
   return failed;
 }
@@ -212,12 +221,13 @@ FetchedTopic TopicFailed(const RequestedTopic& topic, ErrorCode error) {
 FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int16_t version) {
   FetchedGroup failed;
   failed.group_id = Own(request.group_id);
-  if (version >= kFirstFetchWithGroupError) {
-    failed.error_code = Code(error);
-    return failed;
-  }
-  // This version has no group-level error code, so every partition gets the error.
-  if (!request.topics) return failed;
+  if (version >= kFirstFetchWithGroupError) failed.error_code = Code(error);
+  // aiokafka ignores the group's error, and resets its position unless a partition tells it to ask again.
+  const bool is_temporary =
+      error == ErrorCode::kCoordinatorLoadInProgress || error == ErrorCode::kNotCoordinator;
+  const bool in_partitions =
+      version < kFirstFetchWithGroupError || (is_temporary && version < kFirstFetchWithUnstableOffsets);
+  if (!in_partitions || !request.topics) return failed;
   for (const auto& topic : *request.topics) failed.topics.push_back(TopicFailed(topic, error));
   return failed;
 }
@@ -366,9 +376,10 @@ void KeepDescribable(FetchedGroup& fetched, int16_t version, const TopicLookup& 
   });
 }
 
+// Sets `waits` to whether a topic is being restored or is `held`.
 env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics, FetchGroupRequest request,
                                    int16_t version, bool require_stable, const TopicFilter* may_describe,
-                                   const std::vector<std::string>& held) {
+                                   const std::vector<std::string>& held, bool* waits) {
   const bool all = !request.topics;
   std::vector<FetchedTopic> unreadable;
   if (!all) RemoveRepeatedPartitions(*request.topics);
@@ -378,7 +389,8 @@ env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics
     return !topic.partitions.empty() &&
            topic.partitions[0].error_code == Code(ErrorCode::kUnstableOffsetCommit);
   };
-  if (version < kFirstFetchWithUnstableOffsets && std::ranges::any_of(unreadable, is_unstable))
+  *waits = std::ranges::any_of(unreadable, is_unstable);
+  if (version < kFirstFetchWithUnstableOffsets && *waits)
     co_return GroupFailed(original, ErrorCode::kCoordinatorLoadInProgress, version);
   GroupDriver::Operation operation = [&request, version, require_stable](GroupShard& of_group, RequestId id,
                                                                          Instant now) {
@@ -405,14 +417,15 @@ bool LacksOffset(const FetchedTopic& topic) {
 }
 
 // A consumer that finds no offset resets its position. It may have learned of a restored topic or a mirror from a
-// broker whose metadata is newer, so that answer needs current metadata.
+// broker whose metadata is newer, so that answer needs current metadata. Sets `waits` if the consumer must ask again.
 env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicLookup& topics,
                                                 const RestoreBarrier& barrier, const ImportGate& gate,
                                                 const FetchGroupRequest& request, int16_t version,
-                                                bool require_stable, const TopicFilter* may_describe) {
+                                                bool require_stable, const TopicFilter* may_describe,
+                                                bool* waits) {
   std::vector<std::string> held;
   FetchedGroup fetched =
-      co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held);
+      co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held, waits);
   if (!request.topics || fetched.error_code != 0) co_return fetched;
   const bool needs_barrier = barrier && std::ranges::any_of(fetched.topics, LacksOffset);
   if (needs_barrier) {
@@ -422,6 +435,7 @@ env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicL
       return known && !known->may_be_replaced;
     });
     const bool current = co_await barrier(knows_topics);
+    *waits |= !current;
     if (!current) co_return GroupFailed(request, ErrorCode::kCoordinatorLoadInProgress, version);
   }
   // The final import of a promotion may have followed the first read, so a former mirror is read again too.
@@ -442,7 +456,26 @@ env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicL
   }
   std::string group(request.group_id.view());
   if (!awaited.empty()) held = co_await gate(std::move(group), /*is_share_group=*/false, std::move(awaited));
-  co_return co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held);
+  co_return co_await FetchGroup(shard, topics, request, version, require_stable, may_describe, held, waits);
+}
+
+// Repeats FetchGroupBehindBarrier() while the consumer must wait, and while another attempt fits into `max_hold`.
+env::Task<FetchedGroup> FetchGroupPatiently(GroupDriver& shard, const TopicLookup& topics,
+                                            const RestoreBarrier& barrier, const ImportGate& gate,
+                                            const FetchGroupRequest& request, int16_t version,
+                                            bool require_stable, const TopicFilter* may_describe,
+                                            absl::Duration max_hold) {
+  const env::Clock& clock = env::Executor::Current()->clock();
+  const env::MonotonicTime deadline = clock.Now() + max_hold;
+  for (;;) {
+    const env::MonotonicTime began = clock.Now();
+    bool waits = false;
+    FetchedGroup fetched = co_await FetchGroupBehindBarrier(shard, topics, barrier, gate, request, version,
+                                                            require_stable, may_describe, &waits);
+    const env::MonotonicTime now = clock.Now();
+    if (!waits || now + kHeldFetchInterval + (now - began) > deadline) co_return fetched;
+    co_await env::Sleep(kHeldFetchInterval);
+  }
 }
 
 ErrorCode FirstErrorOfCommit(const GroupDriver::OperationResult& outcome) {
@@ -578,8 +611,9 @@ env::Task<kafka::OffsetFetchResponse> OffsetRequests::Fetch(const kafka::OffsetF
     }
     GroupDriver& shard = shards_.For(group.group_id);
     const bool require_stable = request.require_stable && version >= kFirstFetchWithUnstableOffsets;
-    FetchedGroup fetched = co_await FetchGroupBehindBarrier(shard, topics_, barrier_, gate_, group, version,
-                                                            require_stable, &may_describe);
+    const absl::Duration max_hold = groups.size() == 1 ? kMaxFetchHold : absl::ZeroDuration();
+    FetchedGroup fetched = co_await FetchGroupPatiently(shard, topics_, barrier_, gate_, group, version,
+                                                        require_stable, &may_describe, max_hold);
     const size_t bytes = FetchedBytes(fetched);
     response_bytes += bytes;
     const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + fetched.group_id.size() + bytes;

@@ -42,6 +42,7 @@ class OffsetRequests {
   // A partition is reported to have no offset only after the barrier, and otherwise gets a retriable error.
   // The same holds for the gate and a named partition of a mirror in which the group has no own offset. A request for
   // all offsets comes from a tool, and may concern no mirror, so it gets the last import without a delay.
+  // A request of one group that must wait for a restore, the barrier or the gate gets its error only after some seconds.
   env::Task<kafka::OffsetFetchResponse> Fetch(const kafka::OffsetFetchRequest& request, int16_t version,
                                               TopicFilter may_describe_group, TopicFilter may_describe,
                                               ResponseGate may_hold = nullptr) const;

@@ -60,6 +60,33 @@ TEST_F(OffsetRequestsTest, OnlyTheImportReachesATopicThatIsBeingRestored) {
   EXPECT_EQ(Fetched("other"), 8);
 }
 
+TEST_F(OffsetRequestsTest, AFetchThatMustWaitIsHeldAndThenGetsAnErrorInEachPartition) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(CommitError(Commit("g", 7)), 0);
+  topics_.restoring = true;
+  kafka::OffsetFetchRequest fetch;
+  fetch.group_id = "g";
+  fetch.topics->push_back({"t", {0}});
+  const env::Clock& clock = node_.env().clock;
+  for (int16_t version = 1; version <= 7; ++version) {
+    SCOPED_TRACE(version);
+    const env::MonotonicTime began = clock.Now();
+    const auto entry =
+        Do(coordinator_->offsets().Fetch(fetch, version, nullptr, nullptr)).topics.at(0).partitions.at(0);
+    EXPECT_EQ(entry.error_code,
+              Code(version < 7 ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kUnstableOffsetCommit));
+    EXPECT_EQ(entry.committed_offset, version < 7 ? -1 : -1000);
+    EXPECT_GT(clock.Now() - began, absl::Seconds(8));
+    EXPECT_LT(clock.Now() - began, absl::Seconds(10));
+  }
+  const env::MonotonicTime began = clock.Now();
+  env::Executor& executor = *node_.env().executors[0];
+  executor.Post([&] { executor.RunAfter(absl::Seconds(3), [this] { topics_.restoring = false; }); });
+  EXPECT_EQ(Fetched("g"), 7);
+  EXPECT_LT(clock.Now() - began, absl::Seconds(4));
+}
+
 env::Task<bool> BarrierResult(bool current) { co_return current; }
 
 TEST_F(OffsetRequestsTest, ReportsNoOffsetOnlyWithCurrentMetadata) {

@@ -404,6 +404,33 @@ env::Task<ImportResult> ShareRequests::Import(const MirrorOffsets& source) const
   co_return result;
 }
 
+env::Task<ImportResult> ShareRequests::RemoveImport(const MirrorOffsets& source) const {
+  GroupDriver& driver = shards_.For(source.group);
+  ImportResult result;
+  absl::AnyInvocable<void(const GroupShard&)> find = [&](const GroupShard& shard) {
+    const ShareGroup* group = shard.FindShareGroup(source.group);
+    if (group == nullptr || !group->state_topics().contains(source.topic_id)) return;
+    result.moved = !group->state_topics().at(source.topic_id).initialized.empty();
+    result.vanished = !result.moved && group->member_count() == 0;
+  };
+  result.error = co_await driver.Inspect(std::move(find));
+  if (!result.vanished || !source.may_remove) co_return result;
+  ShareStateJob job{.group_id = source.group};
+  job.topics.push_back({source.topic_id, source.topic});
+  GroupDriver::Operation plan = [&job](GroupShard& shard, RequestId id, Instant now) {
+    return shard.PlanShareDeletion({.id = id, .from_link = true}, /*all_topics=*/false, &job, now);
+  };
+  const ShareJobResponse done = co_await PerformShareJob(driver, persister_, job, std::move(plan));
+  result.error = done.error_code != 0 ? static_cast<ErrorCode>(done.error_code) : job.topics[0].error.code;
+  if (result.error != ErrorCode::kNone) co_return result;
+  // The shard refuses to delete a group that is still in use.
+  GroupDriver::Operation remove = [&source](GroupShard& shard, RequestId id, Instant now) {
+    return shard.DeleteGroups({.id = id}, {source.group}, now);
+  };
+  const auto removed = co_await driver.Execute(std::move(remove), /*writes=*/true);
+  co_return ImportResult{removed.error};
+}
+
 env::Task<kafka::DeleteShareGroupOffsetsResponse> ShareRequests::DeleteOffsets(
     const kafka::DeleteShareGroupOffsetsRequest& request, TopicFilter may_read) const {
   using Result = kafka::DeleteShareGroupOffsetsResponse;

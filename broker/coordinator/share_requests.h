@@ -63,6 +63,9 @@ class ShareRequests {
   // Imports the start offsets of a mirror, unless the group has begun to consume it here. A partition for which the
   // source has no start offset begins at 0, so that no record is skipped. `source` must outlive the task.
   env::Task<ImportResult> Import(const MirrorOffsets& source) const;
+  // Handles a mirror for which the source has no state. It removes the imported one unless the group has members, and
+  // then the group if it has no other topic.
+  env::Task<ImportResult> RemoveImport(const MirrorOffsets& source) const;
 
  private:
   env::Task<kafka::AlterShareGroupOffsetsResponse> Alter(RequestOrigin origin,

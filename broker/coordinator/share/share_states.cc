@@ -202,6 +202,10 @@ void ShareStates::PlanDeletion(const Call& call, bool all_topics, ShareStateJob*
     return Refuse(call, *error);
   ShareGroup& group = *core_.Find<ShareGroup>(job->group_id);
   ShareTopics topics = group.state_topics();
+  for (const ShareStateJob::Topic& topic : job->topics) {
+    if (call.from_link && !AcceptsImport(topics, topic.name, topic.id))
+      return Refuse(call, {ErrorCode::kUnknownTopicId});
+  }
   if (all_topics) {
     for (const auto& [id, listed] : topics) job->topics.push_back({id, listed.name});
   }

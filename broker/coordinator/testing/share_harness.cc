@@ -70,8 +70,12 @@ ShareHarness::ShareHarness(GroupConfig config) {
   parts.share_persister = &persister_;
   coordinator_ = std::make_unique<GroupCoordinator>(config, parts);
   coordinator_->set_import_gate([this](const std::string&, bool, const std::vector<AwaitedMirror>& mirrors) {
-    for (const AwaitedMirror& mirror : mirrors)
-      gate_calls_ += fmt::format("gate: {}{}\n", mirror.topic, mirror.lacks_offset ? " lacks an offset" : "");
+    for (const AwaitedMirror& mirror : mirrors) {
+      const std::string call =
+          fmt::format("gate: {}{}{}\n", mirror.topic, mirror.lacks_offset ? " lacks an offset" : "",
+                      mirror.is_own ? ", own group" : "");
+      if (!gate_calls_.ends_with(call)) gate_calls_ += call;
+    }
     return HeldMirrors(held_);
   });
   Run("reload");
@@ -261,10 +265,15 @@ std::string ShareHarness::Copy(const TextCommand& command) {
   for (const std::string& offset : command.List("from"))
     source.partitions.push_back(
         {offset == "?" ? -1 : std::stoll(offset), metadata, offset == "?", command.Int("end", 100)});
-  const ImportResult result = command.Field("share") ? Do(coordinator_->share_requests().Import(source))
-                                                     : Do(coordinator_->offsets().Import(source));
+  source.may_remove = command.Field("remove").has_value();
+  source.has_grown = command.Field("grown").has_value();
+  const ShareRequests& shares = coordinator_->share_requests();
+  const ImportResult result = !command.Field("share")     ? Do(coordinator_->offsets().Import(source))
+                              : source.partitions.empty() ? Do(shares.RemoveImport(source))
+                                                          : Do(shares.Import(source));
   return ErrorText(Code(result.error)) + (result.behind ? " behind" : "") +
-         (result.unknown ? " unknown" : "") + (result.moved ? " moved" : "");
+         (result.unknown ? " unknown" : "") + (result.moved ? " moved" : "") +
+         (result.vanished ? " vanished" : "");
 }
 
 std::string ShareHarness::Position(const TextCommand& command) {

@@ -35,7 +35,8 @@ class ShareHarness {
   //   persister [skip=N] [error=1] [effect=1] [delay=MS]   Sets the outcome of the call after the next N ones.
   //   mirror T, promote T                    Makes a topic a mirror, or writable again.
   //   copy T from=OFFSETS [end= metadata= share=1]   Imports offsets by index. "?" is unknown, and -1 is none.
-  //   gate [hold=]                           Sets the topics that the ImportGate holds. Its calls are shown.
+  //        [remove=1 grown=1]                Sets MirrorOffsets::may_remove and MirrorOffsets::has_grown.
+  //   gate [hold=]                           Sets the topics that the ImportGate holds. Its distinct calls are shown.
   //   position [T] [partitions= version=]    Fetches committed offsets, and `commit [offset=]` sets that of t-0.
   //   advance ms=N, fail-writes, commit-writes, reload
   std::string Run(std::string_view command);
