@@ -17,19 +17,19 @@ std::string_view NameIn(std::span<const std::string_view> names, Enum value) {
 
 DOHLE_JSON_MEMBERS(Problem, reason, topic, partition, message)
 DOHLE_JSON_MEMBERS(Mirror, cluster_id, topic_id, phase, step, complete_ms, missed_offsets, stopped, grown_ms,
-                   grown_from)
+                   grown_from, imported_groups)
 DOHLE_JSON_MEMBERS(Promotion, cluster_id, topic_id, time_ms, failover, end_offsets, missed_offsets)
 DOHLE_JSON_TUPLE(LedPartition, partition, leader_epoch)
 DOHLE_JSON_TUPLE(Skip, partition, first_offset, end_offset)
 DOHLE_JSON_MEMBERS(CopyReport, topic_id, step, partitions, end_offsets, lag_records, current, behind_ms,
                    quiet_ms, open_transactions, ended, skips, problems)
 DOHLE_JSON_MEMBERS(GroupStatus, name, state, active_on_source)
-DOHLE_JSON_MEMBERS(TopicImport, topic_id, step, blocker)
+DOHLE_JSON_MEMBERS(TopicImport, topic_id, step, blocker, imported_groups)
 DOHLE_JSON_MEMBERS(ImportReport, shards, topics, groups, group_count, problems)
 DOHLE_JSON_MEMBERS(BrokerReport, broker, topics, offsets)
 DOHLE_JSON_MEMBERS(Request, operation, topics)
 DOHLE_JSON_MEMBERS(TopicStatus, name, phase, partitions, lag_records, lag_ms, last_known_lag_records,
-                   complete_ms, open_transactions, missed_offsets, blockers, promotion)
+                   complete_ms, open_transactions, missed_offsets, blockers, warnings, promotion)
 DOHLE_JSON_MEMBERS(LinkStatus, bootstrap_servers, source_cluster_id, source_listed, topics, groups,
                    group_count, problems, topics_pattern, exclude_pattern)
 
@@ -50,7 +50,7 @@ std::string_view Name(Phase phase) {
 }
 
 std::string_view Name(GroupStatus::State state) {
-  static constexpr std::string_view kNames[] = {"Copied", "Behind", "Moved"};
+  static constexpr std::string_view kNames[] = {"Copied", "Behind", "Moved", "Uncommitted", "Excluded"};
   return NameIn(kNames, state);
 }
 

@@ -84,6 +84,9 @@ struct Mirror {
   // growths within kGrowthWindowMs of each other.
   int64_t grown_ms = -1;
   int32_t grown_from = 0;
+  // It is set once all coordinators have imported the offsets of all groups, to TopicImport::imported_groups. From then
+  // on, a missing offset counts as missing on the source too while the source does not respond.
+  int64_t imported_groups = -1;
 
   friend bool operator==(const Mirror&, const Mirror&) = default;
 };
@@ -131,9 +134,11 @@ struct CopyReport {
 
 struct GroupStatus {
   enum class State {
-    kCopied,  // The local offsets equal those that the source had at the last import.
-    kBehind,  // The group is ahead of the records that have arrived.
-    kMoved,   // The group has committed here, so its offsets are its own.
+    kCopied,       // The local offsets equal those that the source had at the last import.
+    kBehind,       // The group is ahead of the records that have arrived.
+    kMoved,        // The group has committed here, so its offsets are its own.
+    kUncommitted,  // Its members on the source read a mirror's topic, but it has no offsets there.
+    kExcluded,     // Its members on the source read a mirror's topic, but dohle.link.groups leaves it out.
   };
   std::string name;
   State state = State::kCopied;
@@ -143,12 +148,16 @@ struct GroupStatus {
 // Returns a name such as "Copied".
 std::string_view Name(GroupStatus::State state);
 
-// The result of the last import for a mirror whose promotion is requested. That import began in `step`.
+// The result of the last import for a mirror. That import began in `step`. In kCopying, a broker omits the entry unless
+// it has a blocker or a new value for the mirror's record.
 struct TopicImport {
   TopicId topic_id;
   int64_t step = -1;
   // It is empty if all offsets are final and replicated. Otherwise, a sentence names a group and the obstacle.
+  // In kCopying, it names only an obstacle that has lasted for two imports.
   std::string blocker;
+  // If no group lacks an offset that the source has, this is the CRC-32C of dohle.link.groups.
+  int64_t imported_groups = -1;
 };
 
 // The state of the groups that a broker coordinates.
@@ -198,6 +207,7 @@ struct TopicStatus {
   int64_t missed_offsets = 0;
   // Each sentence states why a promotion could not complete now, whether or not one is requested.
   std::vector<std::string> blockers;
+  std::vector<std::string> warnings;   // The result of TopicWarnings() for a mirror.
   std::optional<Promotion> promotion;  // It is set in kPromoted, unless the topic has been deleted since.
 };
 

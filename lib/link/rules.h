@@ -1,8 +1,11 @@
-// Decides which topics and groups the link copies, and which settings a mirror gets. Everything here is pure.
+// Decides which topics and groups the link copies, which settings a mirror gets, and what users must
+// know in advance. Everything here is pure.
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/status.h"
 #include "lib/kafka/settings/config_def.h"
@@ -30,5 +33,9 @@ class Selection {
 // (lib/kafka/link_properties.h). If the source omits a setting of the retention, the result keeps all records.
 // Returns kInvalidArgument, which names the setting, if Dohle cannot use a value.
 StatusOr<kafka::ConfigMap> MirrorSettings(const kafka::ConfigMap& effective);
+
+// Returns what may later stop the mirror of `topic`, delay its promotion or disturb an application. `settings` are those
+// of the mirror. Each entry has sentences about "it", with the remedy.
+std::vector<std::string> TopicWarnings(std::string_view topic, const kafka::ConfigMap& settings);
 
 }  // namespace dohle::link

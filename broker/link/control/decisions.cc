@@ -225,6 +225,9 @@ std::optional<Mirror> NextMirror(const MetadataImage& image, LinkState* state, c
     if (state->source->topics.contains(name) && !LacksPartitions(*topic, *state->source))
       memory.complete_ms = std::max(memory.complete_ms, std::min(copied_ms, listed_ms));
   }
+  const int64_t imported_groups =
+      ImportProgressOf(image, *state, topic->id, mirror->step, now_ms).imported_groups;
+  if (imported_groups >= 0) next.imported_groups = imported_groups;
   for (const Problem& problem : progress.problems) {
     const bool is_final = problem.reason == Reason::kTopicRecreated ||
                           problem.reason == Reason::kTopicTruncated ||

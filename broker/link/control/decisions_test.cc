@@ -130,6 +130,32 @@ TEST_F(LinkDecisionsTest, CreatesAMirrorAndFollowsItsSource) {
   EXPECT_EQ(image().configs.Topic("orders").at("retention.ms"), "5");
 }
 
+TEST_F(LinkDecisionsTest, RecordsThatAllCoordinatorsHaveImportedTheirGroups) {
+  Follow();
+  const auto complete = [](BrokerReport& report) { report.offsets.topics[0].imported_groups = 7; };
+  Report(complete);
+  EXPECT_EQ(MirrorOf(image(), "orders")->imported_groups, -1);
+  for (const int broker : {1, 2}) {
+    BrokerReport report = QuietReport(broker);
+    complete(report);
+    state_.Add(std::move(report), cluster_.now_ms);
+  }
+  Advance();
+  Report();
+  EXPECT_EQ(MirrorOf(image(), "orders")->imported_groups, 7);
+}
+
+TEST_F(LinkDecisionsTest, NamesObstaclesBeforeAPromotionIsRequested) {
+  (*listed().settings)["errors.deadletterqueue.group.enable"] = "true";
+  Follow();
+  Report([](BrokerReport& report) { report.offsets.topics[0].blocker = "A group never commits."; });
+  EXPECT_THAT(Orders().blockers, ::testing::ElementsAre("A group never commits."));
+  EXPECT_THAT(Orders().warnings, ::testing::ElementsAre(::testing::HasSubstr("dead letters")));
+  EXPECT_THAT(TopicWarnings("__CruiseControlMetrics", {}),
+              ::testing::ElementsAre(::testing::HasSubstr("Exclude it")));
+  EXPECT_TRUE(TopicWarnings("orders", {{"cleanup.policy", "compact"}}).empty());
+}
+
 TEST_F(LinkDecisionsTest, RefusesAnExcessiveTopicAndAnOldBroker) {
   listed().partitions = 200'000;
   EXPECT_FALSE(Follow().ok());

@@ -67,21 +67,13 @@ int32_t CombineReports(const LinkState& state, const metadata::TopicImage& topic
 // Returns why the offsets of the groups are not final yet, or an empty string.
 std::string ImportBlocker(const metadata::MetadataImage& image, const LinkState& state, const TopicId& topic,
                           int64_t step, int64_t now_ms) {
-  const metadata::TopicImage* shards = image.topics.Find(kafka::kConsumerOffsetsTopic);
-  if (shards == nullptr) return "The topic __consumer_offsets cannot be created yet. Start all brokers.";
-  std::set<int32_t> covered;
-  for (const auto& [broker, received] : state.reports) {
-    const ImportReport& report = received.offsets;
-    const auto found = std::ranges::find(report.topics, topic, &TopicImport::topic_id);
-    if (found == report.topics.end() || found->step != step ||
-        !IsFromLeader(shards, broker, received, report.shards, now_ms))
-      continue;
-    if (!found->blocker.empty()) return found->blocker;
-    for (const LedPartition& led : report.shards) covered.insert(led.partition);
-  }
-  const int32_t missing = FirstUncovered(*shards, covered);
-  if (missing < 0) return "";
-  return fmt::format("The groups in partition {} of __consumer_offsets await their final offsets.", missing);
+  if (!image.topics.ids.Contains(kafka::kConsumerOffsetsTopic))
+    return "The topic __consumer_offsets cannot be created yet. Start all brokers.";
+  const ImportProgress progress = ImportProgressOf(image, state, topic, step, now_ms);
+  if (!progress.blockers.empty()) return progress.blockers.front();
+  if (progress.missing_shard < 0) return "";
+  return fmt::format("The groups in partition {} of __consumer_offsets await their final offsets.",
+                     progress.missing_shard);
 }
 
 // Returns why the source's listing prevents a promotion, or an empty string.
@@ -103,6 +95,7 @@ std::string ListingBlocker(const metadata::MetadataImage& image, const LinkState
 
 void LinkState::Add(BrokerReport report, int64_t now_ms) {
   Report& stored = reports[NodeId(report.broker)] = {now_ms, {}, std::move(report.offsets)};
+  std::ranges::sort(stored.offsets.topics, {}, &TopicImport::topic_id);
   for (CopyReport& topic : report.topics) stored.topics[topic.topic_id] = std::move(topic);
 }
 
@@ -157,6 +150,28 @@ bool IsFromLeader(const metadata::TopicImage* topic, NodeId broker, const LinkSt
            return partition != nullptr && partition->leader == broker &&
                   partition->leader_epoch.value() == led.leader_epoch;
          });
+}
+
+ImportProgress ImportProgressOf(const metadata::MetadataImage& image, const LinkState& state, TopicId topic,
+                                int64_t step, int64_t now_ms) {
+  const metadata::TopicImage* shards = image.topics.Find(kafka::kConsumerOffsetsTopic);
+  ImportProgress progress;
+  std::set<int32_t> covered;
+  std::set<int64_t> imported_groups;
+  for (const auto& [broker, received] : state.reports) {
+    const ImportReport& report = received.offsets;
+    const auto found = std::ranges::lower_bound(report.topics, topic, {}, &TopicImport::topic_id);
+    if (found == report.topics.end() || found->topic_id != topic || found->step != step ||
+        !IsFromLeader(shards, broker, received, report.shards, now_ms))
+      continue;
+    if (!found->blocker.empty()) progress.blockers.push_back(found->blocker);
+    if (!report.shards.empty()) imported_groups.insert(found->imported_groups);
+    for (const LedPartition& led : report.shards) covered.insert(led.partition);
+  }
+  progress.missing_shard = shards == nullptr ? 0 : FirstUncovered(*shards, covered);
+  if (progress.missing_shard < 0 && imported_groups.size() == 1)
+    progress.imported_groups = *imported_groups.begin();
+  return progress;
 }
 
 Progress ProgressOf(const metadata::MetadataImage& image, const LinkState& state,

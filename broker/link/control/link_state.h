@@ -58,7 +58,7 @@ struct LinkState {
   struct Report {
     int64_t time_ms = 0;
     std::map<TopicId, CopyReport> topics;
-    ImportReport offsets;
+    ImportReport offsets;  // Its topics are sorted by id.
   };
   struct Memory {
     int64_t last_known_lag_records = -1, complete_ms = -1;  // See TopicStatus.
@@ -90,6 +90,15 @@ bool LacksPartitions(const metadata::TopicImage& topic, const SourceView& source
 // Returns whether `report` is recent, and `broker` still leads all `partitions` of `topic` in the same epochs.
 bool IsFromLeader(const metadata::TopicImage* topic, NodeId broker, const LinkState::Report& report,
                   const std::vector<LedPartition>& partitions, int64_t now_ms);
+
+// Combines what the current coordinators report about one mirror in its current step.
+struct ImportProgress {
+  std::vector<std::string> blockers;  // Each coordinator names at most one.
+  int32_t missing_shard = -1;         // A partition of __consumer_offsets without a report.
+  int64_t imported_groups = -1;       // It is set if all coordinators report this value.
+};
+ImportProgress ImportProgressOf(const metadata::MetadataImage& image, const LinkState& state, TopicId topic,
+                                int64_t step, int64_t now_ms);
 
 struct Progress {
   // Combines the reports of the current leaders. Its lag, times and flags are unknown or false unless they cover all

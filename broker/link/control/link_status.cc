@@ -34,6 +34,13 @@ void DescribeMirror(const metadata::MetadataImage& image, const LinkState& state
   status->open_transactions = total.open_transactions;
   status->missed_offsets = mirror.missed_offsets;
   status->blockers = std::move(progress.blockers);
+  if (mirror.phase < Phase::kFinishing && !mirror.stopped) {
+    // The promotion will meet these obstacles in its last phase, when the producers have been stopped.
+    for (std::string& blocker : ImportProgressOf(image, state, topic->id, mirror.step, now_ms).blockers) {
+      if (std::ranges::count(status->blockers, blocker) == 0) status->blockers.push_back(std::move(blocker));
+    }
+  }
+  status->warnings = TopicWarnings(status->name, image.configs.Topic(status->name));
   if (mirror.phase == Phase::kFinishing && status->blockers.empty())
     status->blockers.push_back("The controller is comparing the end offsets with the source's again.");
   if (mirror.stopped) problems->push_back(*mirror.stopped);

@@ -4,7 +4,8 @@
 
 #include "absl/strings/match.h"
 #include "broker/coordinator/group_shard.h"
-#include "broker/link/offsets/import_rules.h"
+#include "broker/coordinator/share/share_group.h"
+#include "lib/base/crc32c.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/run_on.h"
 #include "lib/kafka/internal_topics.h"
@@ -22,7 +23,7 @@ constexpr absl::Duration kImportRequestTimeout = absl::Seconds(5);
 constexpr absl::Duration kMaxImportWait = absl::Seconds(2);
 // A consumer that has not repeated its request for this long has given up.
 constexpr absl::Duration kImportRetryWindow = absl::Seconds(10);
-constexpr size_t kGroupsPerImport = 200, kConcurrentImports = 16, kMaxImportProblems = 5;
+constexpr size_t kGroupsPerImport = 200, kConcurrentImports = 16;
 constexpr size_t kMaxSourceGroups = 100'000, kMaxGapsPerGroup = 100;
 constexpr size_t kMaxAskedBytesPerRound = size_t{1} << 20, kBytesPerAskedGroup = 512;
 
@@ -48,6 +49,16 @@ env::Task<StatusOr<int64_t>> SumCoordinatorEpochs(kafka::client::ClusterClient& 
   co_return sum;
 }
 
+size_t BytesOf(const std::vector<StatusOr<std::vector<kafka::client::CommittedOffset>>>& read) {
+  size_t bytes = 0;
+  for (const auto& offsets : read) {
+    if (!offsets.ok()) continue;
+    for (const kafka::client::CommittedOffset& offset : *offsets)
+      bytes += sizeof(offset) + offset.topic.size() + offset.metadata.size();
+  }
+  return bytes;
+}
+
 env::Task<void> StoreStarts(coordinator::GroupCoordinator& groups, const coordinator::MirrorOffsets& starts) {
   (void)co_await groups.offsets().Import(starts);
 }
@@ -55,25 +66,14 @@ env::Task<void> StoreStarts(coordinator::GroupCoordinator& groups, const coordin
 }  // namespace
 
 struct OffsetImporter::Group : GroupImport {
-  bool share = false;
-  bool known = false;  // True if the source lists the group, or it has imported offsets.
   std::optional<kafka::client::GroupListing> listing;  // It is set if the last listing had the group.
-  std::set<std::string> topics;  // It has asked for these mirrors, or has imported offsets of them.
-  // These are the tickets of the newest read that has ended, and of the newest one whose import has ended too.
-  uint64_t read = 0, finished = 0;
+  std::set<std::string> topics;           // It has asked for these mirrors, or has imported offsets of them.
+  uint64_t read = 0;                      // The ticket of the newest read that has ended.
   env::MonotonicTime asked_until;         // A consumer may repeat its request until this time.
   std::optional<uint64_t> waiting_since;  // The last ticket before the first request that was refused.
   // It announces the end of an import that is requested and has not started.
   std::shared_ptr<env::StopSignal> next;
   bool importing = false;  // True while ImportOnDemand() runs.
-};
-
-struct OffsetImporter::Target {
-  TopicId id;
-  Mirror mirror;
-  std::optional<ImportGap> gap;  // It is set if nothing may be imported.
-  std::vector<int64_t> ends;     // The high watermark of each local partition, or -1.
-  size_t source_partitions = 0;
 };
 
 OffsetImporter::OffsetImporter(env::Env& env, Parts parts)
@@ -114,6 +114,8 @@ void OffsetImporter::RefreshSelection() {
   listed_shards_.clear();
 }
 
+int64_t OffsetImporter::SelectionChecksum() const { return Crc32c(pattern_); }
+
 const std::shared_ptr<OffsetImporter::Group>& OffsetImporter::GroupOf(const std::string& id, bool share) {
   std::shared_ptr<Group>& group = groups_[{id, share}];
   if (group == nullptr) {
@@ -138,6 +140,7 @@ env::Task<void> OffsetImporter::Run(env::RunningTasks::Hold) {
       report_ = ImportReport();
       groups_.clear();
       listed_shards_.clear();
+      unanswered_since_.reset();
       co_await wake_.WaitFor(absl::InfiniteDuration());
       continue;
     }
@@ -236,16 +239,19 @@ env::Task<ImportReport> OffsetImporter::ImportAll(metadata::ImagePtr image, std:
   for (const auto& [index, partition] : offsets_topic->partitions) {
     if (partition.leader == parts_.node_id) shards.insert(index);
   }
-  const uint64_t ticket = ++tickets_;
-  const env::MonotonicTime started = env_.clock.Now();
-  StatusOr<Targets> targets = Targets();
-  if (!shards.empty()) targets = co_await Verify(mirrors);
-  const Status listed = co_await FindGroups(&shards, promoting, targets.status());
+  ImportRound round{.ticket = ++tickets_};
+  if (!unanswered_since_) unanswered_since_ = env_.clock.Now();
+  if (shards.empty()) unanswered_since_.reset();
+  if (!shards.empty()) round.targets = co_await Verify(mirrors);
+  const Status listed = co_await FindGroups(&shards, promoting, &round);
+  if (!listed.ok()) round.unlisted = ExplainFailure("The groups", listed);
+  round.selection_checksum = SelectionChecksum();
   // Each of the source's coordinators has its own batches, so that an unreachable one does not delay the others.
   std::vector<Groups> batches;
   std::map<std::pair<NodeId, bool>, size_t> open_batches;
   for (const auto& [key, group] : groups_) {
-    if (!targets.ok()) NoteFailure(*group, ticket, started, targets.status());
+    if (!round.targets.ok()) NoteFailure(*group, round.ticket, round.targets.status());
+    round.groups.push_back(group);
     const NodeId coordinator = group->listing ? group->listing->coordinator : kNoNode;
     size_t& index = open_batches.try_emplace({coordinator, group->share}, batches.size()).first->second;
     if (index < batches.size() && batches[index].size() == kGroupsPerImport) index = batches.size();
@@ -255,54 +261,39 @@ env::Task<ImportReport> OffsetImporter::ImportAll(metadata::ImagePtr image, std:
   absl::AnyInvocable<env::Task<void>(size_t)> import_batch = [&](size_t i) {
     return DescribeAndImport(batches[i]);
   };
-  if (targets.ok()) co_await env::ForEachBounded(batches.size(), kConcurrentImports, std::move(import_batch));
-
-  std::map<std::string, std::string> blockers;  // The empty name stands for all topics.
-  const auto add = [&](const Problem& problem, bool is_fault) {
-    blockers.try_emplace(problem.topic, problem.message);
-    if (is_fault && report.problems.size() < kMaxImportProblems) report.problems.push_back(problem);
-  };
-  if (!listed.ok()) add(ExplainFailure("The groups", listed), true);
-  for (const Groups& batch : batches) {
-    for (const std::shared_ptr<Group>& group : batch) {
-      if (group->error) add(*group->error, targets.ok());
-      if (group->finished < ticket)
-        blockers.try_emplace("", fmt::format("Group {:.256} is being imported.", group->id));
-      for (const auto& [topic, gap] : group->gaps) {
-        if (mirrors.contains(topic))
-          add({Reason::kOffsetsNotCopied, topic, -1, ExplainGap(group->id, topic, gap)},
-              gap.kind == ImportGap::Kind::kFailed);
-      }
-      if (group->state && static_cast<size_t>(++report.group_count) <= kMaxListedGroups)
-        report.groups.push_back({group->id.substr(0, 1024), *group->state, group->active});
-    }
-  }
-  for (const std::string& name : mirrors) {
-    // The source hides the offsets of a topic that the link may not describe, so no group has a gap for it.
-    if (targets.ok() && targets->contains(name) && targets->at(name).gap)
-      blockers.try_emplace(name, fmt::format("The offsets in topic {} cannot be imported. {}", name,
-                                             targets->at(name).gap->cause));
-    const Mirror mirror = *MirrorOf(*image, name);
-    if (mirror.phase != Phase::kCopying)
-      report.topics.push_back(
-          {image->topics.Find(name)->id, mirror.step, blockers[blockers[""].empty() ? name : ""]});
-  }
+  if (round.targets.ok())
+    co_await env::ForEachBounded(batches.size(), kConcurrentImports, std::move(import_batch));
+  report = co_await reporter_.Report(round, *image, mirrors);
   for (const PartitionIndex shard : shards)
     report.shards.push_back({shard.value(), offsets_topic->Partition(shard)->leader_epoch.value()});
   co_return report;
 }
 
-env::Task<Status> OffsetImporter::FindGroups(std::set<PartitionIndex>* shards, bool promoting,
-                                             Status source_status) {
-  std::map<std::string, std::set<std::string>> imported;
-  std::set<PartitionIndex> loaded;
-  const coordinator::GroupCoordinator::GroupVisitor visit = [&imported](PartitionIndex,
-                                                                        const coordinator::GroupView& view) {
+env::Task<std::map<std::pair<std::string, bool>, std::set<std::string>>> OffsetImporter::FindImports(
+    std::set<PartitionIndex>* loaded) {
+  std::map<std::pair<std::string, bool>, std::set<std::string>> imported;
+  const metadata::ImagePtr image = parts_.cache.Current();
+  const coordinator::GroupCoordinator::GroupVisitor visit = [&](PartitionIndex,
+                                                                const coordinator::GroupView& view) {
     for (const coordinator::GroupView::Offset& offset : view.offsets) {
-      if (offset.committed->imported) imported[view.group.id()].emplace(offset.topic);
+      if (offset.committed->imported) imported[{view.group.id(), false}].emplace(offset.topic);
+    }
+    const auto* share = coordinator::GroupAs<const coordinator::ShareGroup>(&view.group);
+    if (share == nullptr || share->member_count() > 0) return;
+    for (const auto& [id, topic] : share->state_topics()) {
+      if (topic.initialized.empty() && MirrorOf(*image, topic.name))
+        imported[{share->id(), true}].insert(topic.name);
     }
   };
-  co_await parts_.groups.VisitGroups(visit, &loaded);
+  co_await parts_.groups.VisitGroups(visit, loaded);
+  co_return imported;
+}
+
+env::Task<Status> OffsetImporter::FindGroups(std::set<PartitionIndex>* shards, bool promoting,
+                                             ImportRound* round) {
+  const Status source_status = round->targets.status();
+  std::set<PartitionIndex> loaded;
+  auto imported = co_await FindImports(&loaded);
   std::erase_if(*shards, [&loaded](PartitionIndex shard) { return !loaded.contains(shard); });
   std::erase_if(listed_shards_, [shards](PartitionIndex shard) { return !shards->contains(shard); });
   kafka::client::GroupListings listings{{}, source_status};
@@ -330,14 +321,18 @@ env::Task<Status> OffsetImporter::FindGroups(std::set<PartitionIndex>* shards, b
     if (listings.status.ok()) group->known = false;
   }
   for (const kafka::client::GroupListing& listing : listings.groups) {
+    if (!Selects(listing.id) && listing.state != "Empty" &&
+        shards->contains(parts_.groups.PartitionFor(listing.id)))
+      round->excluded.push_back(listing);
     if (!is_wanted(listing.id)) continue;
     Group& group = *GroupOf(listing.id, absl::EqualsIgnoreCase(listing.type, "share"));
     group.known = true;
     group.listing = listing;
+    group.complete = group.complete.value_or(false);
   }
-  for (auto& [id, topics] : imported) {
-    if (!is_wanted(id)) continue;
-    Group& group = *GroupOf(id, /*share=*/false);
+  for (auto& [key, topics] : imported) {
+    if (!is_wanted(key.first)) continue;
+    Group& group = *GroupOf(key.first, /*share=*/key.second);
     group.known = true;
     group.topics.merge(topics);
   }
@@ -382,7 +377,10 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
   const uint64_t ticket = ++tickets_;
   const env::MonotonicTime started = env_.clock.Now();
   std::vector<std::string> ids;
-  for (const std::shared_ptr<Group>& group : groups) ids.push_back(group->id);
+  for (const std::shared_ptr<Group>& group : groups) {
+    ids.push_back(group->id);
+    if (!group->unanswered_since) group->unanswered_since = started;
+  }
   std::vector<SourceOffsets> read;
   if (groups.front()->share) {
     const auto all = co_await admin_.FetchShareOffsets(ids);
@@ -397,6 +395,7 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
   } else {
     read = co_await admin_.FetchStableOffsets(ids);
   }
+  const ResponseBudget::Charge charge = parts_.source.budget().Take(BytesOf(read));
   std::set<std::string> topics;
   for (size_t i = 0; i < groups.size(); ++i) {
     const bool lacks_share_groups =
@@ -419,10 +418,10 @@ env::Task<void> OffsetImporter::Import(Groups groups) {
   }
   for (size_t i = 0; i < groups.size(); ++i) {
     if (read[i].ok() && !targets.ok()) read[i] = targets.status();
-    if (!read[i].ok()) NoteFailure(*groups[i], ticket, started, read[i].status());
+    if (!read[i].ok()) NoteFailure(*groups[i], ticket, read[i].status());
   }
   absl::AnyInvocable<env::Task<void>(size_t)> store = [&](size_t i) {
-    return Store(*groups[i], ticket, read[i], *targets);
+    return Store(*groups[i], ticket, started, read[i], *targets);
   };
   if (targets.ok()) co_await env::ForEachBounded(groups.size(), kConcurrentImports, std::move(store));
 }
@@ -464,7 +463,8 @@ env::Task<StatusOr<OffsetImporter::Targets>> OffsetImporter::Verify(std::set<std
       co_return MakeStatus(StatusCode::kAborted, "the link's address leads to another cluster, {}",
                            listing.cluster_id);
     const SourceTopic& found = listing.topics.at(name);
-    target.source_partitions = found.partitions.size();
+    for (const SourcePartition& partition : found.partitions)
+      target.source_leaders.push_back(partition.leader);
     if (is_foreign) {
       target.gap = ImportGap{ImportGap::Kind::kFailed,
                              "The mirror stems from another cluster. Delete it, or fail it over."};
@@ -477,6 +477,7 @@ env::Task<StatusOr<OffsetImporter::Targets>> OffsetImporter::Verify(std::set<std
                              "The source's topic has another id. Delete the mirror, or fail it over."};
     }
   }
+  unanswered_since_.reset();
   co_return targets;
 }
 
@@ -504,8 +505,8 @@ env::Task<void> OffsetImporter::ReadEnds(Targets* targets) {
   }
 }
 
-env::Task<void> OffsetImporter::Store(Group& group, uint64_t ticket, const SourceOffsets& offsets,
-                                      const Targets& targets) {
+env::Task<void> OffsetImporter::Store(Group& group, uint64_t ticket, env::MonotonicTime started,
+                                      const SourceOffsets& offsets, const Targets& targets) {
   if (!offsets.ok() || ticket < group.read) co_return;
   group.read = ticket;
   std::map<std::string, std::vector<const kafka::client::CommittedOffset*>> by_topic;
@@ -521,44 +522,67 @@ env::Task<void> OffsetImporter::Store(Group& group, uint64_t ticket, const Sourc
     }
     if (found == targets.end() || found->second.gap) {
       const ImportGap gap = found == targets.end() ? ImportGap() : *found->second.gap;
-      if (!entries.empty() || gap.kind == ImportGap::Kind::kFailed) outcome.gaps[name] = gap;
+      // The source hides the offsets of a topic that cannot be verified, but not the group.
+      const bool may_hide = gap.kind == ImportGap::Kind::kFailed &&
+                            (group.known || found->second.mirror.imported_groups != SelectionChecksum());
+      if (!entries.empty() || may_hide) outcome.gaps[name] = gap;
       continue;
     }
-    const Target& target = found->second;
-    coordinator::MirrorOffsets source{group.id, name, target.id, {}};
-    for (const int64_t end : target.ends) source.partitions.push_back({.end = end});
-    bool lacks_partition = false;
-    for (const kafka::client::CommittedOffset* entry : entries) {
-      const auto index = static_cast<size_t>(entry->partition);
-      lacks_partition |= index >= target.ends.size() && index < target.source_partitions;
-      if (index >= target.ends.size()) continue;
-      source.partitions[index] = {entry->status.ok() ? entry->offset : -1, entry->metadata,
-                                  !entry->status.ok(), target.ends[index]};
-    }
-    coordinator::ImportResult result;
-    if (!group.share) result = co_await parts_.groups.offsets().Import(source);
-    if (group.share && !entries.empty()) result = co_await parts_.groups.share_requests().Import(source);
+    co_await StoreTopic(group, name, found->second, entries, started, &outcome);
     // An older read must not replace the offsets that a consumer is about to receive.
     if (group.read != ticket || stopped_) co_return;
-    // A local group of another kind matters only if the source has offsets for it.
-    if (entries.empty() && result.error == kafka::ErrorCode::kGroupIdNotFound) continue;
-    result.behind |= lacks_partition;
-    if (std::optional<ImportGap> gap = JudgeImport(group, source, result))
-      outcome.gaps[name] = *std::move(gap);
-    if (entries.empty()) continue;
-    // The enumerators are in the order of their precedence. Offsets that were not stored are behind too.
-    const bool behind = result.behind || result.error != kafka::ErrorCode::kNone;
-    const auto state = result.moved ? GroupStatus::State::kMoved
-                       : behind     ? GroupStatus::State::kBehind
-                                    : GroupStatus::State::kCopied;
-    outcome.state = std::max(outcome.state.value_or(state), state);
   }
+  const auto is_copied = [&targets](const std::string& topic) { return targets.contains(topic); };
+  if (!outcome.state && group.active && std::ranges::any_of(group.subscribed, is_copied))
+    outcome.state = GroupStatus::State::kUncommitted;
   group.gaps = std::move(outcome.gaps);
+  group.vanished_since = std::move(outcome.vanished_since);
   group.state = outcome.state;
+  group.known |= !offsets->empty();
   group.complete = outcome.complete;
   group.error.reset();
-  group.failing_since.reset();
+  group.unanswered_since.reset();
   group.finished = ticket;
+}
+
+env::Task<void> OffsetImporter::StoreTopic(const Group& group, const std::string& topic, const Target& target,
+                                           const std::vector<const kafka::client::CommittedOffset*>& entries,
+                                           env::MonotonicTime started, GroupImport* outcome) {
+  coordinator::MirrorOffsets source{
+      group.id, topic, target.id, {}, MayRemove(group, topic, started), target.mirror.grown_ms >= 0};
+  for (const int64_t end : target.ends) source.partitions.push_back({.end = end});
+  bool lacks_partition = false;
+  for (const kafka::client::CommittedOffset* entry : entries) {
+    const auto index = static_cast<size_t>(entry->partition);
+    lacks_partition |= index >= target.ends.size() && index < target.source_leaders.size();
+    if (index >= target.ends.size()) continue;
+    source.partitions[index] = {entry->status.ok() ? entry->offset : -1, entry->metadata, !entry->status.ok(),
+                                target.ends[index]};
+  }
+  coordinator::ImportResult result;
+  if (!group.share) {
+    result = co_await parts_.groups.offsets().Import(source);
+  } else if (entries.empty()) {
+    result = co_await parts_.groups.share_requests().RemoveImport(source);
+  } else {
+    result = co_await parts_.groups.share_requests().Import(source);
+  }
+  // A local group of another kind matters only if the source has offsets for it.
+  if (entries.empty() && result.error == kafka::ErrorCode::kGroupIdNotFound) co_return;
+  result.behind |= lacks_partition;
+  if (result.vanished) {
+    const auto since = group.vanished_since.find(topic);
+    outcome->vanished_since[topic] = since == group.vanished_since.end() ? env_.clock.Now() : since->second;
+  }
+  if (std::optional<ImportGap> gap = JudgeImport(group, source, result))
+    outcome->gaps[topic] = *std::move(gap);
+  if (entries.empty()) co_return;
+  // These three enumerators are in the order of their precedence. Offsets that were not stored are behind too.
+  const bool behind = result.behind || result.error != kafka::ErrorCode::kNone;
+  const auto state = result.moved ? GroupStatus::State::kMoved
+                     : behind     ? GroupStatus::State::kBehind
+                                  : GroupStatus::State::kCopied;
+  outcome->state = std::max(outcome->state.value_or(state), state);
 }
 
 Problem OffsetImporter::ExplainFailure(const std::string& subject, const Status& error) const {
@@ -570,13 +594,11 @@ Problem OffsetImporter::ExplainFailure(const std::string& subject, const Status&
               : fmt::format("{} cannot be read. {}", subject, parts_.source.ProblemOf(error).message)};
 }
 
-void OffsetImporter::NoteFailure(Group& group, uint64_t ticket, env::MonotonicTime started,
-                                 const Status& error) {
+void OffsetImporter::NoteFailure(Group& group, uint64_t ticket, const Status& error) {
   DOHLE_CHECK(!error.ok() && group.finished <= group.read);
   if (ticket < group.read) return;
   group.read = group.finished = ticket;
   group.error = ExplainFailure(fmt::format("The offsets of group {:.256}", group.id), error);
-  if (!group.failing_since) group.failing_since = started;
   // The source also omits such a group from its listings.
   if (absl::IsPermissionDenied(error)) group.complete = false;
 }
@@ -596,13 +618,21 @@ env::Task<std::vector<std::string>> OffsetImporter::Hold(std::string id, bool sh
         return entry.lacks_offset && AwaitsStartOffsets(*image, id, entry.topic);
       });
   if (!awaits_starts && (awaited.empty() || !Selects(id))) co_return held;
-  for (const coordinator::AwaitedMirror& entry : awaited) held.push_back(entry.topic);
-  if (awaits_starts) co_return held;
+  std::vector<RequestedMirror> requested;
+  for (const coordinator::AwaitedMirror& entry : awaited) {
+    if (entry.is_own && !awaits_starts) continue;
+    held.push_back(entry.topic);
+    const std::optional<Mirror> mirror = MirrorOf(*image, entry.topic);
+    const bool imported = mirror->imported_groups == SelectionChecksum() ||
+                          listed_shards_.contains(parts_.groups.PartitionFor(id));
+    requested.push_back({entry, AcceptsOffsets(mirror), imported});
+  }
+  if (awaits_starts || held.empty()) co_return held;
   const bool is_new = !groups_.contains({id, share});
   if (is_new) asked_bytes_ += kBytesPerAskedGroup + id.size();
   if (stopped_ || !selection_.ok() || (is_new && asked_bytes_ > kMaxAskedBytesPerRound)) co_return held;
   const std::shared_ptr<Group> group = GroupOf(id, share);
-  if (is_new) group->complete = listed_shards_.contains(parts_.groups.PartitionFor(id));
+  if (!group->unanswered_since) group->unanswered_since = unanswered_since_;
   group->topics.insert(held.begin(), held.end());
   if (env_.clock.Now() >= group->asked_until) group->waiting_since.reset();
   group->asked_until = env_.clock.Now() + kImportRetryWindow;
@@ -611,13 +641,16 @@ env::Task<std::vector<std::string>> OffsetImporter::Hold(std::string id, bool sh
   const std::shared_ptr<env::StopSignal> ended = group->next;
   if (!std::exchange(group->importing, true))
     env::Spawn(*env_.executors.front(), ImportOnDemand(group, running_.Take()));
+  const auto is_local = [&](const RequestedMirror& mirror) {
+    return IsLocalGroup(*group, mirror, env_.clock.Now());
+  };
+  if (std::ranges::all_of(requested, is_local)) co_return std::vector<std::string>();
   const bool in_time = co_await ended->SleepFor(kMaxImportWait);
   // If the source is slow, a repeated request accepts the import that its first attempt has begun.
   const bool fresh = group->finished > (in_time ? asked : group->waiting_since.value_or(asked));
   held.clear();
-  for (const coordinator::AwaitedMirror& entry : awaited) {
-    if (MustWait(*group, entry, AcceptsOffsets(MirrorOf(*image, entry.topic)), fresh, env_.clock.Now()))
-      held.push_back(entry.topic);
+  for (const RequestedMirror& mirror : requested) {
+    if (MustWait(*group, mirror, fresh, env_.clock.Now())) held.push_back(mirror.topic);
   }
   group->waiting_since = held.empty() ? std::nullopt : std::optional(group->waiting_since.value_or(asked));
   co_return held;

@@ -1,7 +1,8 @@
 // OffsetImporter copies the offsets of the source's groups that this broker coordinates. While mirrors exist, it imports
 // all groups every few seconds. It also imports a single group whenever that group asks for an offset of a mirror and
 // has no own one. When a mirror grows, its groups get the offset 0 in the new partitions, because auto.offset.reset=latest
-// would skip everything that the link copies until they notice. import_rules.h has the decisions, and broker/coordinator/state/offset_import.h the part of the shards.
+// would skip everything that the link copies until they notice. import_rules.h has the decisions, and
+// broker/coordinator/state/offset_import.h the part of the shards.
 //
 // The methods must be called on the first executor.
 #pragma once
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "broker/coordinator/group_coordinator.h"
+#include "broker/link/offsets/import_reporter.h"
 #include "broker/link/source_access.h"
 #include "broker/metadata/publisher.h"
 #include "lib/env/auto_reset_event.h"
@@ -53,7 +55,7 @@ class OffsetImporter final : public metadata::MetadataPublisher {
 
  private:
   struct Group;
-  struct Target;
+  using Target = ImportTarget;
   using Groups = std::vector<std::shared_ptr<Group>>;
   using Targets = std::map<std::string, Target>;
   using SourceOffsets = StatusOr<std::vector<kafka::client::CommittedOffset>>;
@@ -65,9 +67,12 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   bool AwaitsStartOffsets(const metadata::MetadataImage& image, const std::string& group,
                           const std::string& topic) const;
   env::Task<ImportReport> ImportAll(metadata::ImagePtr image, std::set<std::string> mirrors, bool promoting);
-  // Updates `groups_` for the led `shards`, and removes the shards that are not loaded. `source_status` is the result
-  // of the last request to the source. Returns an error if some of the source's groups may be missing.
-  env::Task<Status> FindGroups(std::set<PartitionIndex>* shards, bool promoting, Status source_status);
+  // Updates `groups_` and `round->excluded` for the led `shards`, and removes the shards that are not loaded. Returns
+  // an error if some of the source's groups may be missing.
+  env::Task<Status> FindGroups(std::set<PartitionIndex>* shards, bool promoting, ImportRound* round);
+  // Returns the topics of which each group has imported offsets. The flag marks share groups.
+  env::Task<std::map<std::pair<std::string, bool>, std::set<std::string>>> FindImports(
+      std::set<PartitionIndex>* loaded);
   env::Task<void> DescribeAndImport(Groups groups);
   // Either all or none of `groups` must be share groups.
   env::Task<void> Import(Groups groups);
@@ -78,9 +83,17 @@ class OffsetImporter final : public metadata::MetadataPublisher {
   // ReadEnds() shows no lag, every record below the local end is finished, so this raises the start to that end.
   static void SkipFinished(const std::vector<kafka::client::ShareOffset>& later, const Targets& targets,
                            std::vector<kafka::client::CommittedOffset>* starts);
-  env::Task<void> Store(Group& group, uint64_t ticket, const SourceOffsets& offsets, const Targets& targets);
-  void NoteFailure(Group& group, uint64_t ticket, env::MonotonicTime started, const Status& error);
+  env::Task<void> Store(Group& group, uint64_t ticket, env::MonotonicTime started,
+                        const SourceOffsets& offsets, const Targets& targets);
+  // Imports the source's `entries` for one topic, and adds the result to `outcome`.
+  env::Task<void> StoreTopic(const Group& group, const std::string& topic, const Target& target,
+                             const std::vector<const kafka::client::CommittedOffset*>& entries,
+                             env::MonotonicTime started, GroupImport* outcome);
+  void NoteFailure(Group& group, uint64_t ticket, const Status& error);
   Problem ExplainFailure(const std::string& subject, const Status& error) const;
+
+  // Returns the value of Mirror::imported_groups for the current selection.
+  int64_t SelectionChecksum() const;
 
   // Implements coordinator::ImportGate.
   env::Task<std::vector<std::string>> Hold(std::string id, bool share,
@@ -93,8 +106,11 @@ class OffsetImporter final : public metadata::MetadataPublisher {
 
   env::Env& env_;
   const Parts parts_;
-  const std::unique_ptr<kafka::client::ClusterClient> client_;
+  const std::shared_ptr<kafka::client::ClusterClient> client_;
   kafka::client::GroupAdmin admin_{*client_};
+  ImportReporter reporter_{env_.clock, client_};
+  // The beginning of the first round after the last one in which the source has described its topics.
+  std::optional<env::MonotonicTime> unanswered_since_;
   std::string pattern_;
   StatusOr<Selection> selection_ = Selection();
   std::map<std::pair<std::string, bool>, std::shared_ptr<Group>> groups_;  // The flag marks share groups.

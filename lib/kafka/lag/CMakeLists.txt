@@ -3,7 +3,7 @@ dohle_library(kafka_lag PROFILE compact
   SRCS group_type.cc lag_meter.cc lag_series.cc lag_tracker.cc log_reader.cc
   DEPS kafka_client)
 
-# Reads the groups of a cluster as a client, and adds up their lag. The broker does not need this part.
+# Reads the groups of a cluster as a client, and adds up their lag.
 dohle_library(kafka_cluster_lag PROFILE compact
   SRCS cluster_lag.cc group_collector.cc group_lag.cc
   DEPS kafka_lag)

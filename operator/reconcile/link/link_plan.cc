@@ -37,8 +37,10 @@ api::LinkStatus SummarizeLink(const link::LinkStatus& observed) {
     lag_ms = std::max(lag_ms, topic.lag_ms);
     if (!IsPromotionPending(topic.phase)) continue;
     ++status.promoting;
-    if (!topic.blockers.empty())
-      list(status.blockers, fmt::format("{}: {}", topic.name, topic.blockers.front()));
+    if (topic.blockers.empty()) continue;
+    // The first warning explains, for example, why a topic without producers is not idle.
+    list(status.blockers, fmt::format("{}: {}{}", topic.name, topic.blockers.front(),
+                                      topic.warnings.empty() ? "" : " " + topic.warnings.front()));
   }
   if (known && status.mirrors > 0) {
     status.lag_records = api::Observed<int64_t>(records);

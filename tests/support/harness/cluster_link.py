@@ -20,7 +20,7 @@ from .scenario import check, equal, eventually
 # The enumerators of lib/link/messages.h, in their order.
 STATUS, PROMOTE, CANCEL_PROMOTION, FAIL_OVER, RECOPY = range(5)
 _PHASES = "Copying Promoting Finishing FailingOver Promoted NotCopied".split()
-_GROUP_STATES = "Copied Behind Moved".split()
+_GROUP_STATES = "Copied Behind Moved Uncommitted Excluded".split()
 _REASONS = """NotConfigured InvalidSettings SourceUnreachable LoginRefused OtherCluster NotAuthorized
     NameExists CannotCreate TopicDeleted TopicRecreated TopicTruncated CorruptBatch MissedTombstones
     CannotWrite OffsetsNotCopied SourceWritten""".split()
