@@ -6,12 +6,14 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "cli/configs/admin_calls.h"
+#include "cli/link/broker_differences.h"
 #include "cli/link/link_status.h"
 #include "cli/link/source_command.h"
 #include "cli/transaction/transaction_requests.h"
-#include "lib/base/parse_number.h"
 #include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/key_order.h"
@@ -27,9 +29,6 @@ namespace {
 
 using kafka::client::SecurityAdmin;
 
-// A shorter delete.retention.ms may expire during the first copy, or during an ordinary outage.
-constexpr int64_t kSafeDeleteRetentionMs = 6 * 3600 * 1000;
-
 // Joins the first few of `names`.
 std::string SomeNames(const std::vector<std::string>& names) {
   constexpr size_t kShown = 10;
@@ -37,6 +36,13 @@ std::string SomeNames(const std::vector<std::string>& names) {
   return fmt::format("{}{}", fmt::join(names.begin(), end, ", "),
                      end == names.end() ? "" : fmt::format(" and {} more", names.end() - end));
 }
+
+// What the check knows about the destination.
+struct Destination {
+  std::set<std::string> taken;  // The topics that the link has not created.
+  BrokerValues settings = DefaultBrokerValues();
+  std::map<std::string, bool> groups;  // Maps each group to whether it is a share group.
+};
 
 class LinkCheck {
  public:
@@ -47,8 +53,9 @@ class LinkCheck {
         selection_(std::move(selection)),
         findings_(findings) {}
 
-  // `taken` has the topics of the destination that the link has not created.
-  Report Run(const link::SourceListing& listing, const std::set<std::string>& taken) {
+  Report Run(const link::SourceListing& listing, const Destination& destination) {
+    // The groups are read before the logs, so that no valid offset appears to be beyond an end.
+    const std::vector<Group> source_groups = ReadSourceGroups(source_, selection_, findings_);
     std::vector<std::string> left_out;
     for (const auto& [name, topic] : listing.topics) {
       if (!kafka::IsReservedTopic(name)) (selection_.HasTopic(name) ? topics_ : left_out).push_back(name);
@@ -59,10 +66,10 @@ class LinkCheck {
     const auto own = source_.Wait(admin_.DescribeTopicConfigs(topics_));
     for (size_t i = 0; i < topics_.size(); ++i) {
       const std::string object = "topic " + topics_[i];
-      if (taken.contains(topics_[i]))
+      if (destination.taken.contains(topics_[i]))
         Problem(object,
                 "The destination has another topic of this name. Delete that one, or leave this one out.");
-      CheckSettings(object, own[i].ok() ? effective[i] : own[i].status(),
+      CheckSettings(topics_[i], own[i].ok() ? effective[i] : own[i].status(),
                     own[i].value_or(kafka::ConfigMap()));
       const Status read = CheckRecords(topics_[i]);
       if (absl::IsPermissionDenied(read)) {
@@ -72,7 +79,8 @@ class LinkCheck {
       }
     }
     const int64_t bytes = MeasureLogs(listing);
-    const size_t groups = CheckGroups();
+    const size_t groups = CheckGroups(source_groups, destination);
+    CheckBrokers(destination.settings);
     CheckSecurity();
     return {{{"source_cluster_id", listing.cluster_id},
              {"topics", topics_.size()},
@@ -84,8 +92,9 @@ class LinkCheck {
   void Problem(std::string object, std::string text) { findings_.Add(LinkFindings::kProblem, object, text); }
   void Warn(std::string object, std::string text) { findings_.Add(LinkFindings::kWarning, object, text); }
 
-  void CheckSettings(const std::string& object, const StatusOr<kafka::ConfigMap>& effective,
+  void CheckSettings(const std::string& topic, const StatusOr<kafka::ConfigMap>& effective,
                      const kafka::ConfigMap& own) {
+    const std::string object = "topic " + topic;
     if (absl::IsPermissionDenied(effective.status()))
       return Problem(object, "The login may not read its settings. Grant DescribeConfigs on the topic.");
     StatusOr<kafka::ConfigMap> copied = effective.ok() ? link::MirrorSettings(*effective) : effective;
@@ -106,10 +115,23 @@ class LinkCheck {
     if (const auto tiered = effective->find("remote.storage.enable");
         tiered != effective->end() && tiered->second == "true")
       Warn(object, "Its tiered records are copied too, but the size omits them. Plan the space for them.");
-    const auto retention_ms = ParseNumber<int64_t>((*copied)["delete.retention.ms"]);
-    if (kafka::ListContains((*copied)["cleanup.policy"], "compact") && retention_ms < kSafeDeleteRetentionMs)
-      Warn(object,
-           "Its mirror stops if it is behind for longer than the short delete.retention.ms. Raise that.");
+    for (std::string& warning : link::TopicWarnings(topic, *copied)) Warn(object, std::move(warning));
+  }
+
+  void CheckBrokers(const BrokerValues& destination) {
+    const StatusOr<kafka::client::ClusterView> view = source_.Wait(client_.View());
+    kafka::client::ClusterAdmin brokers(client_);
+    Status failure = view.status();
+    std::set<std::string> differences;
+    for (size_t i = 0; view.ok() && i < view->brokers.size(); ++i) {
+      const StatusOr<BrokerValues> values =
+          source_.Wait(brokers.DescribeBrokerValues(view->brokers[i].id, {}));
+      failure.Update(values.status());
+      if (!values.ok()) continue;
+      for (std::string& text : BrokerDifferences(*values, destination)) differences.insert(std::move(text));
+    }
+    for (const std::string& text : differences) Warn("brokers", text);
+    Unknown("brokers", "read their settings", "DescribeConfigs on the cluster", failure);
   }
 
   // Reads the oldest batch of each partition, because an upgraded cluster has its old formats there.
@@ -124,6 +146,7 @@ class LinkCheck {
       const StatusOr<FetchedBatches> first = FetchBatches(source_, topic, partition, start, /*max_bytes=*/1);
       if (absl::IsOutOfRange(first.status())) continue;  // The retention has just deleted the batch.
       DOHLE_RETURN_IF_ERROR(first.status());
+      ends_[{name, PartitionIndex(partition)}] = first->high_watermark;
       if (absl::IsUnimplemented(kafka::RecordBatchView::Parse(first->bytes).status()))
         old.push_back(std::to_string(partition));
       if (first->last_stable_offset >= 0 && first->last_stable_offset < first->high_watermark)
@@ -170,14 +193,22 @@ class LinkCheck {
   }
 
   // Returns the number of groups whose offsets would be copied.
-  size_t CheckGroups() {
+  size_t CheckGroups(const std::vector<Group>& groups, const Destination& destination) {
     std::vector<std::string> copied, left_out;
     std::set<std::string> idle = ListConfiguredGroups();
-    for (const Group& group : ReadSourceGroups(source_, selection_, findings_)) {
+    for (const Group& group : groups) {
       if (!group.topics.empty()) idle.erase(group.id);
-      if (std::ranges::any_of(group.topics,
-                              [&](const std::string& name) { return selection_.HasTopic(name); }))
-        (selection_.HasGroup(group.id) ? copied : left_out).push_back(group.id);
+      if (std::ranges::none_of(group.topics,
+                               [&](const std::string& name) { return selection_.HasTopic(name); }))
+        continue;
+      (selection_.HasGroup(group.id) ? copied : left_out).push_back(group.id);
+      if (!selection_.HasGroup(group.id)) continue;
+      CheckOffsets(group);
+      const auto local = destination.groups.find(group.id);
+      if (local != destination.groups.end() && local->second != (group.kind == "share"))
+        Problem("group " + group.id,
+                "The destination has a group of another kind with this name. Delete that one, or leave this "
+                "one out.");
     }
     if (!left_out.empty())
       Warn("groups",
@@ -186,6 +217,34 @@ class LinkCheck {
     copied.insert(copied.end(), idle.begin(), idle.end());
     CheckGroupSettings(copied);
     return count;
+  }
+
+  void CheckOffsets(const Group& group) {
+    if (!group.offsets) return;
+    std::set<std::string> committed;
+    std::vector<std::string> uncommitted, beyond;
+    for (const auto& [partition, offset] : *group.offsets) {
+      committed.insert(partition.topic);
+      const auto end = ends_.find(partition);
+      if (end != ends_.end() && end->second >= 0 && offset > end->second)
+        beyond.push_back(ToString(partition));
+    }
+    for (const std::string& topic : group.topics) {
+      if (selection_.HasTopic(topic) && !committed.contains(topic)) uncommitted.push_back(topic);
+    }
+    if (!uncommitted.empty())
+      Warn("group " + group.id,
+           fmt::format(
+               "It reads {}, but has committed no offset there, so a promotion can wait for it. Stop its "
+               "members on the source first. After the move, they begin where their auto.offset.reset says.",
+               SomeNames(uncommitted)));
+    if (!beyond.empty())
+      Problem(
+          "group " + group.id,
+          fmt::format(
+              "Its offset is beyond the end of {}, so its consumers and a promotion would wait. Correct it "
+              "with `{} group reset`.",
+              SomeNames(beyond), source_.options().program));
   }
 
   // The settings of a group exist even while the group does not. Kafka lists them from 4.1 on, with a permission
@@ -261,12 +320,13 @@ class LinkCheck {
   kafka::client::Admin admin_{client_};
   const link::Selection selection_;
   LinkFindings& findings_;
-  std::vector<std::string> topics_;  // The selected topics.
+  std::vector<std::string> topics_;         // The selected topics.
+  std::map<TopicPartition, int64_t> ends_;  // Their high watermarks.
 };
 
-// Stores the status of the destination's link, and returns the topics that the link has not created.
-StatusOr<std::set<std::string>> ReadTakenNames(Session& destination, const std::string& source_id,
-                                               link::LinkStatus& status) {
+// Also stores the status of the destination's link.
+StatusOr<Destination> ReadDestination(Session& destination, const std::string& source_id,
+                                      link::LinkStatus& status, LinkFindings& findings) {
   DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, destination.Connect());
   DOHLE_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, destination.Wait(client->View()));
   if (view.cluster_id == source_id)
@@ -275,13 +335,26 @@ StatusOr<std::set<std::string>> ReadTakenNames(Session& destination, const std::
   DOHLE_ASSIGN_OR_RETURN(status, CallLink(destination));
   DOHLE_ASSIGN_OR_RETURN(const auto topics, QueryAdmin(destination, "list the destination's topics",
                                                        &kafka::client::TopicAdmin::ListTopics));
-  std::set<std::string> taken;
-  for (const auto& topic : topics) taken.insert(topic.name);
+  Destination found;
+  for (const auto& topic : topics) found.taken.insert(topic.name);
   for (const link::TopicStatus& topic : status.topics) {
     if (status.source_cluster_id == source_id && (IsMirror(topic) || topic.promotion))
-      taken.erase(topic.name);
+      found.taken.erase(topic.name);
   }
-  return taken;
+  kafka::client::GroupAdmin groups(*client);
+  kafka::client::ClusterAdmin admin(*client);
+  // The status reports such a conflict too, so an incomplete listing is no reason to fail.
+  for (const kafka::client::GroupListing& group : destination.Wait(groups.ListGroups()).groups)
+    found.groups[group.id] = absl::EqualsIgnoreCase(group.type, "share");
+  const StatusOr<BrokerValues> settings = destination.Wait(admin.DescribeBrokerValues(view.controller, {}));
+  if (settings.ok()) {
+    found.settings = *settings;
+  } else {
+    findings.Add(LinkFindings::kUnknown, "destination",
+                 fmt::format("Its brokers are assumed to have the default settings. {}",
+                             Message(WithAction("read their settings", settings.status()))));
+  }
+  return found;
 }
 
 }  // namespace
@@ -295,19 +368,20 @@ Status CheckLink(const Invocation& invocation, Session& source, Session& destina
       }));
   LinkFindings findings;
   link::LinkStatus status;
-  const auto taken = ReadTakenNames(destination, listing->cluster_id, status);
-  if (!taken.ok()) {
+  const StatusOr<Destination> found = ReadDestination(destination, listing->cluster_id, status, findings);
+  if (!found.ok()) {
     const bool named = invocation.Has("--bootstrap-server") || invocation.Has("--cluster");
-    if (named) return taken.status();
-    const std::string_view reason = Message(taken.status());
+    if (named) return found.status();
+    const std::string_view reason = Message(found.status());
     findings.Add(
         LinkFindings::kUnknown, "destination",
-        fmt::format("It was not searched for topics with the same names. Select it with -b or --cluster. {}",
-                    reason.substr(0, reason.find('\n'))));
+        fmt::format(
+            "It is assumed to be empty, and to have the default settings. Select it with -b or --cluster. {}",
+            reason.substr(0, reason.find('\n'))));
   }
   DOHLE_ASSIGN_OR_RETURN(link::Selection selection, ReadLinkSelection(invocation, destination, status));
   LinkCheck check(source, std::move(selection), findings);
-  return findings.Print(destination, check.Run(*listing, taken.value_or(std::set<std::string>())),
+  return findings.Print(destination, check.Run(*listing, found.value_or(Destination())),
                         "Some records or offsets would not arrive.");
 }
 

@@ -67,8 +67,10 @@ Status AwaitPromotion(Session& session, const Names& names) {
           topic->phase == Phase::kNotCopied)
         return FailedPreconditionError("The promotion of {} was cancelled, or the topic was deleted.", name);
       if (!IsMirror(*topic)) continue;
-      waiting +=
-          fmt::format("{} is {}. {}\n", name, link::Name(topic->phase), fmt::join(topic->blockers, " "));
+      Names sentences = topic->blockers;
+      if (topic->phase == Phase::kPromoting)
+        sentences.insert(sentences.end(), topic->warnings.begin(), topic->warnings.end());
+      waiting += fmt::format("{} is {}. {}\n", name, link::Name(topic->phase), fmt::join(sentences, " "));
     }
     if (waiting.empty()) return LinkTopicsDone(session, names, "Producers can now write to {}.");
     if (session.options().await_broker && clock.Now() - started > session.options().timeout)

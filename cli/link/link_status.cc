@@ -25,13 +25,14 @@ Report LinkReport(const link::LinkStatus& status) {
   const auto if_set = [](const std::string& text) { return text.empty() ? Cell() : Cell(text); };
   Table topics{{"topic", "phase", "partitions", "lag_records", "lag_seconds", "missed_offsets"}},
       groups{{"group", "offsets", "active_on_source"}}, blockers{{"topic", "promotion_waits_for"}},
-      problems{{"reason", "topic", "problem"}};
+      warnings{{"topic", "warning"}}, problems{{"reason", "topic", "problem"}};
   for (const link::TopicStatus& topic : status.topics) {
     const Cell seconds = topic.lag_ms < 0 ? Cell() : Cell(static_cast<double>(topic.lag_ms / 100) / 10);
     topics.rows.push_back({topic.name, link::Name(topic.phase), topic.partitions,
                            IsMirror(topic) ? OrUnknown(Cell::IfKnown(topic.lag_records)) : Cell(),
                            IsMirror(topic) ? OrUnknown(seconds) : Cell(), topic.missed_offsets});
     for (const std::string& blocker : topic.blockers) blockers.rows.push_back({topic.name, blocker});
+    for (const std::string& warning : topic.warnings) warnings.rows.push_back({topic.name, warning});
   }
   for (const link::GroupStatus& group : status.groups)
     groups.rows.push_back({group.name, link::Name(group.state), group.active_on_source});
@@ -44,6 +45,7 @@ Report LinkReport(const link::LinkStatus& status) {
           {{"topics", std::move(topics)},
            {"groups", std::move(groups)},
            {"blockers", std::move(blockers)},
+           {"warnings", std::move(warnings)},
            {"problems", std::move(problems)}}};
 }
 

@@ -51,7 +51,7 @@ class Migration:
         ((broker, port),) = self.source.add_listener("LINK").items()
         address = f"{broker.host}:{port}"
         self.source.start()
-        patterns = {"dohle.link.topics": "orders|prices|clicks", "dohle.link.groups": "billing"}
+        patterns = {"dohle.link.topics": "orders|prices|clicks", "dohle.link.groups": "billing|cache|idle"}
         self.destination = stack.enter_context(
             LinkedCluster(directory / "new", address, patterns, _LOGIN, size=1)
         )
@@ -163,6 +163,22 @@ def test_check_names_a_taken_name(m):
     contains(m.findings(m.new, "check", "--topics", "Priv.*", code=1), "has another topic of this name")
 
 
+def test_check_names_the_settings_of_the_brokers(m):
+    contains(m.findings(m.new, "check", code=0), "unknown brokers")
+    m.grant("--operation", "describe_configs", "--cluster-resource")
+    lines = [line for line in m.findings(m.new, "check", code=0).splitlines() if " brokers: " in line]
+    contains("\n".join(lines), "log.retention.ms=3600000000, but the destination has 604800000")
+
+
+def test_running_groups_without_copied_offsets_are_named_in_advance(m):
+    m.client("join", "cache", "prices", "classic")
+    m.client("join", "forgotten", "prices", "consumer")
+    contains(m.findings(m.new, "check", code=0), "group cache: It reads prices, but has committed no offset")
+    expected = {"cache": "Uncommitted", "forgotten": "Excluded"}
+    m.destination.await_status(lambda status: expected.items() <= status.groups.items(), "both are listed")
+    eventually(lambda: "Group cache reads topic prices" in m.new("link", "status"), "the obstacle is named")
+
+
 def test_verify_accepts_independent_compaction(m):
     m.client("begin", "pricing", "prices", "aborted")
     m.client("end", "pricing", False)
@@ -197,6 +213,9 @@ def test_a_promotion_waits_and_can_be_cancelled(m):
     contains(m.new("link", "promote", "--all", "--cancel"), "orders")
     equal("Copying", m.topic("orders")["phase"], "the phase")
     m.client("end", "writer", True)
+    # Only the marker follows this offset, so the running group has no lag.
+    m.client("commit", "idle", "orders", [31, 20])
+    m.client("join", "idle", "orders", "classic")
     contains(m.new("link", "promote", "orders", "clicks", "--wait"), "can now write")
     m.new("topic", "produce", "orders", "--partition", "1", stdin="new\n")
     equal("", m.findings(m.new, "verify", code=0), "the findings")
