@@ -26,6 +26,7 @@
 #include "lib/env/posix/resource_limits.h"
 #include "lib/env/posix/standard_streams.h"
 #include "lib/env/sleep.h"
+#include "lib/tls/allocation.h"
 
 namespace dohle {
 namespace {
@@ -121,6 +122,7 @@ int Serve(env::PosixEnv& posix, ProcessConfig config, const std::vector<std::str
 }
 
 int Main(int argc, char** argv, char** variables) {
+  tls::UseNewHandlerInOpenSsl();
   auto line = ParseCommandLine({argv + 1, static_cast<size_t>(argc - 1)});
   if (!line.ok()) return Fail(line.status());
   if (line->command == CommandLine::Command::kHelp) {

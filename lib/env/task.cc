@@ -1,7 +1,6 @@
 #include "lib/env/task.h"
 
 #include <array>
-#include <cstdlib>
 #include <new>
 
 #include "lib/env/executor.h"
@@ -63,7 +62,7 @@ struct FreeFrames {
 
   void Clear() {
     for (List& list : lists) {
-      while (list.head != nullptr) std::free(std::exchange(list.head, list.head->next));
+      while (list.head != nullptr) ::operator delete(std::exchange(list.head, list.head->next));
       list.count = 0;
     }
   }
@@ -94,9 +93,7 @@ void* AllocateFrame(size_t size) {
       return std::exchange(list.head, list.head->next);
     }
   }
-  void* frame = std::malloc(index * kGranularity);
-  DOHLE_CHECK(frame != nullptr);
-  return frame;
+  return ::operator new(index * kGranularity);
 }
 
 void FreeFrame(void* frame, size_t size) {
@@ -113,7 +110,7 @@ void FreeFrame(void* frame, size_t size) {
       return;
     }
   }
-  std::free(frame);
+  ::operator delete(frame);
 }
 
 void Spawn(Executor& executor, Task<void> task) {

@@ -9,12 +9,10 @@
 #include <atomic>
 #include <map>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "lib/base/check.h"
 #include "lib/base/parse_number.h"
 #include "lib/env/one_shot.h"
 #include "lib/object_store/content_reader.h"
@@ -230,8 +228,10 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
       Set(CURLOPT_SEEKFUNCTION, &Rewind);
     }
     for (const auto& [name, value] : request_.headers) {
-      headers_ = Curl().slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
-      DOHLE_CHECK(headers_ != nullptr);  // Without its condition, a write could replace an object.
+      curl_slist* const longer = Curl().slist_append(headers_, fmt::format("{}: {}", name, value).c_str());
+      // The request must not be sent without a header, because an unconditional write could replace an object.
+      if (longer == nullptr) return failure_.Update(UnavailableError("libcurl cannot allocate memory"));
+      headers_ = longer;
     }
     Set(CURLOPT_HTTPHEADER, headers_);
     Set(CURLOPT_PREREQFUNCTION, &CountAttempt);
@@ -329,10 +329,24 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
 class CurlClient final : public HttpClient {
  public:
   CurlClient(env::BlockingPool& pool, CURLM* multi)
-      : pool_(pool), multi_(multi), queue_(std::make_shared<ReadyQueue>(multi)), thread_([this] { Run(); }) {}
+      : pool_(pool), multi_(multi), queue_(std::make_shared<ReadyQueue>(multi)) {}
   ~CurlClient() override {
     queue_->Close();
-    thread_.join();
+    if (started_) {
+      pthread_join(thread_, nullptr);
+    } else {
+      Curl().multi_cleanup(multi_);
+    }
+  }
+
+  // Returns false if the system refuses the thread, whereas std::thread would abort.
+  bool Start() {
+    const auto run = [](void* client) -> void* {
+      static_cast<CurlClient*>(client)->Run();
+      return nullptr;
+    };
+    started_ = pthread_create(&thread_, nullptr, run, this) == 0;
+    return started_;
   }
 
   env::Task<StatusOr<HttpResponse>> Send(HttpRequest request) override {
@@ -375,7 +389,8 @@ class CurlClient final : public HttpClient {
   env::BlockingPool& pool_;
   CURLM* const multi_;
   const std::shared_ptr<ReadyQueue> queue_;
-  std::thread thread_;
+  pthread_t thread_{};
+  bool started_ = false;
 };
 
 }  // namespace
@@ -386,7 +401,10 @@ StatusOr<std::unique_ptr<HttpClient>> NewCurlClient(env::BlockingPool& pool) {
   CURLM* const multi = Curl().ready ? Curl().multi_init() : nullptr;
   if (multi == nullptr) return FailedPreconditionError("cannot initialize libcurl");
   Curl().multi_setopt(multi, CURLMOPT_MAXCONNECTS, kMaxIdleConnections);
-  return std::make_unique<CurlClient>(pool, multi);
+  auto client = std::make_unique<CurlClient>(pool, multi);
+  if (client->Start()) return client;
+  return UnavailableError(
+      "cannot start a thread for the object store; raise the limit of processes (ulimit -u)");
 }
 
 }  // namespace dohle::object_store

@@ -1,6 +1,6 @@
 # TLS for env::Connection, with the key stores and the principals that Apache Kafka uses.
 dohle_library(tls
-  SRCS context.cc distinguished_name.cc jks.cc key_store.cc openssl.cc peer_validation.cc pem.cc pkcs12.cc
+  SRCS allocation.cc context.cc distinguished_name.cc jks.cc key_store.cc openssl.cc peer_validation.cc pem.cc pkcs12.cc
        principal_mapper.cc session.cc tls_connection.cc tls_transport.cc
   DEPS env regex OpenSSL::SSL OpenSSL::Crypto)
 

@@ -8,6 +8,7 @@
 #include "lib/base/error_cause.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
+#include "lib/env/limited_log.h"
 #include "lib/kafka/messages/metadata_record.h"
 
 namespace dohle::metadata {
@@ -353,6 +354,12 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
     }
     Status status = plan.status();
     if (status.ok()) status = co_await log_.Sync(*plan);
+    // Only the sync of a directory fails temporarily, as for lack of file descriptors. It drops no records.
+    if (plan.ok() && IsTransientDiskError(status)) {
+      log::LimitedWarning(kLogModule, "The sync of the metadata log will be retried: {}", Message(status));
+      const bool stopped = co_await stop_.SleepFor(kDiskFullRetryDelay);
+      if (!stopped) continue;
+    }
     bool publish = false;
     {
       const env::LaneGuard in_lane = co_await lane_.Enter();
@@ -424,7 +431,12 @@ std::optional<MetadataUpdate> KraftLog::NextUpdate() {
   StatusOr<std::optional<MetadataUpdate>> next = images_.Next(
       member_.raft().high_watermark(), member_.LeaderHighWatermark(), member_.raft().is_leader());
   if (next.ok()) return *std::move(next);
-  member_.Fail(next.status());
+  if (IsTransientDiskError(next.status())) {
+    // An older segment needs a file descriptor. The next rise of the high watermark repeats the attempt.
+    log::LimitedWarning(kLogModule, "Cannot apply the metadata log yet: {}", Message(next.status()));
+  } else {
+    member_.Fail(next.status());
+  }
   return std::nullopt;
 }
 

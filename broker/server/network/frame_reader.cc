@@ -6,7 +6,7 @@
 
 #include "broker/server/network/limits.h"
 #include "broker/server/network/memory_account.h"
-#include "lib/base/check.h"
+#include "lib/base/reallocate.h"
 #include "lib/kafka/endian.h"
 
 namespace dohle::server {
@@ -63,9 +63,7 @@ void Frame::Grow(size_t bytes) {
   size_ += bytes;
   charged_bytes_ += bytes;
   // For a large buffer, realloc remaps the pages instead of copying them.
-  char* const grown = static_cast<char*>(std::realloc(data_.release(), size_));
-  DOHLE_CHECK(grown != nullptr);
-  data_.reset(grown);
+  data_.reset(static_cast<char*>(Reallocate(data_.release(), std::max<size_t>(size_, 1))));
 }
 
 void Frame::Free(size_t kept_bytes) {

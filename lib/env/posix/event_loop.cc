@@ -1,9 +1,12 @@
 #include "lib/env/posix/event_loop.h"
 
+#include <cerrno>
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/posix/loop_thread.h"
+#include "lib/env/posix/shortage.h"
 
 namespace dohle::env {
 namespace {
@@ -51,7 +54,7 @@ bool EventLoop::Watch(int fd, Handler* handler) {
   DOHLE_CHECK(Current() == this || !own_thread_.started());
   handler->watching_loop_ = this;
   LoopThread* const thread = thread_.load(std::memory_order_relaxed);
-  if (thread != nullptr && !thread->Register(fd, handler)) return false;
+  if (thread != nullptr && !Register(*thread, fd, handler)) return false;
   handlers_[fd] = handler;
   return true;
 }
@@ -59,18 +62,40 @@ bool EventLoop::Watch(int fd, Handler* handler) {
 void EventLoop::Unwatch(int fd, Handler* handler) {
   DOHLE_CHECK(Current() == this || !own_thread_.started());
   handlers_.erase(fd);
+  postponed_.erase(fd);
   if (LoopThread* const thread = thread_.load(std::memory_order_relaxed)) thread->Unregister(fd, handler);
 }
 
+bool EventLoop::Register(LoopThread& thread, int fd, Handler* handler) {
+  if (thread.Register(fd, handler)) return true;
+  if (errno != ENOSPC && errno != ENOMEM) return false;
+  postponed_.insert(fd);
+  if (!std::exchange(has_retry_timer_, true))
+    timers_.Add(clock_.Now() + kShortageRetryInterval, [this] { RegisterPostponed(); });
+  return true;
+}
+
+void EventLoop::RegisterPostponed() {
+  has_retry_timer_ = false;
+  LoopThread& thread = *thread_.load(std::memory_order_relaxed);
+  for (const int fd : std::exchange(postponed_, {})) Register(thread, fd, handlers_.at(fd));
+  if (postponed_.empty()) return;
+  log::LimitedWarning("env",
+                      "{} connections must wait, because the kernel refuses to watch them. Raise "
+                      "fs.epoll.max_user_watches, or free memory.",
+                      postponed_.size());
+}
+
 void EventLoop::Attach(LoopThread& thread) {
-  // A new registration reports the current state of its descriptor, so no event is lost during a move. It replaces
-  // one that has just been removed, so it fails only if memory or fs.epoll.max_user_watches is exhausted.
-  for (const auto& [fd, handler] : handlers_) DOHLE_CHECK(thread.Register(fd, handler));
+  // A new registration reports the current state of its descriptor, so no event is lost during a move. The kernel
+  // has accepted each descriptor before, so only a shortage can make it fail.
+  for (const auto& [fd, handler] : handlers_) Register(thread, fd, handler);
   const std::lock_guard<std::mutex> lock(mutex_);
   thread_.store(&thread, std::memory_order_relaxed);
 }
 
 void EventLoop::Detach() {
+  postponed_.clear();
   for (const auto& [fd, handler] : handlers_)
     thread_.load(std::memory_order_relaxed)->Unregister(fd, handler);
   const std::lock_guard<std::mutex> lock(mutex_);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "lib/env/executor.h"
 #include "lib/env/timer_queue.h"
@@ -54,7 +55,8 @@ class EventLoop final : public Executor {
 
   // Reports the events of `fd` to `handler` until Unwatch() is called. Returns false and sets errno on
   // failure. While the loop is running, both methods must be called on its thread. A handler must tolerate
-  // an event that is repeated, which happens when the loop moves.
+  // an event that is repeated, which happens when the loop moves. A lack of memory or of epoll watches is no
+  // failure. The events then arrive when the shortage has ended.
   //
   // The loop owns neither `fd` nor `handler`. Call Unwatch() before closing the descriptor or destroying the
   // handler. Each descriptor needs its own handler, because Unwatch() discards all undelivered events of
@@ -76,8 +78,7 @@ class EventLoop final : public Executor {
   // The loop's thread calls the following methods.
   friend class LoopThread;
 
-  // Registers all descriptors with `thread`, and makes Post() wake it. The loop must have no thread. Aborts the
-  // process if the kernel refuses a registration.
+  // Registers all descriptors with `thread`, and makes Post() wake it. The loop must have no thread.
   void Attach(LoopThread& thread);
   // Reverses Attach(). Posted work accumulates until the next call of Attach().
   void Detach();
@@ -98,6 +99,9 @@ class EventLoop final : public Executor {
     absl::AnyInvocable<void()> work;
   };
   void Push(Item item);
+  // Registers `fd` with `thread` now, or as soon as the kernel has the resources. Returns false for other errors.
+  bool Register(LoopThread& thread, int fd, Handler* handler);
+  void RegisterPostponed();
 
   const Clock& clock_;
   LoopThread& own_thread_;
@@ -107,6 +111,8 @@ class EventLoop final : public Executor {
   std::vector<Item> running_;
   TimerQueue timers_;
   absl::flat_hash_map<int, Handler*> handlers_;
+  absl::flat_hash_set<int> postponed_;  // The keys of `handlers_` whose registration must be repeated.
+  bool has_retry_timer_ = false;
 
   // Guards `remote_`. It is also held to change `thread_` and `dead_`, which may be read without it.
   std::mutex mutex_;

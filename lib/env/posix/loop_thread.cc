@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/env/posix/shortage.h"
 
 namespace dohle::env {
 namespace {
@@ -30,17 +31,19 @@ int MsUntil(MonotonicTime now, MonotonicTime when) {
 }  // namespace
 
 LoopThread::LoopThread(const Clock& clock, int index, Placement* placement)
-    : clock_(clock),
-      index_(index),
-      placement_(placement),
-      epoll_(::epoll_create1(EPOLL_CLOEXEC)),
-      wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  DOHLE_CHECK(epoll_.valid() && wake_.valid());
-  epoll_event event{};
-  // In edge-triggered mode every write produces an event, so the eventfd's counter never needs to be read.
-  event.events = EPOLLIN | EPOLLET;
-  event.data.ptr = nullptr;
-  DOHLE_CHECK(::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0);
+    : clock_(clock), index_(index), placement_(placement) {
+  const auto create = [this] {
+    if (!epoll_.valid()) epoll_ = UniqueFd(::epoll_create1(EPOLL_CLOEXEC));
+    if (!wake_.valid()) wake_ = UniqueFd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    epoll_event event{};
+    // In edge-triggered mode every write produces an event, so the eventfd's counter never needs to be read.
+    event.events = EPOLLIN | EPOLLET;
+    event.data.ptr = nullptr;
+    return ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) == 0;
+  };
+  AwaitResource("create an event loop",
+                "Raise the limit of open files (ulimit -n, fs.file-max) or fs.epoll.max_user_watches.",
+                create);
 }
 
 LoopThread::~LoopThread() { Stop(); }
@@ -54,21 +57,26 @@ void LoopThread::Add(EventLoop& loop) {
 
 void LoopThread::Start() {
   DOHLE_CHECK(!stopping_.load() && !started_.exchange(true));
-  thread_ = std::thread([this] {
-    ::pthread_setname_np(::pthread_self(), ("loop-" + std::to_string(index_)).c_str());
+  const auto run = [](void* argument) -> void* {
+    LoopThread& self = *static_cast<LoopThread*>(argument);
+    ::pthread_setname_np(::pthread_self(), ("loop-" + std::to_string(self.index_)).c_str());
     clockid_t clock = -1;
-    if (::pthread_getcpuclockid(::pthread_self(), &clock) == 0) cpu_clock_.store(clock);
-    t_loop_thread = this;
-    Run();
+    if (::pthread_getcpuclockid(::pthread_self(), &clock) == 0) self.cpu_clock_.store(clock);
+    t_loop_thread = &self;
+    self.Run();
     t_loop_thread = nullptr;
-  });
+    return nullptr;
+  };
+  // std::thread would abort on a failure.
+  AwaitResource("start a thread", kThreadLimitAdvice,
+                [&] { return ::pthread_create(&thread_.emplace(), nullptr, run, this) == 0; });
 }
 
 void LoopThread::Stop() {
   DOHLE_CHECK(Current() != this);
   stopping_.store(true);
   Notify();
-  if (thread_.joinable()) thread_.join();
+  if (thread_) ::pthread_join(*std::exchange(thread_, std::nullopt), nullptr);
   started_.store(false);
 }
 

@@ -2,13 +2,14 @@
 // through an eventfd, with one write for a whole batch of posted work.
 #pragma once
 
+#include <pthread.h>
 #include <sys/epoll.h>
 
 #include <array>
 #include <atomic>
 #include <cstdint>
 #include <mutex>
-#include <thread>
+#include <optional>
 #include <vector>
 
 #include "lib/env/posix/event_loop.h"
@@ -37,8 +38,8 @@ class LoopThread {
   static constexpr absl::Duration kMinStall = absl::Milliseconds(20);
 
   // `clock` and `placement` must outlive the thread. If `placement` is null, no loop ever leaves the thread.
-  // `index` appears only in the name of the thread. Aborts the process if the epoll instance or the eventfd
-  // cannot be created.
+  // `index` appears only in the name of the thread. The constructor and Start() block while the operating
+  // system refuses their descriptors or their thread (see shortage.h).
   LoopThread(const Clock& clock, int index, Placement* placement);
   // Calls Stop().
   ~LoopThread();
@@ -69,7 +70,8 @@ class LoopThread {
   // Returns the LoopThread that is the calling thread, or null.
   static LoopThread* Current();
 
-  // These methods implement EventLoop::Watch() and EventLoop::Unwatch(), and have the same contracts.
+  // These methods implement EventLoop::Watch() and EventLoop::Unwatch(), and have the same contracts, except that
+  // Register() also fails during a shortage.
   bool Register(int fd, EventLoop::Handler* handler);
   void Unregister(int fd, EventLoop::Handler* handler);
 
@@ -92,7 +94,7 @@ class LoopThread {
   Placement* const placement_;
   UniqueFd epoll_;
   UniqueFd wake_;
-  std::thread thread_;
+  std::optional<pthread_t> thread_;  // It is set until the thread has been joined.
 
   // Only the thread itself accesses these fields while it runs.
   std::vector<EventLoop*> loops_;

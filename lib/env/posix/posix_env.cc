@@ -23,6 +23,7 @@
 #include "lib/env/posix/posix_file_system.h"
 #include "lib/env/posix/posix_transport.h"
 #include "lib/env/posix/resource_limits.h"
+#include "lib/env/posix/shortage.h"
 #include "lib/env/posix/thread_pool.h"
 
 namespace dohle::env {
@@ -109,6 +110,7 @@ PosixEnv::PosixEnv(Options options) {
     const sigset_t set = TerminationSignals();
     ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
     RaiseOpenFileLimit();
+    WaitWhenMemoryIsShort();
   }
   parts_ = std::make_unique<Parts>(options);
 }
@@ -118,6 +120,7 @@ PosixEnv::~PosixEnv() { Stop(); }
 Env& PosixEnv::env() { return parts_->env; }
 
 void PosixEnv::Start() {
+  ThreadPool::StartReserve();
   for (LoopGroup& group : parts_->groups) group.Start();
 }
 

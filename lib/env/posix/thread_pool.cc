@@ -1,14 +1,16 @@
 #include "lib/env/posix/thread_pool.h"
 
 #include <pthread.h>
+#include <signal.h>
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
-#include "lib/base/check.h"
-#include "lib/base/log.h"
+#include "lib/env/executor.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/posix/free_memory.h"
+#include "lib/env/posix/shortage.h"
 
 namespace dohle::env {
 namespace {
@@ -32,15 +34,53 @@ void ThreadPool::Submit(absl::AnyInvocable<void()> work) {
     wake->notify_one();
     return;
   }
-  if (pool_state.threads >= max_threads_) return;
-  JoinEnded();
-  if (!StartThread()) {
-    log::Warning(
-        "env",
-        "Cannot start another I/O thread while {} are running. Raise the limit of processes (ulimit -u).",
-        pool_state.threads);
-    DOHLE_CHECK(pool_state.threads > 0);  // Without any thread, the work would never run.
-  }
+  if (pool_state.threads < pool_state.max_threads) StartOrBorrowThread(pool_state_);
+}
+
+// A pool can outlive its Env, so the reserve belongs to the process.
+ThreadPool& ThreadPool::Reserve() {
+  static ThreadPool& reserve = []() -> ThreadPool& {
+    ThreadPool& pool = *new ThreadPool(1);
+    pool.pool_state_->is_reserve = true;
+    return pool;
+  }();
+  return reserve;
+}
+
+void ThreadPool::StartReserve() {
+  const std::shared_ptr<PoolState>& state = Reserve().pool_state_;
+  // The thread inherits the mask. It may be older than the PosixEnv that waits for SIGTERM.
+  sigset_t all, before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &before);
+  AwaitResource("start a thread", kThreadLimitAdvice, [&state] {
+    const std::lock_guard<std::mutex> lock(state->mutex);
+    return state->threads > 0 || StartThread(state);
+  });
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+}
+
+void ThreadPool::StartOrBorrowThread(const std::shared_ptr<PoolState>& pool_state) {
+  if (StartThread(pool_state) || pool_state->is_reserve) return;
+  // Other threads have no executor, so their lines would not be limited.
+  if (Executor::Current() != nullptr)
+    log::LimitedWarning("env", "Cannot start an I/O thread, so disk operations may be slow. {}",
+                        kThreadLimitAdvice);
+  if (pool_state->threads > 0 || std::exchange(pool_state->awaits_reserve, true)) return;
+  Reserve().Submit([pool_state] { RunOnReserve(pool_state); });
+}
+
+void ThreadPool::RunOnReserve(const std::shared_ptr<PoolState>& pool_state) {
+  std::unique_lock<std::mutex> lock(pool_state->mutex);
+  pool_state->awaits_reserve = false;
+  // The shortage may have ended while this call was waiting.
+  if (pool_state->threads > 0 || pool_state->queue.empty() || StartThread(pool_state)) return;
+  ++pool_state->threads;
+  RunNextJob(*pool_state, lock);
+  --pool_state->threads;
+  pool_state->thread_ended.notify_all();
+  // The other pools get their turns first.
+  if (pool_state->threads == 0 && !pool_state->queue.empty()) StartOrBorrowThread(pool_state);
 }
 
 BlockingPool& ThreadPool::Dedicated(const std::string& name, int max_threads) {
@@ -51,23 +91,28 @@ BlockingPool& ThreadPool::Dedicated(const std::string& name, int max_threads) {
   return *pool;
 }
 
-bool ThreadPool::StartThread() {
+bool ThreadPool::StartThread(const std::shared_ptr<PoolState>& pool_state) {
+  for (const pthread_t ended : std::exchange(pool_state->ended, {})) pthread_join(ended, nullptr);
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, kStackBytes);
   pthread_t thread{};
-  auto pool_state = std::make_unique<std::shared_ptr<PoolState>>(pool_state_);
-  const int error = pthread_create(&thread, &attributes, &ThreadPool::ThreadMain, pool_state.get());
+  auto argument = std::make_unique<std::shared_ptr<PoolState>>(pool_state);
+  const int error = pthread_create(&thread, &attributes, &ThreadPool::ThreadMain, argument.get());
   pthread_attr_destroy(&attributes);
   if (error != 0) return false;
-  static_cast<void>(pool_state.release());  // The new thread owns the pointer.
-  ++pool_state_->threads;
+  static_cast<void>(argument.release());  // The new thread owns the pointer.
+  ++pool_state->threads;
   return true;
 }
 
-void ThreadPool::JoinEnded() {
-  for (const pthread_t thread : pool_state_->ended) pthread_join(thread, nullptr);
-  pool_state_->ended.clear();
+void ThreadPool::RunNextJob(PoolState& pool_state, std::unique_lock<std::mutex>& lock) {
+  absl::AnyInvocable<void()> work = std::move(pool_state.queue.front());
+  pool_state.queue.pop_front();
+  lock.unlock();
+  work();
+  work = nullptr;
+  lock.lock();
 }
 
 void* ThreadPool::ThreadMain(void* pool_state) {
@@ -97,14 +142,10 @@ void ThreadPool::Work(PoolState& pool_state) {
       pool_state.idle.push_back(wake);
       if (wake->wait_until(lock, now + kIdleThreadTimeout, is_wanted)) continue;
       std::erase(pool_state.idle, wake);
+      if (pool_state.is_reserve) continue;
       break;
     }
-    absl::AnyInvocable<void()> work = std::move(pool_state.queue.front());
-    pool_state.queue.pop_front();
-    lock.unlock();
-    work();
-    work = nullptr;
-    lock.lock();
+    RunNextJob(pool_state, lock);
   }
   --pool_state.threads;
   if (pool_state.abandoned) {
