@@ -12,7 +12,7 @@ dohle_library(broker_metadata
 dohle_test(broker_metadata_test
   SRCS control_records_test.cc delta_test.cc own_registration_test.cc persistent_map_test.cc snapshot_test.cc
        preservation_test.cc quorum/control_history_test.cc quorum/metadata_store_test.cc quorum/quorum_log_test.cc
-       quorum/waiting_fetches_test.cc quorum/wire_format_test.cc
+       quorum/unanswered_fetches_test.cc quorum/waiting_fetches_test.cc quorum/wire_format_test.cc
        log/commit_waiters_test.cc log/image_builder_test.cc log/leader_notifier_test.cc log/recent_latency_test.cc
        log/snapshot_schedule_test.cc
   DEPS broker_metadata env_sim env_posix rapidcheck)

@@ -21,8 +21,6 @@ constexpr int16_t kFirstVersionWithoutWaiting = 1;  // A version of AddRaftVoter
 // A snapshot is verified in memory. This size is enough for several million partitions.
 constexpr int64_t kMaxFetchedSnapshotBytes = int64_t{1} << 30;
 constexpr int64_t kAbstentionLogIntervalMs = 10'000;
-// An ordinary change of the leader ends sooner, so its failed requests are not logged.
-constexpr int64_t kFailureLogIntervalMs = 10'000;
 // A bootstrap connection that yields no leader is kept for this long, so that an ordinary election does not make every
 // node repeat its TLS handshakes.
 constexpr int64_t kLeaderlessReconnectMs = 5'000;
@@ -308,13 +306,15 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
                      ? " The volumes of the two nodes belong to different clusters. Compare cluster.id in "
                        "their meta.properties files."
                      : "");
-    co_await ReportFailure(plan, InvalidArgumentError("the response has the error {}", kafka::Name(error)));
+    const env::LaneGuard in_lane = co_await member_.lane().Enter();
+    unanswered_.OnRefusal(env::ToString(plan.endpoint));
+    if (!member_.ended()) (void)co_await member_.Step(raft::RequestFailed{plan.from});
     co_return false;
   }
   FetchedRecords fetched{RecordsOf(message), std::nullopt, false};
   const bool refused = response->error != raft::RaftError::kNone;
   env::LaneGuard in_lane = co_await member_.lane().Enter();
-  if (!refused) failing_since_ms_.clear();
+  refused ? unanswered_.OnRefusal(env::ToString(plan.endpoint)) : unanswered_.OnSuccess();
   if (!IsStillValid(plan)) co_return true;
   new_quorum_.RecordResponse(plan.from, *response);
   const bool reconnect = ReviewBootstrapServer(plan, *response);
@@ -327,15 +327,14 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
 }
 
 void QuorumFollower::LogLastingFailure(const Plan& plan, const Status& status) {
-  const int64_t now_ms = member_.NowMs();
-  int64_t& since_ms = failing_since_ms_.try_emplace(env::ToString(plan.endpoint), now_ms).first->second;
-  if (now_ms - since_ms < kFailureLogIntervalMs) return;
-  since_ms = now_ms;
-  log::Warning(
-      kLogModule,
-      "Cannot fetch the metadata log from {}: {}. Check that the controller runs, and that this node "
-      "can resolve and reach its address.",
-      env::ToString(plan.endpoint), Message(status));
+  const std::string address = env::ToString(plan.endpoint);
+  if (!unanswered_.OnFailure(address, member_.raft().high_watermark(), member_.NowMs())) return;
+  const bool unreachable = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+  log::Warning(kLogModule, "Cannot fetch the metadata log from {}: {}. {}", address, Message(status),
+               unreachable
+                   ? "Check that the controller runs, and that this node can resolve and reach its address."
+                   : "Check the logs of both nodes, and that their controller listeners have the same TLS "
+                     "and SASL settings.");
 }
 
 env::Task<void> QuorumFollower::ReportFailure(const Plan& plan, Status status) {
@@ -542,13 +541,13 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
   absl::AnyInvocable<Status()> name = [file_system, download, &store, recovered, generation]() -> Status {
     if (recovered) DOHLE_RETURN_IF_ERROR(KeepLogBeforeRecovery(*file_system, store.directory(), generation));
     DOHLE_RETURN_IF_ERROR(file_system->MakeReadOnly(download->path));
-    return file_system->Rename(download->path, store.SnapshotPath(download->id));
+    DOHLE_RETURN_IF_ERROR(file_system->Rename(download->path, store.SnapshotPath(download->id)));
+    return file_system->SyncDirectory(store.directory());
   };
   status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(name));
   // The log is unchanged, so the snapshot can simply be fetched again.
   if (IsTransientDiskError(status)) co_return LocalError(status);
-  absl::AnyInvocable<Status()> take = [file_system, download, &store]() -> Status {
-    DOHLE_RETURN_IF_ERROR(file_system->SyncDirectory(store.directory()));
+  absl::AnyInvocable<Status()> take = [download, &store] {
     store.AddSnapshot(download->id);
     return store.ResetLogToLatestSnapshot();
   };

@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/metadata/quorum/new_quorum_check.h"
 #include "broker/metadata/quorum/quorum_member.h"
+#include "broker/metadata/quorum/unanswered_fetches.h"
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/error_code.h"
 
@@ -73,6 +74,7 @@ class QuorumFollower {
   // Sends one fetch and processes its response. Returns true if the next fetch may follow without a backoff.
   env::Task<bool> Fetch(const Plan& plan);
   env::Task<bool> HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message);
+  // Handles a request that got no valid response.
   env::Task<void> ReportFailure(const Plan& plan, Status status);
   // Periodically logs `status` while the requests to the endpoint of `plan` fail. The caller must hold the lane.
   void LogLastingFailure(const Plan& plan, const Status& status);
@@ -115,8 +117,7 @@ class QuorumFollower {
   size_t next_bootstrap_ = 0;
   // The time since which each bootstrap server has named no leader, by "host:port".
   std::map<std::string, int64_t> leaderless_since_ms_;
-  // The time of each endpoint's first or last logged failure, by "host:port". A successful fetch clears the map.
-  std::map<std::string, int64_t> failing_since_ms_;
+  UnansweredFetches unanswered_;  // The member's lane guards it.
   // The voters that were reported as silent, with the time until which they are not asked for the leader. The
   // member's lane guards the map.
   std::map<NodeId, int64_t> avoided_until_ms_;
