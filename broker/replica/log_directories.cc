@@ -7,6 +7,7 @@
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/set_aside_content.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "broker/storage/unverified_copy.h"
 #include "lib/base/log.h"
@@ -40,6 +41,7 @@ LogDirectories::LogDirectories(env::Env& env, storage::LogRegistry& logs, const 
     : env_(env), logs_(logs), partitions_(partitions), threads_(threads) {
   for (const auto& directory : logs_.directories()) {
     reserves_.try_emplace(directory->id(), env_.file_system, directory->path());
+    set_aside_bytes_[directory->id()] = 0;
     const auto on_failure = [this, id = directory->id()](Status failure) {
       ++storage_errors_;
       env::Spawn(*env_.executors.front(), TakeOffline(id, std::move(failure)));
@@ -77,6 +79,18 @@ env::Task<void> LogDirectories::MeasureSpace() {
   co_await OnIoThread(env_.blocking_pool, measure);
 }
 
+env::Task<void> LogDirectories::MeasureSetAside() {
+  auto measure = [this] {
+    // The list of directories does not change after the start, so it needs no lane.
+    for (const auto& directory : logs_.directories()) {
+      if (IsOffline(directory->id())) continue;
+      set_aside_bytes_.at(directory->id()) =
+          storage::MeasureStrayDirectories(env_.file_system, directory->path());
+    }
+  };
+  co_await OnIoThread(env_.blocking_pool, measure);
+}
+
 bool LogDirectories::IsSpaceLow() const {
   return std::ranges::any_of(
       reserves_, [this](const auto& entry) { return entry.second.low() && !IsOffline(entry.first); });
@@ -108,6 +122,7 @@ env::Task<std::vector<DirectorySummary>> LogDirectories::Describe() {
       if (directory->offline()) continue;  // The next loop lists it.
       DirectorySummary summary = std::move(by_directory[directory->properties().directory_id]);
       summary.path = directory->path();
+      summary.set_aside_bytes = set_aside_bytes_.at(directory->id());
       // The operator concludes from these sizes whether records are refused, so the estimate must not be older.
       if (const auto space = reserves_.at(directory->id()).Measure()) {
         summary.total_bytes = static_cast<int64_t>(space->total_bytes);
@@ -218,12 +233,18 @@ env::Task<void> LogDirectories::RemoveDueFiles() {
   in_lane.Leave();
   if (due.empty()) co_return;
   auto remove = [&] {
-    for (const std::string& path : due) {
-      Status removed = logs_.RemovePath(path);
+    std::erase_if(due, [this](const std::string& path) {
+      const Status removed = logs_.RemovePath(path);
       if (!removed.ok()) log::Error("replica", "Cannot remove {}: {}", path, Message(removed));
-    }
+      return !absl::IsResourceExhausted(removed);
+    });
   };
   co_await OnIoThread(env_.blocking_pool, remove);
+  if (due.empty()) co_return;
+  // A lack of file descriptors must not leave the files behind until the next start.
+  constexpr int64_t kRetryDelayMs = 2 * kEarlyRemovalMs;
+  const env::LaneGuard in_lane_again = co_await lane_.Enter();
+  for (std::string& path : due) removals_.emplace(env_.clock.WallTimeMs() + kRetryDelayMs, std::move(path));
 }
 
 env::Task<void> LogDirectories::RemoveExpiredSetAside(IsNeeded is_needed) {

@@ -24,6 +24,7 @@ struct DirectorySummary {
   int64_t usable_bytes = -1;
   std::vector<PartitionSummary> partitions;
   std::vector<std::pair<TopicPartition, FutureSummary>> futures;  // The replicas that are being moved here.
+  int64_t set_aside_bytes = 0;  // The size of the stray directories at the last MeasureSetAside().
 };
 
 // The log directories that have failed. They stay offline until the broker restarts. A directory that could
@@ -97,6 +98,8 @@ class LogDirectories : public StorageListener {
   // It calls `is_needed` on an I/O thread before each removal, and keeps the directory if the result is true.
   using IsNeeded = absl::FunctionRef<bool(const std::string& path, bool space_is_low)>;
   env::Task<void> RemoveExpiredSetAside(IsNeeded is_needed);
+  // Measures the stray directories for Describe(). It lists all online directories.
+  env::Task<void> MeasureSetAside();
   // Measures the free space of the online directories. It must be called about once a second.
   env::Task<void> MeasureSpace();
   // Returns true if an online directory refuses new records for lack of space, or will do so soon. It is
@@ -132,9 +135,10 @@ class LogDirectories : public StorageListener {
   const int threads_;
   std::function<void(const Status&)> on_all_failed_;
   OnOffline on_offline_;
-  std::map<DirectoryId, storage::DiskReserve> reserves_;      // Only the constructor adds entries.
-  std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;  // It has the keys of `reserves_`.
-  env::Lane lane_;                                            // The lane guards `logs_` and `removals_`.
+  std::map<DirectoryId, storage::DiskReserve> reserves_;         // Only the constructor adds entries.
+  std::map<DirectoryId, std::shared_ptr<DiskPacer>> pacers_;     // It has the keys of `reserves_`.
+  std::map<DirectoryId, std::atomic<int64_t>> set_aside_bytes_;  // So has this map.
+  env::Lane lane_;                                               // The lane guards `logs_` and `removals_`.
   std::multimap<int64_t, std::string> removals_;
   std::atomic<uint64_t> checkpoint_turns_{0};
   std::atomic<bool> has_first_records_{false};

@@ -171,12 +171,13 @@ Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
 }
 
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
-  return file_system.Open(env::JoinPath(path, kSetAsideFile), env::OpenMode::kCreate).status();
+  const std::string mark = env::JoinPath(path, kSetAsideFile);
+  return file_system.Exists(mark) ? OkStatus() : file_system.Open(mark, env::OpenMode::kCreate).status();
 }
 
 void KeepDeletedLog(env::FileSystem& file_system, const std::string& path) {
   // Without the mark, the directory only stays for longer.
-  if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) (void)MarkSetAside(file_system, path);
+  (void)MarkSetAside(file_system, path);
   // The copy is only a precaution, so it must not count as a loss.
   (void)SettleSetAside(file_system, path);
   const std::string kept = path.substr(0, path.rfind('-')) + "-stray";

@@ -59,7 +59,7 @@ class RecoverySetAside {
   std::string path_;  // It is empty until something is set aside.
 };
 
-// Starts the retention time of the stray partition directory `path`.
+// Starts the retention time of the stray partition directory `path`, unless it has already started.
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 
 // Sets the "-delete" directory `path` aside. A failure is only logged, and the caller must not remove the directory.

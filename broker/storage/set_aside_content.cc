@@ -64,6 +64,23 @@ StatusOr<std::vector<StrayDirectory>> ListUnsettledDirectories(env::FileSystem& 
   return found;
 }
 
+int64_t MeasureStrayDirectories(env::FileSystem& file_system, const std::string& log_directory) {
+  const auto list = [&](const std::string& path) {
+    return file_system.List(path).value_or(std::vector<env::DirectoryEntry>());
+  };
+  uint64_t bytes = 0;
+  for (const env::DirectoryEntry& directory : list(log_directory)) {
+    if (!directory.is_directory || !directory.name.ends_with("-stray")) continue;
+    const std::string path = env::JoinPath(log_directory, directory.name);
+    for (const env::DirectoryEntry& entry : list(path)) {
+      if (entry.is_directory || !entry.name.ends_with(kLogSuffix)) continue;
+      const auto file = file_system.Open(env::JoinPath(path, entry.name), env::OpenMode::kReadOnly);
+      if (file.ok()) bytes += (*file)->Size().value_or(0);
+    }
+  }
+  return static_cast<int64_t>(bytes);
+}
+
 StatusOr<SetAsideContent> ReadSetAsideContent(env::FileSystem& file_system, const std::string& path) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(path));
   std::map<Offset, std::string> segments;

@@ -24,6 +24,9 @@ struct StrayDirectory {
 StatusOr<std::vector<StrayDirectory>> ListUnsettledDirectories(env::FileSystem& file_system,
                                                                const std::string& log_directory);
 
+// Returns the size of the segments in all stray directories of `log_directory`. It skips what it cannot read.
+int64_t MeasureStrayDirectories(env::FileSystem& file_system, const std::string& log_directory);
+
 struct SetAsideContent {
   // The offsets of the intact batches. Both are kNoOffset if there is none.
   Offset first_offset = kNoOffset;

@@ -95,8 +95,8 @@ StatusOr<std::vector<BrokerDirectory>> ReadBrokerDirectories(Session& session, N
       WithAction(fmt::format("read the log directories of broker {}", broker.value()), found.status));
   std::vector<BrokerDirectory> directories;
   for (const kafka::client::LogDirDescription& dir : found.dirs) {
-    directories.push_back(
-        {broker, dir.path, dir.status.ok(), dir.cordoned, dir.total_bytes, dir.usable_bytes});
+    directories.push_back({broker, dir.path, dir.status.ok(), dir.cordoned, dir.total_bytes, dir.usable_bytes,
+                           dir.set_aside_bytes});
     for (const bool future : {false, true}) {
       for (const kafka::client::ReplicaSize& replica : future ? dir.future_replicas : dir.replicas)
         directories.back().replicas.push_back({{replica.topic, replica.partition}, replica.bytes, future});

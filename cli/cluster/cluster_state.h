@@ -56,6 +56,7 @@ struct BrokerDirectory {
   bool cordoned = false;
   int64_t total_bytes = -1;  // This size and the next belong to the file system, and are -1 if unknown.
   int64_t usable_bytes = -1;
+  int64_t set_aside_bytes = 0;  // The size of the records that belong to no replica.
   std::vector<StoredReplica> replicas = {};
 };
 // Returns the log directories of a broker, including the future replicas. It does not retry.

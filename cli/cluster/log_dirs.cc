@@ -13,7 +13,7 @@ namespace {
 Table DirectoryTable(const std::vector<BrokerDirectory>& directories) {
   Table table{{"broker", "path", "state", "replicas", "size", "free", "capacity"}};
   for (const BrokerDirectory& directory : directories) {
-    int64_t bytes = 0;
+    int64_t bytes = directory.set_aside_bytes;
     for (const StoredReplica& replica : directory.replicas) bytes += replica.bytes;
     const bool online = directory.online;
     const std::string_view state = directory.cordoned ? "cordoned" : "online";

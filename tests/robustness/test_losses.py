@@ -48,6 +48,22 @@ def replace_disk(node):
     node.forget()
 
 
+def test_the_log_of_a_topic_that_was_deleted_meanwhile_expires_and_counts_as_used(cluster, dohle):
+    create_topic(cluster, [1, 2, 3])
+    fill(cluster)
+    node = cluster.nodes[3]
+    size = sum(path.stat().st_size for path in segments(node))
+    node.stop()
+    dohle("topic", "delete", "orders", "--yes")
+    node.start()
+    eventually(lambda: list(node.data.glob("orders-0.*-stray/dohle-set-aside")), "the directory can expire")
+    eventually(
+        lambda: [row["size"] for row in dohle.json("cluster", "log-dirs")] == [0, 0, size],
+        "the size includes it",
+    )
+    await_losses(dohle)
+
+
 def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):
     create_topic(cluster, [1, 2, 3])
     create_topic(cluster, [1, 2, 3], topic="empty")

@@ -512,8 +512,16 @@ env::Task<void> LossWatcher::Decide(metadata::ImagePtr image, std::string key) {
 }
 
 env::Task<void> LossWatcher::Settle(std::string key) {
-  if (suspicions_.at(key).loss.has_directory()) {
-    auto settle = [&] { return storage::SettleSetAside(env_.file_system, key); };
+  if (const Suspicion& suspicion = suspicions_.at(key); suspicion.loss.has_directory()) {
+    const bool is_stray =
+        suspicion.kind == SuspicionKind::kStrayLog || suspicion.loss.cause == kafka::LossCause::kStrayLog;
+    auto settle = [&]() -> Status {
+      // A whole log that a start has renamed gets its mark only now, so that not even a full disk removes it before it
+      // is known to be no loss. Any other directory lacks the mark only if an administrator wants to keep it.
+      if (is_stray || env_.file_system.Exists(env::JoinPath(key, storage::kPartitionMetadataFile)))
+        DOHLE_RETURN_IF_ERROR(storage::MarkSetAside(env_.file_system, key));
+      return storage::SettleSetAside(env_.file_system, key);
+    };
     const Status settled = co_await OnIoThread(env_.blocking_pool, settle);
     if (!settled.ok() && !absl::IsNotFound(settled)) co_return;
   }

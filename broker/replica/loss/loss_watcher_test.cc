@@ -3,6 +3,7 @@
 #include "broker/metadata/losses.h"
 #include "broker/replica/testing/test_replica_set.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/set_aside_content.h"
 
 namespace dohle::replica {
 namespace {
@@ -205,7 +206,11 @@ TEST_F(LossWatcherTest, TheLogOfATopicThatWasDeletedMeanwhileIsNoLoss) {
   Register(Uuid(1, 1));
   image_->cluster.brokers.FindMutable(kSelf)->epoch = BrokerEpoch(5);
   Restart([&] { Delete(kTopic, "t"); });
+  EXPECT_TRUE(KeepsDirectory(/*space_is_low=*/true)) << "the log has not been judged yet";
+  EXPECT_GT(storage::MeasureStrayDirectories(files(), Path()), 0);
   EXPECT_EQ(Check(), "");
+  EXPECT_FALSE(KeepsDirectory());
+  EXPECT_EQ(storage::MeasureStrayDirectories(files(), Path()), 0);
 }
 
 TEST_F(LossWatcherTest, TheCopyOfAReassignedReplicaIsNoLoss) {
@@ -223,7 +228,15 @@ TEST_F(LossWatcherTest, TheCopyOfAReassignedReplicaIsNoLoss) {
 TEST_F(LossWatcherTest, ALogThatTheRecoveredMetadataLacksIsALoss) {
   Register(Uuid());
   Restart([&] { Delete(kTopic, "t"); });
-  EXPECT_EQ(Check(), "stray-log 0 to 8;");
+  ASSERT_EQ(Check(), "stray-log 0 to 8;");
+  kafka::Loss loss = losses_.front();
+  Store(loss);
+  EXPECT_EQ(Check(), "");
+  EXPECT_TRUE(KeepsDirectory(/*space_is_low=*/true));
+  loss.acknowledged_ms = 1;
+  Store(loss);
+  EXPECT_EQ(Check(), "");
+  EXPECT_FALSE(KeepsDirectory());
 }
 
 TEST_F(LossWatcherTest, EvidenceMustBeDurableInTheLogDirectoryOfItsReplica) {

@@ -53,6 +53,7 @@ LogDirDescription DescribeLogDir(NodeId broker,
   dir.cordoned = result.is_cordoned;
   dir.unverified_copies = result.unverified_copies;
   dir.unreported_losses = result.unreported_losses;
+  dir.set_aside_bytes = result.set_aside_bytes;
   for (const auto& topic : result.topics) {
     for (const auto& partition : topic.partitions) {
       (partition.is_future_key ? dir.future_replicas : dir.replicas)

@@ -40,6 +40,8 @@ struct LogDirDescription {
   int32_t unverified_copies = -1;
   // The broker's suspected losses that the metadata lacks. Dohle reports them with the first cordoned directory.
   int32_t unreported_losses = 0;
+  // The size of the stray logs and of other records that belong to no replica. Only Dohle reports it.
+  int64_t set_aside_bytes = 0;
 };
 struct LogDirs {
   std::vector<LogDirDescription> dirs;

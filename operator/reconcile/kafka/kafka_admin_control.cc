@@ -77,6 +77,7 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
     log_dir.online = dir.status.ok();
     log_dir.total_bytes = dir.total_bytes;
     log_dir.free_bytes = dir.usable_bytes;
+    log_dir.bytes = dir.set_aside_bytes;
     std::optional<int32_t>& copies = broker->unverified_copies;
     if (broker->log_dirs.size() == 1) copies = 0;
     if (!dir.status.ok() || dir.unverified_copies < 0) copies.reset();

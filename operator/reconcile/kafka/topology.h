@@ -30,7 +30,7 @@ struct LogDirInfo {
   std::string path;
   // False if the broker reported an error for this directory.
   bool online = true;
-  int64_t bytes = 0;  // The total size of the replicas in this directory.
+  int64_t bytes = 0;  // The total size of the replicas and the stray logs in this directory.
   // The size and the free space of the directory's file system (KIP-827), or -1 if unknown.
   int64_t total_bytes = -1, free_bytes = -1;
   struct Replica {

@@ -23,7 +23,7 @@ struct VolumeUsage {
 
 // Returns the usage of the volume of `claim`, which holds `log_dir`. It normally uses the figures of the file
 // system. If the file system is shared, as with a directory on the Node, it compares the size of the replicas
-// with the capacity of the claim instead. The usage of an offline directory is unknown. Bytes that the
+// and of the stray logs with the capacity of the claim instead. The usage of an offline directory is unknown. Bytes that the
 // broker can drop, because they are in the object store, do not count as used.
 VolumeUsage VolumeUsageOf(const LogDirInfo& log_dir, const Claim& claim);
 

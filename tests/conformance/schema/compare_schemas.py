@@ -26,6 +26,7 @@ EXTENSIONS = {
     ),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("CreateTopicsRequest", "automatic"),
+    ("DescribeLogDirsResponse", "set_aside_bytes"),
     ("DescribeLogDirsResponse", "unreported_losses"),
     ("DescribeLogDirsResponse", "unverified_copies"),
     ("DescribeConfigsResponse", "known_view"),
