@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/consumer_member.h"
+#include "broker/coordinator/consumer/restless_members.h"
 #include "broker/coordinator/membership/member_group.h"
 
 namespace dohle::coordinator {
@@ -86,6 +87,7 @@ class ConsumerGroup final : public MemberGroup<ConsumerMember> {
 
   PendingMembers pending_members{id()};  // Only classic members request an ID.
   StringMap<RegexCheck> regex_checks;
+  RestlessMembers restless;
 
  private:
   void IndexMember(const ConsumerMember& member, bool add) override;

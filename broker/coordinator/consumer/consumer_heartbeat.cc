@@ -91,6 +91,7 @@ const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, co
   if (const auto error = membership_.Admit(call, group, existing, member_id, metadata))
     return Refuse(call, *error);
   ConsumerGroupWriter writer(core_, group);
+  group.restless.OnJoin(member_id, core_.now.monotonic);
   if (replaces) ReplaceStaticMember(writer, *holder, member_id, core_.now.monotonic);
   return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
 }
@@ -119,6 +120,7 @@ const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Re
     if (const auto error = membership_.Admit(call, group, &member, member.id, *metadata))
       return Refuse(call, *error);
     update = membership_.UpdateMember(writer, member.id, *std::move(metadata));
+    if (update.subscription_changed) group.restless.OnChange(member.id, core_.now.monotonic);
   }
   const auto progress =
       membership_.Serve(writer, update, request.member_epoch, owned ? &*owned : nullptr, call.client_host);
@@ -146,6 +148,7 @@ void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Consume
   kafka::ConsumerGroupHeartbeatResponse response;
   response.member_id = Own(member.id);
   response.member_epoch = request.member_epoch;
+  group.restless.OnChange(member.id, core_.now.monotonic);
   if (request.member_epoch == kLeaveEpoch) {
     membership_.Remove(group, {&member}, "it has left");
     return core_.RespondWhenCommitted(call.id, std::move(response));

@@ -57,6 +57,9 @@ class ConsumerMembership final : public Membership<ConsumerGroup> {
   }
   int32_t SessionTimeoutMs(ConsumerGroup& group, const ConsumerMember& member) const override;
   int64_t WantedIntervalMs(ConsumerGroup& group, const ConsumerMember& member) const override;
+  absl::Duration RevocationPause(const ConsumerGroup& group, const ConsumerMember& member) const override {
+    return group.restless.PauseOf(member.id, core_.now.monotonic);
+  }
   bool HasOwnedAllSince(ConsumerGroup& group, const ConsumerMember& member,
                         const kafka::OffsetCommitRequest& request, int32_t epoch) const override;
 

@@ -166,6 +166,8 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   // Proposes a short heartbeat interval while `member` waits for a step that only this kind has, and otherwise returns
   // INT32_MAX. NextHeartbeatIntervalMs() decides the actual interval.
   virtual int64_t WantedIntervalMs(G& /*group*/, const Member& /*member*/) const { return INT32_MAX; }
+  // Returns the time for which `member` keeps its assignment if its next step would begin a revocation.
+  virtual absl::Duration RevocationPause(const G& /*group*/, const Member& /*member*/) const { return {}; }
   // Returns whether `member` has owned all partitions of `request` since `epoch`. No other member can have owned
   // one of them in that time, so the commit cannot overwrite the progress of another member.
   virtual bool HasOwnedAllSince(G& /*group*/, const Member& /*member*/,
@@ -345,9 +347,13 @@ auto Membership<G>::AssignmentToSend(const Member& member, const Progress& progr
 template <typename G>
 int32_t Membership<G>::AcceptHeartbeat(G& group, const Member& member) {
   RenewSession(group, member);
-  const int32_t interval_ms =
-      NextHeartbeatIntervalMs(group, member, core_.now.monotonic, SettingsOf(group).heartbeat_interval_ms,
-                              WantedIntervalMs(group, member));
+  int64_t wanted_ms = WantedIntervalMs(group, member);
+  if (member.current.epoch != group.assignment_epoch()) {
+    const absl::Duration pause = RevocationPause(group, member);
+    if (pause > absl::ZeroDuration()) wanted_ms = std::min(wanted_ms, absl::ToInt64Milliseconds(pause) + 1);
+  }
+  const int32_t interval_ms = NextHeartbeatIntervalMs(group, member, core_.now.monotonic,
+                                                      SettingsOf(group).heartbeat_interval_ms, wanted_ms);
   member.session.heartbeat_due = core_.After(interval_ms);
   return interval_ms;
 }
@@ -364,6 +370,9 @@ bool Membership<G>::Advance(Writer& writer, const Update& update, const Units* o
                                  (member.session.awaits_target || update.subscription_changed);
   auto next = Reconcile(group, member, {owned, update.subscription_changed, reported_epoch},
                         core_.config.consumer_rules);
+  if (next && !next->revoking.empty() && member.current.revoking.empty() &&
+      RevocationPause(group, member) > absl::ZeroDuration())
+    next.reset();
   const bool assigned_changed = next && next->assigned != member.current.assigned;
   if (next) {
     writer.SetCurrent(member, *std::move(next));
