@@ -210,6 +210,21 @@ def test_deleted_namespace_retains_its_topics(world):
     world.await_records("survivor", RECORDS)
 
 
+def test_brokers_that_delete_no_topics_keep_the_records(world):
+    world.write("cluster.yaml", world.cluster(brokers=3, config={"delete.topic.enable": False}))
+    try:
+        world.until("Cluster", "main", lambda cluster: cluster["spec"].get("config"), "it has the setting")
+        world.ready("Cluster", "main", LONG)
+        for name, grace in (("at-once", 0), ("later", 1)):
+            _fill(world, topic(name, deletionGracePeriodSeconds=grace))
+            _delete(world, name, 20)
+            contains(world.event(name, "TopicLeftBehind"), "delete.topic.enable", "the event")
+            _await_pending(world, name, pending=False)
+            world.await_records(name, RECORDS)
+    finally:
+        world.write("cluster.yaml", world.cluster(brokers=3))
+
+
 def test_topics_return_after_their_cluster_was_recreated(world):
     config = {"retention.ms": "-1"}
     before = _fill(world, topic("lasting", partitions=3, config=config, adoptionPolicy="Refuse"))

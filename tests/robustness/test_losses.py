@@ -61,7 +61,7 @@ def test_the_log_of_a_topic_that_was_deleted_meanwhile_expires_and_counts_as_use
         lambda: [row["size"] for row in dohle.json("cluster", "log-dirs")] == [0, 0, size],
         "the size includes it",
     )
-    await_losses(dohle)
+    equal([], dohle.json("cluster", "losses"), "the losses")
 
 
 def test_a_crash_with_damage_and_a_replaced_disk_is_no_loss(cluster, dohle):

@@ -6,6 +6,7 @@
 #include "lib/base/log.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/topic/topic_deletion.h"
 
 namespace dohle::reconcile {
 
@@ -138,7 +139,8 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Delete(KafkaClient* kafka, Dele
   for (size_t i = 0; i < ids.size(); ++i) {
     const PendingDeletion& deletion = *deleting[i];
     if (!results[i].ok()) {
-      Postpone(deletion, Message(results[i]));
+      IsDeletionDisabled(results[i]) ? Leave(deletion, kDeletionIsDisabled)
+                                     : Postpone(deletion, Message(results[i]));
       continue;
     }
     deleted.push_back(ids[i]);

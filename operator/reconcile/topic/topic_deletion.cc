@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/topic/topic_status.h"
 
 namespace dohle::reconcile {
@@ -95,11 +96,17 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
   return decision;
 }
 
+bool IsDeletionDisabled(const Status& cause) {
+  return kafka::client::KafkaError(cause) == kafka::ErrorCode::kTopicDeletionDisabled;
+}
+
 void FailDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                   const Status& cause) {
   DOHLE_CHECK(input.resource->meta.deleting());
   decision.events.clear();
   decision.status = *input.status;
+  if (IsDeletionDisabled(cause))
+    return LeaveTopic(decision, input, "TopicLeftBehind", std::string(kDeletionIsDisabled));
   if (observed.now_ms - input.deletion_seen_ms >= kDeletionTimeoutMs)
     return LeaveTopic(decision, input, "TopicLeftBehind", std::string(Message(cause)));
   decision.finalizer = TopicDecision::Finalizer::kKeep;
