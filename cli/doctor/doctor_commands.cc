@@ -106,7 +106,9 @@ class Examination {
   // Returns the observation without the other topics.
   health::Observation OnlyTopic(std::string_view name) const {
     health::Observation part = observed_;
-    std::erase_if(part.topics, [&](const health::Topic& topic) { return topic.name != name; });
+    const auto is_other = [&](const auto& topic) { return topic.name != name; };
+    std::erase_if(part.topics, is_other);
+    std::erase_if(part.missing_internal_topics, is_other);
     std::erase_if(part.hanging_transactions,
                   [&](const health::HangingTransaction& one) { return one.partition.topic != name; });
     return part;

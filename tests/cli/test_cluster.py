@@ -70,6 +70,22 @@ def test_a_healthy_cluster_is_described(cluster, dohle, new_topic):
     equal([size] * 3, [row["size"] for row in dohle.json("cluster", "log-dirs", "-t", topic)], "the sizes")
 
 
+def test_health_finds_internal_topics_that_cannot_be_created(kind, tmp_path):
+    factors = {"offsets.topic.replication.factor": 2, "transaction.state.log.replication.factor": 3}
+    with Cluster(tmp_path, combined(kind, 1), overrides=factors) as cluster:
+        dohle = cluster.start().dohle
+        report = " ".join(dohle("cluster", "health", code=1).split())
+        contains(report, "No group can start, because offsets.topic.replication.factor is 2", "the report")
+        contains(report, "No transaction can start", "the report")
+        cluster.create_topic("orders", 1, 1)
+        dohle("doctor", "--topic", "orders")
+        contains(dohle.run("doctor", "--group", "billing", code=3).err, "No group can start", "the diagnosis")
+        # The settings no longer matter once the topics exist.
+        for topic in ("__consumer_offsets", "__transaction_state"):
+            cluster.create_topic(topic, 1, 1)
+        await_healthy(dohle)
+
+
 @pytest.mark.quick
 def test_settings_are_visible_at_once(cluster, dohle):
     key = "message.max.bytes"

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/byte_size_text.h"
 #include "lib/base/check.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/min_in_sync.h"
 #include "lib/kafka/volume_reserve.h"
 
@@ -75,6 +76,7 @@ class Assessor {
       if (observed_.stale()) {
         AddMissingQuorum();
       } else {
+        for (const MissingInternalTopic& topic : observed_.missing_internal_topics) AddInternalTopic(topic);
         AddPartitions();
         AddHangingTransactions();
       }
@@ -184,6 +186,29 @@ class Assessor {
     }
   }
 
+  void AddInternalTopic(const MissingInternalTopic& topic) {
+    const int32_t brokers = CountBrokersForNewReplicas(observed_);
+    if (topic.replication_factor <= brokers) return;
+    const bool for_groups = topic.name == kConsumerOffsetsTopic;
+    const std::string_view client = for_groups                             ? "group"
+                                    : topic.name == kTransactionStateTopic ? "transaction"
+                                                                           : "share group";
+    // Many small clusters use neither transactions nor share groups, and therefore leave their settings alone.
+    if (!for_groups && topic.is_default) {
+      remarks_ += fmt::format(" To use {}s, lower {} first.", client, topic.setting);
+      return;
+    }
+    const bool has_cordons = brokers < std::ssize(observed_.brokers);
+    Add({.kind = ProblemKind::kTooFewBrokers,
+         .text =
+             fmt::format("No {} can start, because {} is {}, but only {} can take a replica of {}.", client,
+                         topic.setting, topic.replication_factor, Counted(brokers, "broker"), topic.name),
+         .next_step =
+             fmt::format("{} brokers, or lower {} {}.", has_cordons ? "Uncordon or add" : "Add",
+                         topic.setting, managed() ? "in spec.config" : "on all brokers and restart them"),
+         .stops_reads = for_groups});
+  }
+
   void AddPartitions() {
     AffectedPartitions offline, refilling, refusing, below_min, lagging;
     std::set<int32_t> awaited;
@@ -287,9 +312,9 @@ class Assessor {
       int64_t partitions = 0;
       for (const Topic& topic : observed_.topics) partitions += std::ssize(topic.partitions);
       result_.verdict = Verdict::kHealthy;
-      result_.summary =
-          fmt::format("The cluster is healthy, with {} and {}.",
-                      Counted(std::ssize(observed_.brokers), "broker"), Counted(partitions, "partition"));
+      result_.summary = fmt::format("The cluster is healthy, with {} and {}.{}",
+                                    Counted(std::ssize(observed_.brokers), "broker"),
+                                    Counted(partitions, "partition"), remarks_);
       return;
     }
     const Problem& cause = problems.front();
@@ -313,6 +338,7 @@ class Assessor {
   const Observation& observed_;
   const Deployment& deployment_;
   Assessment result_;
+  std::string remarks_;                // The sentences that follow the summary of a healthy cluster.
   std::set<NodeId> unusable_leaders_;  // The brokers that lead a partition although they are silent or full.
 };
 
@@ -320,10 +346,10 @@ class Assessor {
 
 std::string_view ProblemName(ProblemKind kind) {
   static constexpr std::string_view kNames[] = {
-      "unreachable",         "no_quorum",        "offline_rack",       "offline_broker",
-      "silent_broker",       "offline_log_dir",  "full_log_dir",       "lagging_voter",
-      "offline_partitions",  "refill_pending",   "leader_not_serving", "below_min_in_sync",
-      "hanging_transaction", "under_replicated", "lost_records"};
+      "unreachable",       "no_quorum",           "offline_rack",     "offline_broker",
+      "silent_broker",     "offline_log_dir",     "full_log_dir",     "lagging_voter",
+      "too_few_brokers",   "offline_partitions",  "refill_pending",   "leader_not_serving",
+      "below_min_in_sync", "hanging_transaction", "under_replicated", "lost_records"};
   static_assert(std::size(kNames) == static_cast<size_t>(ProblemKind::kLostRecords) + 1);
   return kNames[static_cast<size_t>(kind)];
 }
@@ -336,6 +362,12 @@ std::string_view BrokerStateName(BrokerState state) {
 
 Assessment Assess(const Observation& observation, const Deployment& deployment) {
   return Assessor(observation, deployment).Run();
+}
+
+int32_t CountBrokersForNewReplicas(const Observation& observation) {
+  return static_cast<int32_t>(std::ranges::count_if(observation.brokers, [](const Broker& broker) {
+    return broker.log_dirs.empty() || !std::ranges::all_of(broker.log_dirs, &LogDir::cordoned);
+  }));
 }
 
 bool FollowsLeader(const Voter& voter) {

@@ -30,6 +30,7 @@ enum class ProblemKind : uint8_t {
   kOfflineLogDir,
   kFullLogDir,
   kLaggingVoter,
+  kTooFewBrokers,  // An internal topic cannot be created.
   kOfflinePartitions,
   kRefillPending,
   kLeaderNotServing,
@@ -65,7 +66,7 @@ enum class Verdict : uint8_t {
 
 struct Assessment {
   Verdict verdict = Verdict::kUnknown;
-  std::string summary;    // One sentence for the whole cluster.
+  std::string summary;    // One sentence for the whole cluster. Advice may follow if it is healthy.
   std::string next_step;  // The next step for the first problem. It is empty if the cluster is healthy.
   std::vector<Problem> problems;  // They are sorted by kind, so the one to solve first comes first.
   // These are 0 if the observation is stale. A partition can count in several of them.
@@ -91,6 +92,9 @@ enum class PartitionState : uint8_t {
 PartitionState StateOf(const Observation& observation, const Topic& topic, const Partition& partition);
 // Returns the words that follow the name of a partition in a sentence, such as "has no leader".
 std::string_view DescribeState(PartitionState state);
+
+// Returns the number of brokers on which the controller can place the replicas of a new topic. It includes fenced ones.
+int32_t CountBrokersForNewReplicas(const Observation& observation);
 
 // A replica that a reassignment is still adding does not count as missing.
 bool IsUnderReplicated(const Partition& partition);

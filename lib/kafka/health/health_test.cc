@@ -34,6 +34,22 @@ TEST_F(HealthTest, IsHealthyOnlyIfNothingIsUnknown) {
   EXPECT_EQ(Kinds(), "unreachable!");
 }
 
+TEST_F(HealthTest, AnInternalTopicNeedsEnoughBrokers) {
+  observed_.missing_internal_topics = {{"__consumer_offsets", "offsets.factor", 3, /*is_default=*/true}};
+  EXPECT_EQ(Assessed().verdict, Verdict::kHealthy);
+  observed_.brokers[2].log_dirs = {{.path = "/data", .cordoned = true}};
+  EXPECT_EQ(Assessed().verdict, Verdict::kUnavailable);
+  EXPECT_EQ(Assessed().summary,
+            "No group can start, because offsets.factor is 3, but only 2 brokers can take a replica of "
+            "__consumer_offsets.");
+  observed_.missing_internal_topics = {{"__transaction_state", "transactions.factor", 3}};
+  EXPECT_EQ(Kinds(), "too_few_brokers;");
+  observed_.missing_internal_topics[0].is_default = true;
+  EXPECT_EQ(Assessed().summary,
+            "The cluster is healthy, with 3 brokers and 1 partition. To use transactions, lower "
+            "transactions.factor first.");
+}
+
 TEST_F(HealthTest, ACauseComesBeforeItsSymptoms) {
   observed_.brokers[2].state = BrokerState::kFenced;
   partition().in_sync.pop_back();

@@ -28,6 +28,7 @@ struct LogDir {
   bool online = true;
   int64_t total_bytes = -1;  // This size and the next belong to the file system, and are -1 if unknown.
   int64_t free_bytes = -1;
+  bool cordoned = false;  // If true, the directory gets no new replicas (KIP-1066).
 };
 
 struct Broker {
@@ -91,6 +92,14 @@ struct HangingTransaction {
   int64_t start_offset = -1;
 };
 
+// One of Kafka's internal topics that does not exist. The brokers try to create it when a client first needs it.
+struct MissingInternalTopic {
+  std::string name;
+  std::string setting;             // The broker setting for its replication factor.
+  int32_t replication_factor = 0;  // The lowest value of that setting on any broker.
+  bool is_default = false;         // True if no administrator has set that value.
+};
+
 struct Observation {
   std::string cluster_id = {};
   // It is an error if no broker has returned the metadata. All other fields are then empty.
@@ -102,6 +111,8 @@ struct Observation {
   bool reassignments_known = true;
   std::vector<Loss> losses = {};                              // They include the acknowledged losses.
   std::vector<HangingTransaction> hanging_transactions = {};  // They are sorted by partition.
+  // The observer may omit a topic for whose replicas the cluster has enough brokers.
+  std::vector<MissingInternalTopic> missing_internal_topics = {};
   // The errors of the parts that could not be read. Each message is a sentence that names its part.
   std::vector<Status> failures = {};
 

@@ -10,6 +10,7 @@
 #include "lib/base/parse_number.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/client/config_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/client/loss_admin.h"
@@ -17,6 +18,7 @@
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/client/transaction_admin.h"
 #include "lib/kafka/health/health.h"
+#include "lib/kafka/internal_topics.h"
 #include "lib/kafka/registry_views.h"
 #include "lib/kafka/replica_id.h"
 
@@ -93,7 +95,7 @@ void SetLogDirs(const client::LogDirs& described, Broker& broker, Observation& o
       if (partition->leader == broker.id)
         partition->leader_dir = static_cast<int16_t>(broker.log_dirs.size());
     }
-    broker.log_dirs.push_back({dir.path, dir.status.ok(), dir.total_bytes, dir.usable_bytes});
+    broker.log_dirs.push_back({dir.path, dir.status.ok(), dir.total_bytes, dir.usable_bytes, dir.cordoned});
   }
 }
 
@@ -126,6 +128,43 @@ env::Task<StatusOr<std::vector<HangingTransaction>>> HangingTransactionsIn(
     if (!one.owner) hanging.push_back({one.producer.partition, one.producer.start_offset});
   }
   co_return hanging;
+}
+
+// Returns the internal topics that `observed` does not list. Their replication factors are still unknown.
+std::vector<MissingInternalTopic> UnlistedInternalTopics(const Observation& observed) {
+  constexpr std::pair<std::string_view, std::string_view> kFactorSettings[] = {
+      {kConsumerOffsetsTopic, "offsets.topic.replication.factor"},
+      {kTransactionStateTopic, "transaction.state.log.replication.factor"},
+      {kShareGroupStateTopic, "share.coordinator.state.topic.replication.factor"}};
+  std::vector<MissingInternalTopic> unlisted;
+  for (const auto& [name, setting] : kFactorSettings) {
+    if (!std::ranges::binary_search(observed.topics, name, std::less<>(), &Topic::name))
+      unlisted.push_back({std::string(name), std::string(setting)});
+  }
+  return unlisted;
+}
+
+// Lowers the replication factors of `topics` to those of `broker`, because any broker can create an internal topic.
+env::Task<Status> ReadReplicationFactors(ClusterClient& cluster, NodeId broker,
+                                         std::vector<MissingInternalTopic>* topics) {
+  constexpr int8_t kDefaultConfigSource = 5;
+  client::ConfigQuery query{client::Route::Broker(broker),
+                            static_cast<int8_t>(client::ConfigChange::Kind::kBroker)};
+  query.names.push_back(std::to_string(broker.value()));
+  for (const MissingInternalTopic& topic : *topics) query.keys.push_back(topic.setting);
+  client::ConfigVisitor visit = [topics](size_t, const client::DescribedConfigs& described) {
+    for (const auto& config : described.configs) {
+      const auto topic = std::ranges::find(*topics, config.name.view(), &MissingInternalTopic::setting);
+      const int32_t factor = config.value ? ParseNumber<int32_t>(config.value->view()).value_or(0) : 0;
+      if (topic == topics->end() || factor <= 0) continue;
+      if (topic->replication_factor > 0 && topic->replication_factor <= factor) continue;
+      topic->replication_factor = factor;
+      topic->is_default = config.config_source == kDefaultConfigSource;
+    }
+  };
+  const std::vector<Status> statuses =
+      co_await client::DescribeResourceConfigs(cluster, std::move(query), std::move(visit));
+  co_return statuses.front();
 }
 
 }  // namespace
@@ -256,6 +295,31 @@ struct Observer::State {
     }
   }
 
+  // Finds the internal topics that cannot be created. A healthy cluster needs only the request to one broker.
+  env::Task<void> ReadMissingInternalTopics(Observation* observed) {
+    std::vector<MissingInternalTopic> topics = UnlistedInternalTopics(*observed);
+    const int32_t usable = CountBrokersForNewReplicas(*observed);
+    for (const Broker& broker : observed->brokers) {
+      if (broker.state != BrokerState::kOnline || topics.empty()) continue;
+      const Status read = co_await ReadReplicationFactors(*links.at(broker.id).client, broker.id, &topics);
+      if (!read.ok()) {
+        // A principal that may only describe the cluster would otherwise never get a verdict.
+        if (!absl::IsPermissionDenied(read))
+          AddFailure(*observed, "read the settings of the internal topics", read);
+        co_return;
+      }
+      std::erase_if(topics, [usable](const auto& topic) { return topic.replication_factor <= usable; });
+    }
+    // The list of topics omits those that the principal may not describe, or that the caller has not selected.
+    client::TopicAdmin admin(*source);
+    for (MissingInternalTopic& topic : topics) {
+      std::vector<std::string> names = {topic.name};
+      const auto described = co_await admin.DescribeTopics(std::move(names));
+      if (absl::IsNotFound(described.front().status()))
+        observed->missing_internal_topics.push_back(std::move(topic));
+    }
+  }
+
   env::Task<Observation> ObserveOnce(const std::vector<std::string>* topics) {
     Observation observed{.reassignments_known = false};
     Status status = co_await ReadBrokers(&observed);
@@ -273,6 +337,7 @@ struct Observer::State {
     AddFailure(observed, "inspect every broker", failure);
     if (observed.stale()) co_return observed;
     co_await ReadRefills(&observed);
+    co_await ReadMissingInternalTopics(&observed);
     const auto hanging = co_await HangingTransactionsIn(*source, std::move(held));
     if (hanging.ok()) observed.hanging_transactions = *hanging;
     // The search needs the permission to read records. Without it, every open transaction would spoil the verdict.

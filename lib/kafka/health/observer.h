@@ -4,7 +4,7 @@
 //   const health::Observation observation = co_await observer.Observe(absl::Seconds(3));
 //   const health::Assessment assessment = health::Assess(observation, deployment);
 //
-// An observation costs about six requests for the cluster and three for each broker. An observer must be used and destroyed
+// An observation costs about seven requests for the cluster and three for each broker. An observer must be used and destroyed
 // on the executor of its client, and its calls must not overlap.
 #pragma once
 
