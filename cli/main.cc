@@ -72,7 +72,6 @@ Status RunProgram(std::string_view name, const std::vector<std::string>& words, 
   if (line.command == nullptr)
     return terminal.Write(IsKafkaScript(name) ? KafkaScriptHelp(name)
                                               : HelpText(program, subjects, line.path));
-  if (line.secret) terminal.set_secret(*line.secret);
   return RunCommand(line, terminal);
 }
 

@@ -24,7 +24,6 @@ StatusOr<std::string> PosixTerminal::ReadFile(const std::string& path, size_t ma
 }
 
 StatusOr<std::string> PosixTerminal::ReadSecret(std::string_view prompt) {
-  if (secret_) return *secret_;
   return env::ReadSecret(std::string(prompt));
 }
 

@@ -23,11 +23,7 @@ class PosixTerminal : public Terminal {
   // Returns whether a write has failed because the reader, such as `head`, had closed the pipe.
   bool output_closed() const { return output_closed_; }
 
-  // Makes ReadSecret() return `secret` instead of reading standard input.
-  void set_secret(const std::string& secret) { secret_ = secret; }
-
  private:
-  std::optional<std::string> secret_;
   bool output_closed_ = false;
 };
 

@@ -3,7 +3,6 @@
 // config". The path of the top level is empty.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,7 +53,6 @@ struct CommandLine {
   bool for_operator = false;  // True for a command such as `status`, which uses resources instead of brokers.
   Invocation invocation;
   SessionOptions options;
-  std::optional<std::string> secret;  // A password, which only the command lines of Kafka's scripts contain.
 };
 
 // `program` is "dohle" or kPluginProgram, and `words` excludes it. All errors are kInvalidArgument. Without

@@ -182,6 +182,55 @@ Status CheckScriptRemovals(Session& session, const ScriptEntities& entities,
   return CheckQuotaChanges(session, *entity.name, changes);
 }
 
+struct ScriptPassword {
+  kafka::ScramMechanism mechanism;
+  int32_t iterations = kafka::kMinScramIterations;
+  std::string password = {};
+};
+
+// Parses "SCRAM-SHA-256=iterations=8192,password=a". As in Apache Kafka, the password is the whole remainder.
+std::optional<ScriptPassword> ParseScriptPassword(std::string_view text) {
+  // Removes and returns the text before `separator`.
+  const auto take = [&text](char separator) {
+    const std::string_view part = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(part.size() + 1, text.size()));
+    return part;
+  };
+  const auto mechanism = kafka::ScramMechanismNamed(take('='));
+  if (!mechanism) return std::nullopt;
+  ScriptPassword parsed{*mechanism};
+  std::string_view field = take('=');
+  if (field == "iterations") {
+    if (const std::string_view number = take(','); number != "-1")
+      parsed.iterations = ParseJavaInt(number).value_or(0);
+    field = take('=');
+  }
+  parsed.password = text;
+  const bool in_range =
+      parsed.iterations >= kafka::kMinScramIterations && parsed.iterations <= kafka::kMaxScramIterations;
+  return field == "password" && !text.empty() && in_range ? std::optional(parsed) : std::nullopt;
+}
+
+// Checks all of `settings` before it changes the first password.
+Status SetScriptPasswords(Session& session, const std::string& user,
+                          const std::vector<std::string>& settings) {
+  std::vector<ScriptPassword> passwords;
+  for (const std::string& setting : settings) {
+    const std::optional<ScriptPassword> parsed = ParseScriptPassword(setting);
+    // The message omits the text, which contains a password.
+    if (!parsed) {
+      return absl::InvalidArgumentError(
+          "Write a credential as SCRAM-SHA-256=[password=TEXT] or "
+          "SCRAM-SHA-512=[iterations=N,password=TEXT], with "
+          "4096 to 16384 iterations. You can also use `dohle user set-password`.");
+    }
+    passwords.push_back(*parsed);
+  }
+  for (const auto& [mechanism, iterations, password] : passwords)
+    DOHLE_RETURN_IF_ERROR(SetScramPassword(session, user, mechanism, password, iterations));
+  return OkStatus();
+}
+
 Status AlterScriptEntity(Session& session, const ScriptEntities& entities,
                          const std::vector<std::string>& settings, bool remove) {
   if (settings.empty()) return OkStatus();
@@ -200,12 +249,17 @@ Status AlterScriptEntity(Session& session, const ScriptEntities& entities,
   const auto is_credential = [](const std::string& setting) { return setting.starts_with("SCRAM-"); };
   if (std::ranges::none_of(settings, is_credential))
     return RunStep(session, QuotaCommands(), remove ? "delete" : "set", step).status();
-  if (!remove || settings.size() != 1 || entities.size() != 1 || entity.type != "user" || !entity.name)
+  if (!std::ranges::all_of(settings, is_credential) || entities.size() != 1 || entity.type != "user" ||
+      !entity.name)
     return absl::InvalidArgumentError(
-        "Change one SCRAM password of one user at a time, or use `dohle user set-password`.");
+        "SCRAM passwords need the name of one user, and cannot be combined with quotas.");
+  if (!remove) return SetScriptPasswords(session, *entity.name, settings);
   step.arguments = {*entity.name};
-  step.flags["--mechanism"] = settings;
-  return RunStep(session, UserCommands(), "delete", step).status();
+  for (const std::string& mechanism : settings) {
+    step.flags["--mechanism"] = {mechanism};
+    DOHLE_RETURN_IF_ERROR(RunStep(session, UserCommands(), "delete", step).status());
+  }
+  return OkStatus();
 }
 
 }  // namespace

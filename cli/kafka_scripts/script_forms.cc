@@ -29,6 +29,8 @@ bool AcceptsControllers(std::string_view script) {
 
 std::vector<ScriptForm> TopicAndClusterForms() {
   constexpr ScriptRule kPartitions{"--partitions=", "--partitions"};
+  const ScriptRules short_flags = {
+      {"--config= -c=", "--command-config"}, {"-b=", "-b"}, {"-C=", "--controllers -b"}};
   const CommandSpec* change_features = Steps<ChangeFeaturesScript>();
   return {
       {"kafka-topics", "--list --exclude-internal", "topic list", "", {}, FormatNames},
@@ -55,12 +57,9 @@ std::vector<ScriptForm> TopicAndClusterForms() {
       {"kafka-topics", "--alter", "topic alter", "", {kTopicArgument, kPartitions}},
       {"kafka-topics", "--delete", "topic delete", "", {kTopicArgument, {"--if-exists", "--if-exists"}}},
       {"kafka-broker-api-versions", "", "cluster api-versions", "", {}, FormatApiVersions},
-      {"kafka-cluster",
-       "cluster-id",
-       "cluster id",
-       "",
-       {{"--config= -c=", "--command-config"}, {"-b=", "-b"}},
-       FormatClusterId},
+      {"kafka-cluster", "cluster-id", "cluster id", "", short_flags, FormatClusterId},
+      {"kafka-cluster", "list-endpoints", "cluster brokers", "",
+       Extended(short_flags, {{"--include-fenced-brokers", "="}}), nullptr, Steps<ListEndpointsScript>()},
       {"kafka-metadata-quorum", "describe --status", "cluster quorum", "", {}, FormatQuorumStatus},
       {"kafka-metadata-quorum", "describe --replication", "cluster quorum"},
       {"kafka-features", "describe", "cluster features", "", {}, nullptr, Steps<DescribeFeaturesScript>()},
@@ -134,12 +133,6 @@ std::vector<ScriptForm> ConfigForms() {
        "",
        {kName, {"--all", "--all-configs"}},
        FormatTopicSettings},
-      {"kafka-configs",
-       "--alter --entity-type=users password=",
-       "user set-password",
-       "",
-       {kName, {"mechanism=", "--mechanism"}, {"iterations=", "--iterations"}},
-       FormatPasswordChange},
   };
   constexpr std::pair<std::string_view, std::string_view> kWithSteps[] = {
       {"--alter --entity-type=brokers", "cluster config set"},

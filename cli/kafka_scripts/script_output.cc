@@ -72,11 +72,6 @@ std::string FormatTopicSettings(const Report& report) {
   return out;
 }
 
-std::string FormatPasswordChange(const Report& report) {
-  return fmt::format("Completed updating config for user {}.\n",
-                     RowTexts(report, "credentials").front()["user"]);
-}
-
 std::string FormatApiVersions(const Report& report) {
   std::map<std::string, std::string> apis;
   for (NamedTexts& row : RowTexts(report, "apis"))

@@ -21,7 +21,6 @@ void AppendListItem(std::string& list, std::string_view separator, std::string_v
 std::string FormatNames(const Report& report);
 std::string FormatTopics(const Report& report);
 std::string FormatTopicSettings(const Report& report);
-std::string FormatPasswordChange(const Report& report);
 std::string FormatApiVersions(const Report& report);
 std::string FormatClusterId(const Report& report);
 std::string FormatQuorumStatus(const Report& report);

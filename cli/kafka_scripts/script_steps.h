@@ -15,6 +15,7 @@ namespace dohle::cli {
 StatusOr<Report> RunStep(Session& session, const Subject& subject, std::string_view name,
                          const Invocation& invocation, Report* partial = nullptr);
 
+Status ListEndpointsScript(const Invocation& invocation, Session& session);
 Status DescribeFeaturesScript(const Invocation& invocation, Session& session);
 Status ChangeFeaturesScript(const Invocation& invocation, Session& session);
 Status DescribeConfigsScript(const Invocation& invocation, Session& session);

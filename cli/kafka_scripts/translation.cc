@@ -115,21 +115,6 @@ ScriptWords ListElements(std::string_view list) {
   return elements;
 }
 
-// Replaces "--add-config=SCRAM-SHA-256=[password=a]" with "mechanism=SCRAM-SHA-256" and "password=a".
-ScriptWords ExpandScramCredential(ScriptWords words) {
-  constexpr std::string_view kFlag = "--add-config=";
-  for (std::string& word : words) {
-    const size_t open = word.find("=[");
-    if (!word.starts_with("--add-config=SCRAM-") || open == word.npos || word.find(']') != word.size() - 1)
-      continue;
-    const std::string fields = word.substr(open + 2, word.size() - open - 3);
-    word = "mechanism=" + word.substr(kFlag.size(), open - kFlag.size());
-    for (const std::string_view field : NonEmptyParts(fields)) words.emplace_back(field);
-    break;
-  }
-  return words;
-}
-
 void AppendWords(std::string_view text, ScriptWords& out) {
   for (const std::string_view word : NonEmptyParts(text, ' ')) out.emplace_back(word);
 }
@@ -207,7 +192,7 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
   if (forms.empty())
     return absl::InvalidArgumentError("Dohle does not provide this script. See `dohle --help`.");
   ScriptWords joined = JoinFlagsWithValues(forms, words);
-  if (forms[0].script == "kafka-configs") joined = ExpandScramCredential(ExpandEntityFlags(joined));
+  if (forms[0].script == "kafka-configs") joined = ExpandEntityFlags(joined);
   for (const std::string& word : joined) {
     if (word == "--help" || word == "--version") return CommandLine{.version = word == "--version"};
   }
@@ -222,12 +207,6 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
   if (form->command == "topic consume") translated.push_back("--format=" + ConsoleConsumerFormat(joined));
   for (const std::string& word : joined) {
     if (TranslateWord(*form, word, translated, arguments)) continue;
-    // A comma splits a password into words, so none of them may be quoted.
-    if (form->command == "user set-password") {
-      return absl::InvalidArgumentError(
-          "Dohle's version of this script supports only iterations and a password without a comma here. Use "
-          "`dohle user set-password`.");
-    }
     // The message omits the value, which may be a password.
     const size_t end = word.find('=', word.starts_with("--property=") ? word.find('=') + 1 : 0);
     return InvalidArgumentError(
@@ -246,9 +225,6 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
     }
   }
   line.options.format = form->format;
-  for (const std::string& word : joined) {
-    if (word.starts_with("password=")) line.secret = word.substr(word.find('=') + 1);
-  }
   return line;
 }
 

@@ -93,13 +93,9 @@ Status RunSetPassword(const Invocation& invocation, Session& session) {
     iterations = requested > 0
                      ? static_cast<int32_t>(requested)
                      : std::clamp(iterations, kafka::kMinScramIterations, kafka::kMaxScramIterations);
-    // The salt has the form that the brokers invent for unknown users, so it does not reveal that the user exists.
-    const std::string salt = sasl::NewScramRandomText();
-    DOHLE_RETURN_IF_ERROR(ChangeCredential(
-        session, {user, mechanism, iterations, salt, SaltPassword(mechanism, password, salt, iterations)}));
+    DOHLE_RETURN_IF_ERROR(SetScramPassword(session, user, mechanism, password, iterations));
     mechanisms += fmt::format("{}{}", mechanisms.empty() ? "" : " and ", ScramMechanismName(mechanism));
   }
-  AwaitCredential(session, user, credentials.rbegin()->first, credentials.rbegin()->second);
   return session.Done(fmt::format("Set the password of {} for {}.", user, mechanisms),
                       {{}, {{"credentials", CredentialTable({{user, credentials}})}}});
 }
@@ -126,6 +122,17 @@ Status RunUserDelete(const Invocation& invocation, Session& session) {
 }
 
 }  // namespace
+
+Status SetScramPassword(Session& session, const std::string& user, ScramMechanism mechanism,
+                        const std::string& password, int32_t iterations) {
+  DOHLE_RETURN_IF_ERROR(CheckPasswordChange(session, user));
+  // The salt has the form that the brokers invent for unknown users, so it does not reveal that the user exists.
+  const std::string salt = sasl::NewScramRandomText();
+  DOHLE_RETURN_IF_ERROR(ChangeCredential(
+      session, {user, mechanism, iterations, salt, SaltPassword(mechanism, password, salt, iterations)}));
+  AwaitCredential(session, user, mechanism, iterations);
+  return OkStatus();
+}
 
 Subject UserCommands() {
   Subject subject{

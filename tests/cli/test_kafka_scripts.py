@@ -168,7 +168,7 @@ def test_unsupported_flags_name_the_command(offline):
         "kafka-topics --list --delete": "topic list",
         "kafka-console-consumer --include a": "topic consume",
         "kafka-acls --add --allow-principal User:a --deny-principal User:b": "acl create",
-        "kafka-configs --alter --user a --add-config SCRAM-SHA-256=x,a=b": "user set-password",
+        "kafka-configs --alter --user a --add-config SCRAM-SHA-256=x": "user set-password",
         "kafka-consumer-groups --reset-offsets --verbose": "group reset",
     }.items():
         assert f"`dohle {command}`" in offline.shell(f"./{line}", code=1).err, line

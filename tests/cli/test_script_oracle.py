@@ -71,6 +71,18 @@ def compare(ours, cluster, java_tools):
     return run
 
 
+def test_endpoints(dohle, cluster, java_tools):
+    for words in (
+        f"--bootstrap-server {cluster.bootstrap}",
+        f"-b {cluster.bootstrap} --include-fenced-brokers",
+        f"--bootstrap-controller {cluster.bootstrap_controllers}",
+        f"-C {cluster.bootstrap_controllers}",
+    ):
+        theirs = java_tools(cluster).call(tools.CLUSTER, "list-endpoints", *words.split())
+        printed = dohle.shell(f"exec -a kafka-cluster.sh dohle list-endpoints {words}").out
+        equal(_facts(theirs), _facts(printed), words)
+
+
 def test_features(compare, ours):
     compare("kafka-features describe")
     compare("kafka-features upgrade --feature transaction.version=1", ok=False)

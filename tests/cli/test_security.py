@@ -60,22 +60,27 @@ def stored_acls(cluster, principal):
 
 
 @pytest.mark.parametrize("kind", ["dohle"])
-def test_kafka_configs_sets_a_password(secured):
+def test_kafka_configs_sets_both_passwords(secured):
     _, dohle, port = secured
     dohle.shell(
         "exec -a kafka-configs.sh dohle --alter --entity-type users --entity-name carol "
-        "--add-config 'SCRAM-SHA-256=[iterations=8192,password=a b=]'"
+        "--add-config 'SCRAM-SHA-256=[iterations=8192,password=a b=],SCRAM-SHA-512=[password=c,d]'"
     )
-    eventually(lambda: logs_in(port, sasl.SCRAM_256, "carol", "a b="), "the password works")
+    eventually(lambda: logs_in(port, sasl.SCRAM_256, "carol", "a b="), "the first password works")
+    eventually(lambda: logs_in(port, sasl.SCRAM_512, "carol", "c,d"), "the second password works")
+    dohle.shell(
+        "exec -a kafka-configs.sh dohle --alter --user carol --delete-config SCRAM-SHA-256,SCRAM-SHA-512"
+    )
+    check("carol" not in dohle("user", "list"), "A password of carol remains.")
 
 
-def test_kafka_configs_does_not_quote_a_part_of_a_password(offline):
+def test_kafka_configs_does_not_quote_a_password(offline):
     refused = offline.shell(
         "exec -a kafka-configs.sh dohle --alter --entity-type users --entity-name carol "
-        "--add-config 'SCRAM-SHA-256=[password=a,hidden]'",
+        "--add-config 'SCRAM-SHA-256=[password=a],SCRAM-SHA-512=[pasword=hidden]'",
         code=1,
     )
-    check("comma" in refused.err and "hidden" not in refused.err, refused.err)
+    check("password=TEXT" in refused.err and "hidden" not in refused.err, refused.err)
 
 
 def test_a_token_file_is_private_from_its_creation(offline, tmp_path):
