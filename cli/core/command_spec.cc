@@ -78,14 +78,22 @@ StatusOr<absl::Duration> Invocation::Duration(std::string_view flag, absl::Durat
 
 StatusOr<int64_t> Invocation::TimeMs(std::string_view flag, int64_t now_ms) const {
   const std::string text = Value(flag);
-  int64_t ms = ParseJavaLong(text).value_or(-1);
-  // Ten digits would mean early 1970, so that `group reset` would replay everything.
-  if (ms >= 1'000'000'000 && ms < 10'000'000'000)
-    return BadFlagValue(flag, "in milliseconds rather than seconds", text);
+  if (const std::optional<int64_t> number = ParseJavaLong(text); number && *number >= 0) {
+    // Seconds, offsets and dates such as 20260131 are lower. Microseconds and 20260131120000 are higher.
+    constexpr int64_t kSeptember2001Ms = 1'000'000'000'000, kYearMs = int64_t{366} * 86'400'000;
+    if (*number >= kSeptember2001Ms && *number <= now_ms + kYearMs) return *number;
+    return InvalidArgumentError(
+        "{} {} is probably a mistake, because a number counts the milliseconds since 1970, and this one lies "
+        "{}. "
+        "Write the time as in 2026-01-31T12:00:00Z or -15m.",
+        flag, text, *number < kSeptember2001Ms ? "before September 2001" : "more than a year ahead");
+  }
+  int64_t ms = -1;
   absl::Time time;
   if (text.starts_with('-')) {
     if (const auto ago = ParseDurationWithDays(text.substr(1))) ms = now_ms - absl::ToInt64Milliseconds(*ago);
-  } else if (absl::ParseTime(absl::RFC3339_full, text, &time, nullptr) && time != absl::InfiniteFuture()) {
+  } else if (text.find('-') == 4 && absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) {
+    // Abseil alone would accept a year of any length.
     ms = absl::ToUnixMillis(time);
   }
   // In the protocol, negative times stand for the start and the end of a log.

@@ -42,8 +42,8 @@ struct Invocation {
   // Returns a non-negative duration such as "30s" or "7d", or `fallback`.
   StatusOr<absl::Duration> Duration(std::string_view flag, absl::Duration fallback) const;
   // Returns the Unix time in milliseconds of a flag that must be present. Its value is a time in the format
-  // of RFC 3339, a number of milliseconds, or a duration before `now_ms`, such as "-15m". A number of ten
-  // digits is refused, because it probably counts seconds. The result is never negative.
+  // of RFC 3339, a number of milliseconds, or a duration before `now_ms`, such as "-15m". A number before
+  // September 2001 or more than a year ahead is refused, because it probably has another unit or is a date. The result is never negative.
   StatusOr<int64_t> TimeMs(std::string_view flag, int64_t now_ms) const;
 
   std::vector<std::string> arguments;  // The words after the command's name.

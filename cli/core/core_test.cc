@@ -16,7 +16,11 @@ TEST(InvocationTest, ParsesTimes) {
   constexpr int64_t kDayMs = 86'400'000;
   EXPECT_EQ(WithValue("-2d").TimeMs("--flag", 3 * kDayMs).value(), kDayMs);
   EXPECT_EQ(WithValue("1970-01-02T01:00:00+01:00").TimeMs("--flag", 0).value(), kDayMs);
-  EXPECT_EQ(WithValue("17").TimeMs("--flag", 0).value(), 17);
+  constexpr int64_t kNowMs = 1'800'000'000'000;
+  EXPECT_EQ(WithValue("1600000000000").TimeMs("--flag", kNowMs).value(), 1'600'000'000'000);
+  for (const char* text : {"0", "17", "2026", "20261229", "1800000000", "202612291200", "9999999999999",
+                           "20261229120000", "1800000000000000", "20266-12-29T00:00:00Z"})
+    EXPECT_FALSE(WithValue(text).TimeMs("--flag", kNowMs).ok()) << text;
   for (const char* text :
        {"", "-1", "-4d", "--1h", "-1h1d", "15m", "infinite-future", "1969-12-31T23:59:59Z"})
     EXPECT_FALSE(WithValue(text).TimeMs("--flag", 3 * kDayMs).ok()) << text;

@@ -151,6 +151,7 @@ class AvroWalk {
       case AVRO_BOOLEAN:
         return out_.Literal(in_.Bool() ? "true" : "false");
       case AVRO_INT32:
+        return Int();
       case AVRO_INT64:
         return out_.Literal(std::to_string(in_.Varlong()));
       case AVRO_FLOAT:
@@ -180,6 +181,12 @@ class AvroWalk {
       default:
         return out_.Fail("the schema has an unknown type");
     }
+  }
+
+  void Int() {
+    const int64_t value = in_.Varlong();
+    if (!std::in_range<int32_t>(value)) return in_.Fail("an int has more than 32 bits");
+    out_.Literal(std::to_string(value));
   }
 
   void Fixed(avro_schema_t type) {

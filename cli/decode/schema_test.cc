@@ -54,6 +54,8 @@ TEST(AvroSchemaTest, AcceptsARepeatedDefinitionOnlyIfItIsTheSame) {
 
 TEST(AvroSchemaTest, RefusesHostileInput) {
   EXPECT_THAT(AsAvro(R"("string")", "01"), HasSubstr("exceeds"));
+  EXPECT_EQ(AsAvro(R"("int")", "ffffffff0f"), "-2147483648");
+  EXPECT_THAT(AsAvro(R"("int")", "8080808010"), HasSubstr("32 bits"));
   EXPECT_THAT(AsAvro(R"("int")", "0000"), HasSubstr("continues"));
   EXPECT_THAT(AsAvro(R"({"type":"enum","name":"E","symbols":["A"]})", "01"), HasSubstr("out of range"));
   EXPECT_THAT(AsAvro(R"({"type":"array","items":"null"})", "ffffffffffffffffff01 00"),

@@ -21,9 +21,9 @@ def test_several_topics_up_to_an_offset_or_a_time(dohle, new_topic):
         "--offset 1 --until-offset 3": "12",
         "--until-offset 9": "0123",
         "--until-offset 2 --follow": "01",
-        "--time 1000 --until-time 3000": "12",
-        "--until-time 0": "",
-        "--until-time 9000": "0123",
+        "--time 1970-01-01T00:00:01Z --until-time 1970-01-01T00:00:03Z": "12",
+        "--until-time 1970-01-01T00:00:00Z": "",
+        "--until-time 1970-01-01T00:00:09Z": "0123",
     }.items():
         printed = dohle("topic", "consume", *topics, topics[0], "--format", "%t:%s ", *flags.split())
         equal(sorted(f"{topic}:{n}" for topic in topics for n in values), sorted(printed.split()), flags)

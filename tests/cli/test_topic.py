@@ -258,7 +258,7 @@ def test_consume_selects_a_range(dohle, timed_topic):
         "--offset -2": "89",
         "--offset -99 --count 1": "0",
         "--offset end": "",
-        "--time 6500": "789",
+        "--time 1970-01-01T00:00:06.5Z": "789",
         "--time -1m": "",
         "--offset 8 --idle-timeout 1ms": "89",
     }.items():
@@ -267,7 +267,8 @@ def test_consume_selects_a_range(dohle, timed_topic):
         "--offset 11": 1,
         "--offset x": 2,
         "--time 1800000000": 2,
-        "--offset 1 --time 1": 2,
+        "--time 20261229": 2,
+        "--offset 1 --time -1m": 2,
         "-p 1": 5,
     }.items():
         dohle("topic", "consume", timed_topic, *flags.split(), code=code)
@@ -314,7 +315,7 @@ def test_trim(cluster, dohle, timed_topic):
     for flags, kept in {
         "--offset 4": "456789",
         "--offset 2": "456789",
-        "--time 6500": "789",
+        "--time 1970-01-01T00:00:06.5Z": "789",
         "--offset end": "",
     }.items():
         dohle("topic", "trim", timed_topic, "--yes", *flags.split())
