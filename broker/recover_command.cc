@@ -60,7 +60,8 @@ class RecoverCommand {
     fmt::print("{} of {} addresses respond.\n{}", reports.size(), nodes_.size(), proposal.description);
     std::fflush(stdout);
     DOHLE_RETURN_IF_ERROR(CheckIsSurvivor(proposal.request, reports));
-    if (!line.yes) DOHLE_RETURN_IF_ERROR(env::Confirm("Recover the quorum?"));
+    const std::string question = fmt::format("Recover the quorum of the cluster {}?", identity_.cluster_id);
+    if (!line.yes) DOHLE_RETURN_IF_ERROR(env::Confirm(question));
     DOHLE_ASSIGN_OR_RETURN(const recovery::Proposal again, Propose(ReportsAfter(kUnchangedLogTime)));
     if (again.request != proposal.request) {
       return MakeStatus(StatusCode::kFailedPrecondition,

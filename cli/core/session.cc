@@ -172,7 +172,9 @@ void Session::Note(std::string_view sentence) { terminal_.WriteError(PrintableLi
 
 Status Session::Confirm(const Table& effect, std::string_view question) {
   if (!effect.rows.empty()) terminal_.WriteError(Render(effect, false));
-  return options_.yes ? OkStatus() : terminal_.Confirm(Printable(question));
+  if (options_.yes) return OkStatus();
+  Note(fmt::format("This command changes {}.", target_.Describe()));
+  return terminal_.Confirm(Printable(question));
 }
 
 }  // namespace dohle::cli

@@ -106,7 +106,8 @@ class Session {
   void Note(std::string_view sentence);
 
   // Shows the `effect` of a destructive command on standard error, and fails unless the user agrees. With
-  // --yes, it still shows the effect, but succeeds without asking.
+  // --yes, it still shows the effect, but succeeds without asking. Every question about a cluster must use this
+  // method, which names that cluster.
   Status Confirm(const Table& effect, std::string_view question);
 
  private:

@@ -48,6 +48,9 @@ class Target {
   // Selects the Cluster without contacting a broker, so it also works while no broker runs. It may be called
   // repeatedly, and before Open(). Returns kUnimplemented if the target is only a list of addresses.
   virtual StatusOr<ClusterApi> Api() { return absl::UnimplementedError("the target is not a Cluster"); }
+  // Names the target for a person, including whatever has selected it implicitly. An example is "the cluster at
+  // broker-1:9092 (profile staging)". It contacts no server.
+  virtual std::string Describe() = 0;
   // Returns the properties of a Java client that Open() has read. A Cluster has none.
   virtual std::map<std::string, std::string, std::less<>> ClientProperties() const { return {}; }
   // Ends the background work while the executors still run. The target is destroyed after they have stopped.

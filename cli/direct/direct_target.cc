@@ -39,6 +39,14 @@ class DirectTarget : public Target {
 
   server::ConfigMap ClientProperties() const override { return properties_; }
 
+  std::string Describe() override {
+    // The properties may come from a pipe, which can be read only once.
+    (void)Open();
+    const std::string profile = invocation_.Value("--profile", "none");
+    return fmt::format("the cluster at {}{}", properties_[kBootstrapKey],
+                       profile == "none" ? "" : " (profile " + profile + ')');
+  }
+
   StatusOr<Access> Open() override {
     if (access_) return *access_;
     if (invocation_.Has("--as-user"))

@@ -66,6 +66,15 @@ StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocat
   return ns.empty() ? "default" : ns;
 }
 
+std::string DescribeSelectedApi(env::Env& env, const Invocation& invocation) {
+  if (invocation.Has("--local")) return "the local mode of " + env::AbsolutePath(invocation.Value("--local"));
+  const std::string current =
+      k8s::KubeconfigCurrentContext(env.file_system, SelectedKubeconfig(invocation)).value_or("(unknown)");
+  return fmt::format("the namespace {} of the Kubernetes context {}",
+                     SelectedNamespace(env, invocation).value_or("(unknown)"),
+                     invocation.Value("--context", current));
+}
+
 StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invocation& invocation) {
   if (invocation.Has("--local")) {
     LocalApiOptions options{.directory = invocation.Value("--local"),

@@ -26,6 +26,9 @@ std::string LocalToolCommand(const Invocation& invocation);
 // Returns the selected namespace without reading any credentials.
 StatusOr<std::string> SelectedNamespace(env::Env& env, const Invocation& invocation);
 
+// Names the selected API for a person, as in "the namespace kafka of the Kubernetes context production".
+std::string DescribeSelectedApi(env::Env& env, const Invocation& invocation);
+
 // Returns a client of the selected API server without connecting. The client must be destroyed on the first
 // executor of `env`, or after that executor has stopped.
 StatusOr<std::unique_ptr<k8s::Client>> OpenApiClient(env::Env& env, const Invocation& invocation);

@@ -186,6 +186,12 @@ class KubernetesTarget final : public Target {
     return ClusterApi{client_.get(), name_.ns, name_.name, invocation_.Value("--local")};
   }
 
+  // Commands such as `delete` select no Cluster.
+  std::string Describe() override {
+    const std::string cluster = name_.name.empty() ? "" : fmt::format("the Cluster {} in ", name_.name);
+    return cluster + DescribeSelectedApi(env_, invocation_);
+  }
+
   StatusOr<Access> Open() override {
     // Ignoring the user's own credentials would silently run the command as a super user.
     if (invocation_.Has("--command-config") || invocation_.Has("-X")) {

@@ -76,7 +76,7 @@ Status RecoverQuorum(Session& session, k8s::Client* client, PluginCommand comman
   const k8s::ObjectName name{ns, command.cluster};
   DOHLE_ASSIGN_OR_RETURN(const auto plan, session.Wait(plugin::AwaitRecoveryPlan(client, name)));
   DOHLE_RETURN_IF_ERROR(session.terminal().Write(plan.description));
-  if (!session.options().yes) DOHLE_RETURN_IF_ERROR(env::Confirm("Recover the quorum?"));
+  DOHLE_RETURN_IF_ERROR(session.Confirm({}, fmt::format("Recover the quorum of the Cluster {}?", name.name)));
   DOHLE_ASSIGN_OR_RETURN(const auto now, session.Wait(plugin::AwaitRecoveryPlan(client, name)));
   if (now.id != plan.id)
     return absl::AbortedError(

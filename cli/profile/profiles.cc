@@ -62,6 +62,11 @@ std::string PropertiesText(const server::ConfigMap& properties) {
   return text;
 }
 
+// Unlike Session::Confirm(), this function names no cluster, because the command changes none.
+Status ConfirmProfileChange(Session& session, const std::string& question) {
+  return session.options().yes ? OkStatus() : session.terminal().Confirm(question);
+}
+
 Status RunProfileCreate(const Invocation& invocation, Session& session) {
   for (const auto& [flag, values] : invocation.flags) {
     if (flag != "--bootstrap-server" && flag != "--command-config" && flag != "-X" && flag != "--yes" &&
@@ -74,7 +79,7 @@ Status RunProfileCreate(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, ClientProperties(invocation, session.terminal()));
   env::FileSystem& files = session.env().file_system;
   if (files.Exists(file))
-    DOHLE_RETURN_IF_ERROR(session.Confirm({}, fmt::format("Replace the profile {}?", name)));
+    DOHLE_RETURN_IF_ERROR(ConfirmProfileChange(session, fmt::format("Replace the profile {}?", name)));
   DOHLE_RETURN_IF_ERROR(files.CreateDirectories(env::ParentPath(file)));
   DOHLE_RETURN_IF_ERROR(files.WriteFileAtomically(file, PropertiesText(properties)));
   return session.Done(
@@ -120,7 +125,7 @@ Status RunProfileDelete(const Invocation& invocation, Session& session) {
   const std::string& name = invocation.arguments[0];
   DOHLE_ASSIGN_OR_RETURN(const std::string file, ExistingProfileFile(session.terminal(), name));
   DOHLE_RETURN_IF_ERROR(
-      session.Confirm({}, fmt::format("Delete the profile {} with its credentials?", name)));
+      ConfirmProfileChange(session, fmt::format("Delete the profile {} with its credentials?", name)));
   env::FileSystem& files = session.env().file_system;
   if (SelectedProfile(session.terminal()) == name)
     DOHLE_RETURN_IF_ERROR(files.Remove(SelectionFile(session.terminal())));
@@ -183,6 +188,7 @@ Status ApplyProfile(CommandLine& line, Terminal& terminal) {
         "--profile cannot be combined with --command-config, Kubernetes or local mode.");
   DOHLE_ASSIGN_OR_RETURN(const std::string file, ExistingProfileFile(terminal, name));
   invocation.flags["--command-config"] = {file};
+  invocation.flags["--profile"] = {name};
   line.options.program += " --profile " + name;
   return OkStatus();
 }

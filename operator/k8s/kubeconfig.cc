@@ -37,6 +37,14 @@ class Reader {
     return Text(chosen.node["namespace"]);
   }
 
+  std::string CurrentContext() const {
+    std::string context;
+    for (const Section& root : roots_) {
+      if (context.empty()) context = Text(root.node["current-context"]);
+    }
+    return context;
+  }
+
   StatusOr<ServerAccess> Read(const std::string& wanted_context) {
     DOHLE_ASSIGN_OR_RETURN(const Section chosen, Context(wanted_context));
     const std::string user = Text(chosen.node["user"]);
@@ -58,9 +66,7 @@ class Reader {
   }
 
   StatusOr<Section> Context(std::string context) const {
-    for (const Section& root : roots_) {
-      if (context.empty()) context = Text(root.node["current-context"]);
-    }
+    if (context.empty()) context = CurrentContext();
     if (context.empty())
       return InvalidKubeconfigError("the file has no current-context, and no context was specified");
     return Named("contexts", "context", context);
@@ -220,6 +226,10 @@ StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string&
 StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::string& path,
                                           const std::string& context) {
   return ReadFiles<std::string>(files, path, {}, [&](Reader& reader) { return reader.Namespace(context); });
+}
+
+StatusOr<std::string> KubeconfigCurrentContext(env::FileSystem& files, const std::string& path) {
+  return ReadFiles<std::string>(files, path, {}, [](Reader& reader) { return reader.CurrentContext(); });
 }
 
 std::string KubeconfigPath(std::string_view option, std::string_view kubeconfig, std::string_view home) {

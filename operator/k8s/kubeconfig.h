@@ -35,6 +35,8 @@ StatusOr<ServerAccess> ReadKubeconfig(env::FileSystem& files, const std::string&
 // read, so this works even if ReadKubeconfig() would reject them.
 StatusOr<std::string> KubeconfigNamespace(env::FileSystem& files, const std::string& path,
                                           const std::string& context = "");
+// Returns the name of the current context, or an empty string if there is none.
+StatusOr<std::string> KubeconfigCurrentContext(env::FileSystem& files, const std::string& path);
 
 // Chooses the kubeconfig file as kubectl does. Returns the value of the command-line `option`, or else the
 // value of KUBECONFIG, or else .kube/config in the directory `home`. An empty argument means unset.

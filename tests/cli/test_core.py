@@ -184,6 +184,17 @@ def test_question_stays_out_of_the_json(dohle, cluster, unique):
 
 
 @only_dohle
+def test_question_names_the_cluster(offline, cluster, new_topic):
+    offline.environment.update(
+        XDG_CONFIG_HOME=str(offline.directory), DOHLE_PROFILE="", DOHLE_BOOTSTRAP_SERVER=""
+    )
+    offline("profile", "create", "production", "-b", cluster.bootstrap)
+    offline("profile", "use", "production")
+    asked = offline.run("topic", "delete", new_topic(1), stdin="no\n", code=1).err
+    assert f"This command changes the cluster at {cluster.bootstrap} (profile production).\nDelete" in asked
+
+
+@only_dohle
 @pytest.mark.parametrize(("typed", "code"), [(b"hidden\n", 0), (b"hidden\x03", 1)], ids=["enter", "ctrl-c"])
 def test_password_is_not_echoed(dohle, unique, typed, code):
     person, terminal = pty.openpty()

@@ -43,6 +43,7 @@ class SimulatedTarget final : public cli::Target {
   SimulatedTarget(ApiServer& api, env::Env& own, k8s::ObjectName cluster, bool controllers)
       : api_(api), env_(own), cluster_(std::move(cluster)), controllers_(controllers) {}
 
+  std::string Describe() override { return "the Cluster " + cluster_.name; }
   StatusOr<cli::Access> Open() override {
     const Object cluster = api_.Get(k8s::kClusters, cluster_);
     if (cluster == nullptr)
