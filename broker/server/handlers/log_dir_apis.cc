@@ -184,7 +184,7 @@ env::Task<DescribeLogDirsResponse> HandleDescribeLogDirs(RequestContext& context
       continue;
     }
     result.is_cordoned = IsCordoned(live_config.Current()->config, directory.path);
-    if (context.client_id.starts_with("dohle")) result.set_aside_bytes = directory.set_aside_bytes;
+    if (with_extensions) result.set_aside_bytes = directory.set_aside_bytes;
     // The count reads the whole directory, and it only matters for tiered records.
     if (with_extensions &&
         (result.is_cordoned || !live_config.Current()->config.dohle_object_storage_url.empty()))
