@@ -172,7 +172,7 @@ TEST(PodTest, WaitsForAddresses) {
 TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
   const Built base(Cases()[0]);
   // If this value changes, Pods without a settings record (see pod_settings.h) are restarted.
-  EXPECT_EQ(base.Revision(), "ac65b0ef73fe342f");
+  EXPECT_EQ(base.Revision(), "84f537a1c48ecedf");
   const auto with = [](const std::string& spec) { return Built({.name = "", .spec = spec}).Revision(); };
   EXPECT_EQ(with("{}"), base.Revision());
   for (const char* spec : {R"({"image":"x"})", R"({"config":{"num.partitions":2}})", R"({"resources":{}})",

@@ -164,7 +164,7 @@ std::string_view SecurityProtocolOf(const api::Listener& listener) {
 
 ConfigValues SecurityProperties(const ClusterContext& subject, Role role) {
   const InternalTlsStage stage = subject.internal_tls.stage;
-  ConfigValues properties;
+  ConfigValues properties = {{"dohle.listeners.locked", "true"}};
   if (stage != InternalTlsStage::kDisabled) {
     ConfigValues controller = InternalListenerProperties();
     // The controller port must serve both protocols for a while, because the quorum's endpoints cannot change.
@@ -176,7 +176,6 @@ ConfigValues SecurityProperties(const ClusterContext& subject, Role role) {
   if (!SecretMounts(subject, role).empty()) {
     // A node that was cut off during the replacement of an authority must still accept its new files.
     properties["dohle.ssl.allow.authority.changes"] = "true";
-    properties["dohle.listeners.locked"] = "true";
   }
   // In the other stages, the operator may connect through a listener for clients.
   if (stage == InternalTlsStage::kRequired) properties["dohle.operator.listener"] = kInterBrokerListenerName;

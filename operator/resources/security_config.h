@@ -28,8 +28,8 @@ inline constexpr std::string_view kSecretVolumePrefix = "dohle-secret-";
 // Returns PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 std::string_view SecurityProtocolOf(const api::Listener& listener);
 
-// Returns the properties for TLS, SASL, authorisation and config providers of the nodes with `role`. The result
-// is empty for a Cluster without any security.
+// Returns the properties for TLS, SASL, authorisation and config providers of the nodes with `role`. They always
+// include the lock that keeps clients from changing those settings.
 ConfigValues SecurityProperties(const ClusterContext& subject, Role role);
 
 struct SecretMount {

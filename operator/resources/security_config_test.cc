@@ -34,9 +34,10 @@ class SecurityConfigTest : public testing::Test {
   api::ClusterSpec spec_;
 };
 
-TEST_F(SecurityConfigTest, ClusterWithoutSecurityGetsNothing) {
+TEST_F(SecurityConfigTest, ClusterWithoutSecurityGetsOnlyTheLock) {
   const ClusterContext context = Context("{}", api::InternalTlsStage::kDisabled);
-  EXPECT_THAT(SecurityProperties(context, Role::kBroker), testing::IsEmpty());
+  for (const Role role : {Role::kBroker, Role::kController})
+    EXPECT_EQ(SecurityProperties(context, role), (ConfigValues{{"dohle.listeners.locked", "true"}}));
   EXPECT_TRUE(SecretMounts(context, Role::kBroker).empty());
 }
 

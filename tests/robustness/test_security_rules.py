@@ -210,10 +210,13 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
             "config.providers": "file",
             "sasl.enabled.mechanisms": "PLAIN",
             "sasl.kerberos.principal.to.local.rules": "DEFAULT",
+            "sasl.kerberos.min.time.before.relogin": "58000",
+            "sasl.login.refresh.window.factor": "0.7",
+            "listener.name.apps.gssapi.sasl.kerberos.ticket.renew.jitter": "0.1",
             "listener.name.apps.plain.sasl.jaas.config": sasl.jaas("PLAIN", user_admin="secret"),
         },
     )
-    harmless = {"listener.name.apps.max.connections": "9", "sasl.kerberos.min.time.before.relogin": "58000"}
+    harmless = {"listener.name.apps.max.connections": "9"}
     equal(0, node.alter(BROKER, "1", harmless), "the error of another change")
     equal(0, node.alter(BROKER, "1", weakening, DELETE), "the error of the deletion")
     equal(0, node.alter(BROKER, "", {"max.connections": "0"}), "the error of the connection limit")

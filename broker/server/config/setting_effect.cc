@@ -56,10 +56,11 @@ bool IsNodeLayoutKey(std::string_view name) {
 
 bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
   if (!absl::EqualsIgnoreCase(StaticValue(static_values, "dohle.listeners.locked"), "true")) return false;
-  // The numeric keys of SASL only time the renewal of a ticket. The others decide who may log in.
-  const ConfigKey* sasl = FindSaslKey(name);
-  if (sasl != nullptr && sasl->type != ConfigType::kLong && sasl->type != ConfigType::kDouble) return true;
-  return IsNodeLayoutKey(name) || ListenerOverrideOf(name).value_or(name).starts_with("ssl.") ||
+  const std::string_view base = ListenerOverrideOf(name).value_or(name);
+  // This includes the keys that have no effect in Dohle, and those that follow the name of a mechanism.
+  const bool is_sasl = IsSaslKey(name) || base.starts_with("sasl.") ||
+                       (base != name && base.find(".sasl.") != std::string_view::npos);
+  return is_sasl || base.starts_with("ssl.") || IsNodeLayoutKey(name) ||
          HasPrefixOfAny(name, StaticValue(static_values, "controller.listener.names")) ||
          HasPrefixOfAny(name, StaticValue(static_values, "dohle.operator.listener"));
 }

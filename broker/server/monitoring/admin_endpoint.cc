@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "lib/kafka/readiness.h"
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::server {
@@ -73,10 +72,8 @@ std::string AdminEndpoint::metrics_url() const {
 env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
   if (const std::atomic<bool>* waits = waits_for_sasl_.load(); waits != nullptr && waits->load()) {
     // The text names no setting, because the port needs no login.
-    co_return Text(
-        503, fmt::format(
-                 "{} The broker is not ready, because its stored SASL settings are invalid. See its log.\n",
-                 kafka::kInvalidSaslToken));
+    co_return Text(503,
+                   "The broker is not ready, because its stored SASL settings are invalid. See its log.\n");
   }
   const Status checked = ready_ && check_ ? check_() : OkStatus();
   if (!checked.ok())

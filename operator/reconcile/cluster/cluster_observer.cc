@@ -8,11 +8,8 @@
 
 #include "lib/base/check.h"
 #include "lib/env/executor.h"
-#include "lib/env/for_each_bounded.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/with_timeout.h"
-#include "lib/http/http_client.h"
-#include "lib/kafka/readiness.h"
 #include "operator/reconcile/adoption/volume_identity.h"
 #include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -34,7 +31,6 @@ constexpr size_t kMaxAbandonedObservations = 3;
 constexpr absl::Duration kTransactionSearchInterval = absl::Seconds(10);
 // A search fails whenever a leader or a coordinator moves, so the previous result stays valid for this many failures.
 constexpr int kMaxFailedTransactionSearches = 5;
-constexpr size_t kMaxConcurrentStartChecks = 32;
 
 bool HasRespondingLeader(const Topology& topology, const PartitionInfo& partition) {
   const BrokerInfo* leader = FindBroker(topology, partition.leader);
@@ -194,11 +190,6 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   const std::vector<PodState> pods = LiveBrokerPods(*cluster, live_(name));
   co_await ObserveKafka(cluster, pods, security, &observation);
   co_await ObserveTransactions(&observation);
-  const auto has_login = [](const api::Listener& listener) { return listener.authentication.has_value(); };
-  if (std::ranges::any_of(cluster->spec.listeners, has_login)) {
-    auto observe_start = [&](size_t i) { return ObserveStart(pods[i], &observation); };
-    co_await env::ForEachBounded(pods.size(), kMaxConcurrentStartChecks, observe_start);
-  }
   const std::vector<PodState> with_version = LivePods(*cluster, live_(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
@@ -501,17 +492,6 @@ env::Task<void> ClusterObserver::ObserveTransactions(ClusterObservation* observa
   }
   observation->hanging_transactions = history.hanging_transactions;
   observation->transactions_known = history.failed_transaction_searches <= kMaxFailedTransactionSearches;
-}
-
-env::Task<void> ClusterObserver::ObserveStart(const PodState& pod, ClusterObservation* observation) {
-  // A node with certificates has dohle.listeners.locked, so it ignores the stored settings.
-  if (pod.started || !pod.container_running || pod.pod_ip.empty() || pod.has_certificates) co_return;
-  const env::Endpoint endpoint{pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)};
-  const http::HttpGetOptions options{.max_body_bytes = 1024};
-  const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(context_.env.transport, context_.executor, endpoint, "/readyz", options);
-  if (response.ok() && response->body.starts_with(kafka::kInvalidSaslToken))
-    observation->invalid_sasl.push_back(pod.id);
 }
 
 void ClusterObserver::FindDroppedBrokers(const std::vector<PodState>& before,

@@ -139,9 +139,6 @@ class ClusterObserver {
   // Sets `observation->hanging_transactions`, and searches for them again if that is due.
   env::Task<void> ObserveTransactions(ClusterObservation* observation);
 
-  // Adds the broker of `pod` to `observation->invalid_sasl` if it names that cause for not having started.
-  env::Task<void> ObserveStart(const PodState& pod, ClusterObservation* observation);
-
   // Sets `observation->dropped_out`. `before` holds the brokers' Pods from before the topology was read.
   void FindDroppedBrokers(const std::vector<PodState>& before, ClusterObservation* observation);
 

@@ -73,7 +73,6 @@ inline constexpr char kReasonOutOfMemory[] = "OutOfMemory";
 inline constexpr char kReasonNodeDown[] = "NodeDown";
 inline constexpr char kReasonZoneDown[] = "ZoneDown";
 inline constexpr char kReasonNoQuorum[] = "NoQuorum";
-inline constexpr char kReasonInvalidSaslSettings[] = "InvalidSaslSettings";
 inline constexpr char kReasonStartOverdue[] = "StartOverdue";
 inline constexpr char kReasonUnreachable[] = "BrokerUnreachable";
 inline constexpr char kReasonBrokerCrashLooping[] = "BrokerCrashLooping";

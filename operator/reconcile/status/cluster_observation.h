@@ -69,8 +69,6 @@ struct ClusterObservation {
   std::vector<PodState> pods;  // The result of NodePods().
   // The brokers that the controller has fenced although their process has served and is still running.
   std::vector<NodeId> dropped_out;
-  // The brokers that do not start because their stored SASL settings are invalid.
-  std::vector<NodeId> invalid_sasl;
   std::vector<NodeId> awaiting_repair;  // The brokers that report damaged replicas.
   std::vector<NodeId> without_metrics;  // The ready brokers whose metrics have been unreadable for a while.
   // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is

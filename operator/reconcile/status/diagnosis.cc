@@ -121,7 +121,6 @@ class ProblemFinder {
     AddFullVolumes();
     if (hung) Add({failure->reason, failure->message});
     AddFailingPods();
-    AddInvalidSaslSettings();
     if (lacks_store) Add({.reason = store.reason, .message = store.message, .self_contained = true});
 
     // These often follow from the causes above. Without a quorum, most steps fail or are blocked too.
@@ -275,23 +274,6 @@ class ProblemFinder {
         Add(std::move(problem));
       }
     }
-  }
-
-  // The controller of such a node runs although its Pod is not ready, so the advice for a lost quorum must not follow.
-  void AddInvalidSaslSettings() {
-    if (s_.invalid_sasl.empty()) return;
-    const NodeId id = std::ranges::min(s_.invalid_sasl);
-    const std::string controller = s_.pods.size() == 1 ? PodNameOf(id) : "POD_OF_THE_ACTIVE_CONTROLLER";
-    const std::string access =
-        s_.local_mode ? fmt::format("ADDRESS:{}`, with the address of a controller", api::kControllerPort)
-                      : fmt::format("localhost:{0}` while `kubectl port-forward -n {1} {2} {0}` runs",
-                                    api::kControllerPort, s_.cluster->meta.name.ns, controller);
-    Add({.reason = kReasonInvalidSaslSettings,
-         .message = fmt::format(
-             "Broker {0} does not start, because a stored SASL setting is invalid. See the log of Pod {1}, "
-             "and remove the setting with `dohle cluster config unset KEY --broker {0} --controllers -b {2}.",
-             id.value(), PodNameOf(id), access),
-         .self_contained = true});
   }
 
   void AddMissingQuorum() {

@@ -297,7 +297,7 @@ metadata:
     dohle.dev/desired-state: b95fb1a95636c029
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"1000,1001,1002\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: "76c49d6ba7c78d93"
+    dohle.dev/revision: "0b75ebc2da61b6e3"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -349,6 +349,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -493,7 +495,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "6caa67a4666ffe65"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: "67bb6dfce687ad47"
+    dohle.dev/revision: "74f559e4b9ec04f5"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -543,6 +545,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -711,7 +715,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "0a37c06441d88d46"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"broker\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: b97e3db3446e9760
+    dohle.dev/revision: "40410a6db627bbe8"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -761,6 +765,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

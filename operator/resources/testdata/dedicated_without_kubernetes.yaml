@@ -291,7 +291,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: f27667e4fdfbb330
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: "56205ebe39540249"
+    dohle.dev/revision: "947171e2b36c959f"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -342,6 +342,8 @@ spec:
         - metrics.port=9404
         - "--override"
         - metrics.host=$(POD_IP)
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -477,7 +479,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: dec347508d859997
+    dohle.dev/revision: "5544df8b0b70c5fd"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -528,6 +530,8 @@ spec:
         - metrics.port=9404
         - "--override"
         - metrics.host=$(POD_IP)
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

@@ -227,7 +227,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: ca0d660bb5ff3d62
+    dohle.dev/revision: "63eaa46635ed7de4"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -276,6 +276,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -427,7 +429,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: cded8831c1f89363
+    dohle.dev/revision: "735761d93380aa23"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -474,6 +476,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

@@ -266,7 +266,7 @@ metadata:
     dohle.dev/desired-state: "07301f8b6e27f854"
     dohle.dev/initial-controllers: "0@demo-broker-0.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":11,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":2,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"podTemplate.spec.nodeSelector\":{\"disk\":\"ssd\"},\"podTemplate.spec.priorityClassName\":\"high\",\"podTemplate.spec.terminationGracePeriodSeconds\":30,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":\"example.com/rack\",\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"},{\"name\":\"config\"}]}"
-    dohle.dev/revision: "2d91f08f2ff2f818"
+    dohle.dev/revision: "33b692abb42901d8"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -315,6 +315,8 @@ spec:
         - broker.rack=$(BROKER_RACK)
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

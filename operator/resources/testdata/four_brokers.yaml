@@ -408,7 +408,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: d7bf5aa3aaaeb910
+    dohle.dev/revision: d9a03f73ffb82f30
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -457,6 +457,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -612,7 +614,7 @@ metadata:
     dohle.dev/desired-state: "71965d1d7ab42469"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: e24faaaf787d53da
+    dohle.dev/revision: "2abfd4d2612138c4"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -661,6 +663,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -816,7 +820,7 @@ metadata:
     dohle.dev/desired-state: "3038227c0b040e7b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "431e117f85d8e92c"
+    dohle.dev/revision: "9ab8ee858c519f84"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -865,6 +869,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
@@ -1019,7 +1025,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "22619befa70b5d68"
+    dohle.dev/revision: "845bdf1b19750a50"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -1066,6 +1072,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

@@ -300,7 +300,7 @@ metadata:
     dohle.dev/desired-state: a10ca38d950834b2
     dohle.dev/initial-controllers: "0@demo-broker-0.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: c5704f44a0a302ca
+    dohle.dev/revision: "976957cde1c4fd04"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -349,6 +349,8 @@ spec:
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
         - metrics.port=9404
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:

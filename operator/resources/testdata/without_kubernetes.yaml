@@ -236,7 +236,7 @@ metadata:
     dohle.dev/desired-state: a10ca38d950834b2
     dohle.dev/initial-controllers: "0@demo-broker-0.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"port\":9095,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: f8edddd62136ec18
+    dohle.dev/revision: d62d1f841b044380
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -287,6 +287,8 @@ spec:
         - metrics.port=9404
         - "--override"
         - metrics.host=$(POD_IP)
+        - "--override"
+        - dohle.listeners.locked=true
       command:
         - /dohle-broker
       env:
