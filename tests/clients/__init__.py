@@ -1,0 +1,1 @@
+"""Runs real client libraries through each operation of Dohle. See README.md."""
