@@ -1,8 +1,10 @@
 """Provides the operations on the Cluster `main` that several scenarios use."""
 
+import datetime
 import os
 import signal
 import stat
+import time
 
 from harness.local_operator import ready, ready_generation
 from harness.scenario import eventually
@@ -51,6 +53,21 @@ def await_in_sync(world):
         )
 
     world.cluster_until(reported, "the Cluster is Ready and all replicas are in sync")
+
+
+def await_restore_point(world):
+    """Returns the time of a point that has all earlier changes, including the operator's attachments.
+
+    The World needs a topic `ticks`.
+    """
+    since, host = time.time() + 4, world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
+
+    def newer_point():
+        world.produce("ticks", [0])  # An idle cluster makes only one point a minute.
+        last = world.metric("dohle_backup_last_restore_point_timestamp_seconds", host) or 0
+        return last > since and datetime.datetime.fromtimestamp(last + 0.001, datetime.UTC).isoformat()
+
+    return eventually(newer_point, "the cluster makes a restore point", LONG, 1)
 
 
 def uid_of(world, kind, name):

@@ -2,9 +2,7 @@
 
 import base64
 import contextlib
-import datetime
 import os
-import time
 
 import pytest
 
@@ -15,6 +13,7 @@ from harness.tool import Tool
 from harness.users import user
 from harness.world import condition, secret, topic
 from local.edits import check_time, cluster_ready
+from local.operations import await_restore_point
 from local.tiering import pod_uids
 from local.world import LONG, LocalWorld
 
@@ -38,18 +37,6 @@ def _await_reason(world, kind, reason, text="", name="main"):
         return found.get("reason") == reason and text in found["message"]
 
     return world.until("Cluster", name, matches, f"{reason}: {text}", LONG)
-
-
-def _await_point(world):
-    """Returns the time of a point that has all earlier changes, including the operator's attachments."""
-    since, host = time.time() + 4, world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
-
-    def newer_point():
-        world.produce("ticks", [0])  # An idle cluster makes only one point a minute.
-        last = world.metric("dohle_backup_last_restore_point_timestamp_seconds", host) or 0
-        return last > since and datetime.datetime.fromtimestamp(last + 0.001, datetime.UTC).isoformat()
-
-    return eventually(newer_point, "the cluster makes a restore point", LONG, 1)
 
 
 def _credential_ids(world):
@@ -85,7 +72,7 @@ def other(tmp_path):
 
 def test_backup_reports_its_period(world, storage):
     status = _await_reason(world, "BackupReady", "BackupCurrent")["status"]["backup"]
-    _await_point(world)
+    await_restore_point(world)
     for field in ("firstRestorePoint", "lastRestorePoint"):
         check_time(status[field], world.started, field)
     pods = pod_uids(world)
@@ -100,7 +87,7 @@ def test_backup_reports_its_period(world, storage):
 def test_backup_restores_a_topic_once(world):
     world.produce("orders", range(100))
     world.kcat("-G", "readers", "-X", "auto.offset.reset=earliest", "-e", "orders")
-    before = _await_point(world)
+    before = await_restore_point(world)
     world.produce("orders", ["bad"])
     restore = {"topicName": "orders", "time": before, "groupOffsets": True}
     world.write("copy.yaml", topic("copy", restore=restore | {"time": "2020-01-01T00:00:00Z"}))
@@ -135,7 +122,7 @@ def test_backup_restores_a_topic_once(world):
 
 def test_backup_separates_tenants(world):
     world.produce("red", ["private"])
-    _await_point(world)
+    await_restore_point(world)
     sources = ("red", "blue", "orders", "absent")
     world.write(
         "tenant.yaml",
@@ -176,7 +163,7 @@ def test_backup_is_cloned_next_to_the_original(world, storage):
     world.delete("clone.yaml")
     world.await_records("red", ["private"])
     equal(secrets, {name: world.secret(name) for name in secrets}, "the Secrets of the original")
-    _await_point(world)
+    await_restore_point(world)
 
 
 def test_backup_source_settings_reach_the_plan(other):
@@ -212,7 +199,7 @@ def test_backup_restores_the_cluster(world, other, storage):
     secrets = {name: world.secret(name) for name in ("app", "batch", "main-authorities")}
     world.delete("leaver.yaml")
     world.event("main", "UsersRevoked")
-    _await_point(world)
+    await_restore_point(world)
     world.stop()
 
     # Git has applied some of the resources first, and only one tenant has consented.
@@ -255,7 +242,7 @@ def test_backup_restores_the_cluster(world, other, storage):
     )
 
     other.produce("orders", ["new"])
-    _await_point(other)
+    await_restore_point(other)
     other.delete("cluster.yaml")
     eventually(lambda: not other.objects("Pod"), "the Pods are deleted", LONG)
     other.edit()

@@ -6,8 +6,8 @@ from harness.object_stores import Directory
 from harness.scenario import equal
 from harness.world import topic
 from local.edits import cluster_ready
-from local.operations import delete_with_claims, uid_of
-from local.test_backup import CONFIG, _await_point, _await_reason
+from local.operations import await_restore_point, delete_with_claims, uid_of
+from local.test_backup import CONFIG, _await_reason
 from local.world import LocalWorld
 
 
@@ -17,7 +17,7 @@ def test_a_restore_continues_after_its_claims_are_deleted(tmp_path):
     with contextlib.closing(LocalWorld(tmp_path / "lost")) as lost:
         lost.up(topic("orders", partitions=1), topic("ticks"), config=CONFIG, objectStorage=storage)
         lost.produce("orders", ["intact"])
-        _await_point(lost)
+        await_restore_point(lost)
     # The restore stalls at this record, because the check before a restore does not notice the damage.
     packs = {path: path.read_bytes() for path in store.path.rglob("*") if path.is_file()}
     packs = {path: content for path, content in packs.items() if b"intact" in content}
