@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and tests/run_suites decides which suites run at the same time.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push sign manifests clean help
-.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop chaos chaos-alone soak containers e2e oldest-kubernetes upgrade-tests install-tests arm64 sanitizers races fuzz sim bench instructions profile
+.PHONY: test test-all test-programs test-tools test-release shipped-tests unit unit-all sim-all conformance robustness local cli-tests object-stores tiering backup interop clients clients-table chaos chaos-alone soak containers e2e oldest-kubernetes upgrade-tests install-tests arm64 sanitizers races fuzz sim bench instructions profile
 .PHONY: build-budget format format-check compile-commands self-contained tidy
 .PHONY: kafka-diff cli-reference docs screenshots search
 
@@ -114,10 +114,10 @@ test: unit  ## Runs the unit tests, the simulations and the main scenarios with 
 # The scenarios mostly wait, so two suites run at a time, and the long ones start early. Linux shares the processor among
 # sessions and control groups, of which each lab of e2e has a dozen, so any suite beside e2e would starve. The simulations
 # do not depend on the time, and use the processor when it is idle.
-SUITES ?= unit-all chaos-alone e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
+SUITES ?= unit-all chaos-alone clients e2e chaos backup tiering robustness interop local cli-tests conformance containers object-stores sim-all sim
 test-all: export COMBINATIONS = 2000
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
-	@tests/run_suites --build test-programs --alone 'unit-all chaos-alone' --lanes 2 --wide e2e --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
+	@tests/run_suites --build test-programs --alone 'unit-all chaos-alone clients' --lanes 2 --wide e2e --background 'sim-all sim' --budget 120 $(ARGS) $(SUITES)
 
 # Installs and builds everything that the SUITES need. They then run with PREBUILT=1, and build nothing themselves.
 IF_SUITE = $(if $(filter $(1),$(SUITES)),$(2))
@@ -174,6 +174,13 @@ object-stores:  ## Runs the client for object stores against MinIO, SeaweedFS an
 
 interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
 	@$(SCENARIOS) tests/interop -- --times -m 'not alone' -n $$(($(JOBS) + 1)) $(ARGS)
+
+clients:  ## Runs twelve client libraries through each operation (ARGS='-s -k growth --libraries=sarama'); needs micromamba
+	@$(SCENARIOS) tests/clients/test_operations.py -- --times $(ARGS)
+
+clients-table:  ## Runs `make clients`, and updates docs/reference/clients.md even if it fails (ARGS=--broker=apache)
+	@rm -rf build/clients
+	@$(MAKE) -s clients; status=$$?; tests/clients/table.py && exit $$status
 
 chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs root
 	@$(SCENARIOS) tests/chaos -- --times -m 'not alone' -n 2 $(ARGS)

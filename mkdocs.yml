@@ -148,6 +148,7 @@ nav:
       - runbooks/DohleVolumeFullSoon.md
   - Reference:
       - reference/compatibility.md
+      - reference/clients.md
       - reference/protocol-extensions.md
       - reference/container-images.md
       - crd-reference.md

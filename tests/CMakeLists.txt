@@ -12,6 +12,9 @@ set_tests_properties(harness PROPERTIES LABELS unit)
 add_test(NAME group_history COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/group_history_test.py)
 set_tests_properties(group_history PROPERTIES LABELS unit)
 
+add_test(NAME client_checker COMMAND ${CMAKE_SOURCE_DIR}/tests/clients/checker_test.py)
+set_tests_properties(client_checker PROPERTIES LABELS unit)
+
 add_test(NAME test_catalog COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/catalog_test.py)
 set_tests_properties(test_catalog PROPERTIES LABELS unit)
 

@@ -1,4 +1,4 @@
-"""Defines the command-line options of the interop, chaos and soak suites. pytest.ini loads it as a plugin."""
+"""Defines the command-line options of the interop, clients, chaos and soak suites, as a plugin of pytest."""
 
 import argparse
 
@@ -18,7 +18,7 @@ def _list_of(*choices):
 
 
 def pytest_addoption(parser):
-    group = parser.getgroup("interop", "interop, chaos and soak suites")
+    group = parser.getgroup("interop", "interop, clients, chaos and soak suites")
     group.addoption(
         "--cluster-nodes",
         type=_list_of("dohle", "apache"),
@@ -37,6 +37,12 @@ def pytest_addoption(parser):
         default="librdkafka,java",
         metavar="CLIENT,...",
         help="the clients that put load on a cluster (default: librdkafka,java)",
+    )
+    group.addoption(
+        "--libraries",
+        type=lambda text: text.split(","),
+        metavar="NAME,...",
+        help="the libraries of tests/clients/libraries.py that take part in each operation (default: all)",
     )
     group.addoption(
         "--chaos-seconds",

@@ -19,6 +19,7 @@ _SCENARIO_OPTIONS = (
     "--cluster-",
     "--chaos-seconds",
     "--kills",
+    "--libraries",
     "--lab-nodes",
     "--lab-kubernetes",
     "--accident-rounds",
