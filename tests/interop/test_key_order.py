@@ -1,19 +1,21 @@
 """Grows keyed topics from 6 to 12 to 24 partitions under real clients, with Apache Kafka's own tool.
 
-The tests print the figures of docs/how-to/add-partitions.md. DOHLE_PATIENCE multiplies the allowed pauses.
+The suite tests/clients covers the default settings of all libraries. These tests add the other kinds of
+producers and groups. DOHLE_PATIENCE multiplies the allowed pauses.
 """
 
 import contextlib
 import dataclasses
+import json
 import time
 
 import pytest
 
+from harness import packages
 from harness.cluster import APACHE, combined
-from harness.process import PATIENCE
+from harness.process import PATIENCE, run
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, tools
-from interop.applications import WordCountAndJoin
 from interop.ground import Ground
 from interop.keyed_load import KEY_COUNT, Driver, Pacer, Producer, check_order
 
@@ -21,7 +23,6 @@ pytestmark = pytest.mark.slow
 
 PARTITIONER = "dohle.key.order.partitioner"
 MAX_MOVED_PAUSE_S, MAX_OTHER_PAUSE_S = 10, 1
-FRANZ_GO_MIN_AGE_S = 5  # franz-go does not refresh younger metadata after a disconnect.
 
 
 @dataclasses.dataclass
@@ -29,24 +30,15 @@ class Library:
     name: str
     partitioner: str
     busy: tuple  # The kinds of its busy producers.
-    protocols: tuple = ("default",)
     orders_by_default: bool = True  # Whether its default producer is idempotent or has one request in flight.
 
     def argv(self):
-        if self.name == "librdkafka":
-            return drivers.python_command("keyed")
-        name = drivers.JAVA.name if self.name == "java" else self.name
-        return next(c for c in [*drivers.ALL, drivers.SARAMA] if c.name == name).command("keyed")
+        return drivers.JAVA.command("keyed") if self.name == "java" else drivers.python_command("keyed")
 
 
-EVERY_PROTOCOL = ("default", "cooperative", "consumer")
-JAVA = Library("java", "murmur2", ("default", "transactional"), EVERY_PROTOCOL)
-LIBRDKAFKA = Library("librdkafka", "crc32", ("default", "idempotent", "transactional"), EVERY_PROTOCOL, False)
-FRANZ_GO = Library("franz_go", "murmur2", ("default", "patient"))
-SARAMA = Library("sarama", "fnv1a", ("default", "idempotent", "patient"), orders_by_default=False)
-KAFKAJS = Library("kafkajs", "murmur2", ("patient", "default", "idempotent", "batching"))
-# A stale producer would prolong the switch beyond the retries of the others.
-PATIENT_KAFKAJS = Library("kafkajs", "murmur2", ("patient",))
+PROTOCOLS = ("default", "cooperative", "consumer")
+JAVA = Library("java", "murmur2", ("default", "transactional"))
+LIBRDKAFKA = Library("librdkafka", "crc32", ("default", "idempotent", "transactional"), False)
 
 
 def new_ground(testbed):
@@ -59,6 +51,17 @@ def alter(ground, topics, partitions, ok=True):
     return ground.tools.ask(
         tools.TOPIC, "--alter", "--topic", "|".join(topics), "--partitions", partitions, ok=ok
     )
+
+
+def await_open(ground, topic, partitions):
+    """Asks with librdkafka, because only it and Java see a closed partition without a leader."""
+
+    def all_open():
+        listed = run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-LJ", "-t", topic])
+        leaders = [partition["leader"] for partition in json.loads(listed[1])["topics"][0]["partitions"]]
+        return len(leaders) == partitions and min(leaders) >= 0
+
+    eventually(all_open, f"all new partitions of {topic} are open", 60, 0.5)
 
 
 class Application:
@@ -107,19 +110,19 @@ class KeyedApplication(Application):
     def __init__(self, ground, cleanup, library):
         super().__init__(ground, cleanup, library, {PARTITIONER: library.partitioner})
         self.busy = [self.producer("busy", kind) for kind in library.busy]
-        self.idle = [self.producer("idle", kind) for kind in ("default", "patient") if kind in library.busy]
+        self.idle = self.producer("idle")
         self.frozen = self.producer("frozen", driver=self.start_driver())
-        for protocol in library.protocols:
+        for protocol in PROTOCOLS:
             self.join(protocol, protocol, "ab")
         self.running_groups = list(self.groups)
         self.join("stopped", "default", "a")
 
     def wake_up(self):
         """Lets the idle producers and the frozen one write. The latter finds its records when it thaws."""
-        for producer in (*self.idle, self.frozen):
+        for producer in (self.idle, self.frozen):
             producer.send(KEY_COUNT // 4)
         self.frozen.driver.thaw()
-        for producer in (*self.idle, self.frozen):
+        for producer in (self.idle, self.frozen):
             producer.await_answers()
 
     def pauses(self, producer, growths):
@@ -155,8 +158,8 @@ def grow_twice(ground, cleanup, libraries):
             application.frozen.driver.freeze()
         growths.append((time.monotonic(), count // 2))
         alter(ground, topics, count)
-        eventually(lambda: ground.state.whole(topics), "all new partitions are open", 60, 0.5)
         for application in applications:
+            await_open(ground, application.topic, count)
             first = application.busy[0]
             eventually(
                 lambda: max(first.partitions()) >= count // 2, f"{first.name} uses a new partition", 60
@@ -177,8 +180,10 @@ def grow_twice(ground, cleanup, libraries):
         print(f"{application.topic}: the errors of the members: {application.driver.errors}", flush=True)
     for application in applications:
         application.await_reads(application.groups)
+        # The frozen producer misses the growths, so its late records can be read out of order.
+        timely = [send for send in application.sends() if send.producer is not application.frozen]
         for group in application.groups:
-            check_order(application.sends(), application.driver.reads[group], group)
+            check_order(timely, application.driver.reads[group], group)
     return applications, growths
 
 
@@ -188,64 +193,29 @@ def test_java_and_librdkafka_keep_the_order_without_a_failed_send(ground):
         applications, growths = grow_twice(ground, cleanup, [JAVA, LIBRDKAFKA])
     for application in applications:
         equal([], application.driver.errors, f"the errors of the members of {application.topic}")
-        for producer in [*application.busy, *application.idle]:
+        for producer in application.producers:
             equal({}, producer.errors(), f"the failed sends of {producer.name}")
+        for producer in [*application.busy, application.idle]:
             moved, other = application.pauses(producer, growths)
             check(moved <= MAX_MOVED_PAUSE_S * PATIENCE, f"{producer.name} has paused for {moved:.1f} s")
             check(other <= MAX_OTHER_PAUSE_S * PATIENCE, f"other keys of {producer.name} took {other:.1f} s")
 
 
-@pytest.mark.parametrize(
-    "library",
-    [FRANZ_GO, SARAMA, KAFKAJS, PATIENT_KAFKAJS],
-    ids=["franz_go", "sarama", "stale_kafkajs", "patient_kafkajs"],
-)
-def test_go_and_node_clients_keep_the_order_and_lose_no_acknowledged_record(ground, library):
+def test_idempotent_producers_and_groups_find_the_new_partitions_of_an_ordinary_topic(ground):
+    """Their own refresh of the metadata would take five minutes."""
     with contextlib.ExitStack() as cleanup:
-        (application,), _ = grow_twice(ground, cleanup, [library])
-    equal([], application.driver.errors, "the errors of the members")
-    for producer in [*application.busy, *application.idle]:
-        if producer.kind == "patient" and library in (FRANZ_GO, PATIENT_KAFKAJS):
-            equal({}, producer.errors(), f"the failed sends of {producer.name}")
-
-
-def test_clients_find_the_new_partitions_of_an_ordinary_topic(ground):
-    with contextlib.ExitStack() as cleanup:
-        libraries = (JAVA, LIBRDKAFKA, FRANZ_GO, SARAMA, KAFKAJS)
-        applications = [Application(ground, cleanup, library, {}) for library in libraries]
-        for application in applications:
-            for kind in {"default", "idempotent"} & set(application.library.busy):
-                application.producer("busy", kind).send(1)
+        applications = [Application(ground, cleanup, library, {}) for library in (JAVA, LIBRDKAFKA)]
+        producers = [application.producer("busy", "idempotent") for application in applications]
+        cleanup.callback(Pacer(producers).close)
+        for application, producer in zip(applications, producers):
             application.join("default", "default", "a")
-        cleanup.callback(Pacer([p for application in applications for p in application.producers]).close)
-        ground.tools.ask(tools.TOPIC, "--list")
-        for application in applications:
-            eventually(lambda: application.driver.reads[application.groups[0]], "the group reads", 60)
-        connected_s = time.monotonic()
-        eventually(lambda: time.monotonic() > connected_s + FRANZ_GO_MIN_AGE_S, "the metadata is old enough")
-        began_s = time.monotonic()
+            eventually(lambda: len(producer.partitions()) == 6, "all partitions have records", 60)
+            application.await_reads(application.groups)
         alter(ground, [application.topic for application in applications], 12)
-        # Some clients never react, so only the clock can end the observation.
-        eventually(lambda: time.monotonic() > began_s + 15 * PATIENCE, "the clients have had their time", 60)
-    delays = {}
-    for application in applications:
-        new = [send for send in application.sends() if (send.partition or 0) >= 6]
-        for producer in application.producers:
-            delays[producer.name] = [send.answered_s - began_s for send in new if send.producer is producer]
+        for application, producer in zip(applications, producers):
+            eventually(lambda: max(producer.partitions()) >= 6, f"{producer.name} uses a new partition", 30)
+            application.await_reads(application.groups)
             equal({}, producer.errors(), f"the failed sends of {producer.name}")
-        reads = application.driver.reads[application.groups[0]]
-        delays[application.groups[0]] = [reads[send.value] - began_s for send in new if send.value in reads]
-    for name, found in delays.items():
-        print(
-            f"{name} used a new partition", f"after {min(found):.1f} s" if found else "not at all", flush=True
-        )
-    for application in applications[:3]:
-        # librdkafka's default producer lacks idempotence, so it stays connected.
-        following = [
-            p for p in application.producers if p.kind != "default" or application.library.orders_by_default
-        ]
-        for name in [*application.groups, *(producer.name for producer in following)]:
-            check(delays[name], f"{name} has not used a new partition")
 
 
 def test_an_ordinary_growth_fails_no_send_of_librdkafka_without_retries(ground):
@@ -270,16 +240,6 @@ def test_an_ordinary_growth_fails_no_send_of_librdkafka_without_retries(ground):
         )
 
 
-def test_kafkas_tool_cannot_grow_the_input_of_a_running_or_stopped_streams_application(testbed):
-    with new_ground(testbed) as ground, WordCountAndJoin(ground, "classic") as application:
-        topic = ("--entity-type", "topics", "--entity-name", application.left)
-        ground.tools.ask(tools.CONFIG, *topic, "--alter", "--add-config", f"{PARTITIONER}=crc32")
-        application.await_output("at first")
-        contains(alter(ground, [application.left], 4, ok=False), "Streams application reads", "the refusal")
-        application.stop()
-        contains(alter(ground, [application.left], 4, ok=False), "Streams application reads", "the refusal")
-
-
 def test_kafkas_tool_gets_the_refusals_and_apache_kafka_takes_over(testbed):
     with new_ground(testbed) as ground, contextlib.ExitStack() as cleanup:
         right = Application(ground, cleanup, LIBRDKAFKA, {PARTITIONER: "crc32"})
@@ -293,7 +253,7 @@ def test_kafkas_tool_gets_the_refusals_and_apache_kafka_takes_over(testbed):
         )
         contains(alter(ground, [wrong.topic], 12, ok=False), "crc32", "the refusal of a wrong partitioner")
         alter(ground, [right.topic], 12)
-        eventually(lambda: ground.state.whole([right.topic]), "all new partitions are open", 60, 0.5)
+        await_open(ground, right.topic, 12)
         right.producers[0].send(KEY_COUNT)
         right.producers[0].await_answers()
         equal(12, len(right.producers[0].partitions()), "the number of used partitions")

@@ -188,8 +188,6 @@ func main() {
 		produce(arguments[1], arguments[2], number(arguments[3]), number(arguments[4]))
 	case "member":
 		member(arguments[1], arguments[2])
-	case "keyed":
-		keyed()
 	case "group-member":
 		groupMember(arguments[1], arguments[2], arguments[3], arguments[4], arguments[5:])
 	case "share-member":

@@ -73,36 +73,6 @@ async function transact(source, consumerGroupId, transactionalId, transactionTim
   }
 }
 
-async function keyed() {
-  const producers = {}, members = {};
-  for await (const line of createInterface({ input: process.stdin })) {
-    const [step, name, ...words] = line.split(' ');
-    if (step === 'producer') {
-      const settings = { idempotent: { idempotent: true, maxInFlightRequests: 1 }, patient: { metadataMaxAge: 2000 } };
-      const producer = kafka.producer(settings[words[1]]);
-      producers[name] = { producer, topic: words[0], batching: words[1] === 'batching', idle: producer.connect() };
-    } else if (step === 'send') {
-      // KafkaJS keeps no order between concurrent calls, and reports no partition for a single record of a call.
-      const state = producers[name];
-      for (const values of state.batching ? [words] : words.map((value) => [value])) {
-        const messages = values.map((value) => ({ key: value.split(':')[0], value }));
-        state.idle = state.idle
-          .then(() => state.producer.send({ topic: state.topic, messages }))
-          .then(([sent]) => values.forEach((value) => say('acked', value, sent.partition)))
-          .catch((error) => values.forEach((value) => say('refused', value, error.name, error.message)));
-      }
-    } else if (step === 'member') {
-      const [topic, groupId] = words;
-      const consumer = members[name] = kafka.consumer({ groupId });
-      consumer.on(consumer.events.CRASH, ({ payload }) => say('error', name, payload.error.name, payload.error.message));
-      consumer.subscribe({ topics: [topic], fromBeginning: true })
-        .then(() => consumer.run({ eachMessage: async ({ message }) => { say('read', message.value, groupId); } }));
-    } else {
-      members[name].disconnect().then(() => say('left', name));
-    }
-  }
-}
-
 async function main() {
   const [command, topic, ...rest] = process.argv.slice(2);
   if (command === 'create') {
@@ -113,8 +83,6 @@ async function main() {
     await produce(topic, rest[0], Number(rest[1]), Number(rest[2]));
   } else if (command === 'member') {
     await member(topic, rest[0]);
-  } else if (command === 'keyed') {
-    await keyed();
   } else if (command === 'transact') {
     await transact(topic, rest[0], rest[1], Number(rest[2]));
   } else {

@@ -1,4 +1,4 @@
-// The test driver for sarama, which implements the commands produce, member, keyed and transact of ../README.md.
+// The test driver for sarama, which implements the commands produce, member and transact of ../README.md.
 package main
 
 import (
@@ -155,8 +155,6 @@ func main() {
 	switch words[0] {
 	case "produce":
 		produce(brokers, words[1], words[2], must(strconv.Atoi(words[3])), must(strconv.Atoi(words[4])))
-	case "keyed":
-		keyed(brokers)
 	case "member":
 		member(brokers, words[1], words[2])
 	case "transact":
