@@ -7514,24 +7514,19 @@ spec:
                   new partition may be read out of order. Once it is set, it stays
                   in effect if you remove it. To end it, set `enabled: false`.'
                 properties:
-                  allowFailedSends:
-                    default: false
-                    description: If true, autoscaling grows the topic even while it
-                      has `status.keyOrder.producersAtRisk`.
-                    type: boolean
                   enabled:
                     description: If false, this protection ends, and its other fields
                       are optional and ignored.
                     type: boolean
                   lateRecords:
-                    default: Refuse
+                    default: Accept
                     description: Selects what happens if a producer has missed a growth
-                      and sends a key to its former partition. `Refuse` fails the
-                      send, and `Accept` stores the record, which may then be read
-                      out of order. If omitted, it is `Refuse`.
+                      and sends a key to its former partition. `Accept` stores the
+                      record, which may then be read out of order, and `Refuse` fails
+                      the send. If omitted, it is `Accept`.
                     enum:
-                    - Refuse
                     - Accept
+                    - Refuse
                     type: string
                   partitioner:
                     description: The producers' hash function. `Murmur2` is the default
@@ -7759,6 +7754,12 @@ spec:
                     items:
                       type: string
                     type: array
+                  lateProducers:
+                    description: Up to 20 producers that have sent late records within
+                      ten minutes.
+                    items:
+                      type: string
+                    type: array
                   lateRecords:
                     description: The number of late records that were refused or accepted.
                       It falls when a broker restarts.
@@ -7776,8 +7777,8 @@ spec:
                       `Draining` until no group waits.'
                     type: string
                   producersAtRisk:
-                    description: Up to 20 client ids of recent producers whose sends
-                      could fail in a growth.
+                    description: Up to 20 client ids of recent producers that cannot
+                      follow the pause of a growth, which therefore needs approval.
                     items:
                       type: string
                     type: array

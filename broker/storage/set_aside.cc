@@ -156,7 +156,8 @@ Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {
   Status kept = CreateSetAsideDirectory(file_system, path_);
   if (kept.ok())
     kept = move ? file_system.Rename(source, target) : CopySegmentBytes(segment, position, target);
-  if (absl::IsResourceExhausted(kept)) {
+  // Reading needs no space, so that probe fails only for lack of descriptors, which must never cost records.
+  if (absl::IsResourceExhausted(kept) && file_system.Open(source, env::OpenMode::kReadOnly).ok()) {
     log::Error("storage",
                "Discarding the batches behind the damage in {}, because they cannot be set aside: {}", source,
                Message(kept));

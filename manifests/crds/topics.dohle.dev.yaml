@@ -190,19 +190,15 @@ spec:
                 preserveKeyOrder:
                   description: "Makes consumer groups read the records of each key in order although the topic grows. The topic can then grow only to a multiple of its partitions. Without it, a key that moves to a new partition may be read out of order. Once it is set, it stays in effect if you remove it. To end it, set `enabled: false`."
                   properties:
-                    allowFailedSends:
-                      default: false
-                      description: If true, autoscaling grows the topic even while it has `status.keyOrder.producersAtRisk`.
-                      type: boolean
                     enabled:
                       description: If false, this protection ends, and its other fields are optional and ignored.
                       type: boolean
                     lateRecords:
-                      default: Refuse
-                      description: Selects what happens if a producer has missed a growth and sends a key to its former partition. `Refuse` fails the send, and `Accept` stores the record, which may then be read out of order. If omitted, it is `Refuse`.
+                      default: Accept
+                      description: Selects what happens if a producer has missed a growth and sends a key to its former partition. `Accept` stores the record, which may then be read out of order, and `Refuse` fails the send. If omitted, it is `Accept`.
                       enum:
-                        - Refuse
                         - Accept
+                        - Refuse
                       type: string
                     partitioner:
                       description: The producers' hash function. `Murmur2` is the default of the Java client, `CRC32` that of librdkafka, and `FNV1a` that of Sarama. If omitted, the operator adopts the one that matches the keys.
@@ -376,6 +372,11 @@ spec:
                       items:
                         type: string
                       type: array
+                    lateProducers:
+                      description: Up to 20 producers that have sent late records within ten minutes.
+                      items:
+                        type: string
+                      type: array
                     lateRecords:
                       description: The number of late records that were refused or accepted. It falls when a broker restarts.
                       format: int64
@@ -387,7 +388,7 @@ spec:
                       description: "`Verifying` until the brokers have seen enough keys, and then `Ready`, or `Mismatch` if a recent key contradicts the partitioner. A growth is `Preparing` until the partitions exist, `Switching` while the keys that move are paused, and `Draining` until no group waits."
                       type: string
                     producersAtRisk:
-                      description: Up to 20 client ids of recent producers whose sends could fail in a growth.
+                      description: Up to 20 client ids of recent producers that cannot follow the pause of a growth, which therefore needs approval.
                       items:
                         type: string
                       type: array

@@ -15,8 +15,9 @@ std::string NameOf(const KeyProducer& producer, bool with_host) {
   constexpr size_t kMaxIdBytes = 64;
   std::string name(producer.client_id.substr(0, kMaxIdBytes));
   std::ranges::replace_if(name, [](char c) { return c < ' ' || c > '~'; }, '?');
-  if (name.empty()) return std::string(producer.host);
-  if (with_host && !producer.host.empty()) name.append(" at ").append(producer.host);
+  if (!with_host && !name.empty()) return name;
+  if (name.empty()) name = "without a client id";
+  if (!producer.host.empty()) name.append(" at ").append(producer.host);
   return name;
 }
 

@@ -81,7 +81,8 @@ TEST_F(KeyGateTest, RemembersAFewProducersAtRiskForTenMinutes) {
   EXPECT_EQ(gate_.Statistics(now_ms_ - 1).producers_at_risk, Names{"(others)"});
   Judge({}, {"two\nlines", "10.0.0.1", false});
   Judge({}, {"", "10.0.0.1", false});
-  EXPECT_EQ(gate_.Statistics(now_ms_).producers_at_risk, (Names{"10.0.0.1", "two?lines"}));
+  EXPECT_EQ(gate_.Statistics(now_ms_).producers_at_risk,
+            (Names{"two?lines", "without a client id at 10.0.0.1"}));
 }
 
 TEST_F(KeyGateTest, WaitsForAThrottledProducer) {
