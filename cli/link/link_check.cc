@@ -37,7 +37,7 @@ std::string SomeNames(const std::vector<std::string>& names) {
                      end == names.end() ? "" : fmt::format(" and {} more", names.end() - end));
 }
 
-// What the check knows about the destination.
+// Describes the destination, as far as it could be read.
 struct Destination {
   std::set<std::string> taken;  // The topics that the link has not created.
   BrokerValues settings = DefaultBrokerValues();
@@ -236,7 +236,7 @@ class LinkCheck {
       Warn("group " + group.id,
            fmt::format(
                "It reads {}, but has committed no offset there, so a promotion can wait for it. Stop its "
-               "members on the source first. After the move, they begin where their auto.offset.reset says.",
+               "members on the source first. After the move, they follow their auto.offset.reset.",
                SomeNames(uncommitted)));
     if (!beyond.empty())
       Problem(

@@ -23,7 +23,7 @@ bool IsObstacle(const ImportGap& gap, const Mirror& mirror) {
   return mirror.phase != Phase::kCopying || (gap.lasting && gap.kind != ImportGap::Kind::kVanished);
 }
 
-// What the groups of one round mean for the mirrors.
+// Collects the consequences that the groups of one round have for the mirrors.
 struct GroupFindings {
   std::string common_blocker;  // It concerns all topics.
   std::map<std::string, std::string> blockers;

@@ -65,7 +65,7 @@ std::string ExplainGap(const std::string& group, const std::string& topic, const
     return fmt::format(
         "Group {:.256} reads topic {} on the source, but has committed no offset there. Stop its members on "
         "the "
-        "source. Here, they begin where their auto.offset.reset says.",
+        "source. Here, they follow their auto.offset.reset.",
         group, topic);
   }
   static constexpr std::string_view kTexts[] = {
