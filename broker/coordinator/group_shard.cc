@@ -48,7 +48,9 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 void GroupShard::RestartWaits(std::string_view group_id) {
   Group* group = core_.FindGroup(group_id);
-  if (group != nullptr && group->member_count() == 0) group->withheld = WithheldChildren();
+  if (group == nullptr || group->member_count() > 0) return;
+  group->withheld = WithheldChildren();
+  growth_.RemoveUnusedStart(*group);
 }
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
@@ -104,6 +106,7 @@ void GroupShard::SyncLeader(const Call& call, const kafka::SyncGroupRequest& req
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
   core_.now = now;
   Group* any = core_.FindGroup(request.group_id);
+  if (any != nullptr) growth_.RemoveUnusedStart(*any);
   if (auto* group = GroupAs<ConsumerGroup>(any)) {
     mixed_.Heartbeat(call, request, *group);
     return SettleAndTakeEffects(request.group_id);
@@ -131,6 +134,7 @@ Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGro
   core_.now = now;
   const EpochKind::MetadataPin pin(consumers_);
   if (request.member_epoch == kJoinEpoch) RestartWaits(request.group_id);
+  if (Group* group = core_.FindGroup(request.group_id)) growth_.RemoveUnusedStart(*group);
   std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
   if (job != nullptr) *job = std::move(claimed);
   // Most heartbeats change nothing.

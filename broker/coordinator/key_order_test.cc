@@ -476,6 +476,45 @@ TEST_P(WithheldChildrenTest, TheStoredStartOfAGroupIsNoCommit) {
   EXPECT_EQ(Consume(10).size(), 8u);
 }
 
+TEST_P(WithheldChildrenTest, AGroupThatNeverCommitsDoesNotReturnToItsStart) {
+  Grow(4, "2>4:10,20");
+  Consume();
+  GroupStart& search = FetchOffsets();
+  search.offsets = {12, 20, 7, 8};
+  search.done = true;
+  EXPECT_EQ(Consume(60).size(), 4u);
+  EXPECT_EQ(StoredOffsets().size(), 4u);
+  EXPECT_EQ(Consume(60).size(), 4u);
+  EXPECT_EQ(StoredOffsets(), PositionsByPartition());
+  CommitOffset(2, 9);
+  EXPECT_EQ(StoredOffsets(), (PositionsByPartition{{2, 9}}));
+}
+
+TEST_P(WithheldChildrenTest, ARunningGroupNeedsNoCommitInAParentThatItEnteredAtTheEnd) {
+  Consume();
+  CommitOffset(0, 10);
+  Grow(4, "2>4:?,?");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  Grow(4, "2>4:10,20");
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1, 2}));
+  GroupStart& search = *topics_.searches.at(0);
+  EXPECT_EQ(search.joined_ms, std::nullopt)
+      << "the lookup of another client must not become a committed offset";
+  search.lowest_lookups = {0, 20, 0, 0};
+  search.done = true;
+  EXPECT_EQ(Consume().size(), 4u);
+}
+
+TEST_P(WithheldChildrenTest, ACommitInAChildDoesNotTakeTheChildAway) {
+  Grow(4, "2>4:10,20");
+  EXPECT_EQ(Consume(100).size(), 4u);
+  CommitOffset(2, 5);
+  Grow(8, "2>4:10,20;4>8:50,50,50,50");
+  Apply(shard_->OnTopicsGrowing({"orders"}, now_));
+  CommitOffset(2, 50);
+  EXPECT_EQ(Consume(10), (PartitionList{0, 1, 2, 3, 6}));
+}
+
 INSTANTIATE_TEST_SUITE_P(BothProtocols, WithheldChildrenTest, testing::Bool());
 
 }  // namespace

@@ -17,6 +17,8 @@ constexpr absl::Duration kChildBatchDelay = absl::Seconds(3);
 constexpr absl::Duration kGrowthNoticeDelay = absl::Seconds(3);
 // A child without an offset waits this long at most for the search for its start.
 constexpr absl::Duration kStartPatience = absl::Seconds(30);
+// New members fetch their offsets within this time.
+constexpr absl::Duration kOffsetFetchPatience = absl::Seconds(3);
 
 bool MustWait(const std::vector<ChildAdmission>& decisions, int32_t partition) {
   if (decisions.empty() || partition < 0) return false;
@@ -24,12 +26,13 @@ bool MustWait(const std::vector<ChildAdmission>& decisions, int32_t partition) {
          decisions[static_cast<size_t>(partition)].waits_for.has_value();
 }
 
-WithheldChildren::Topic& TrackedTopic(Group& group, std::string_view name, const Uuid& id) {
+WithheldChildren::Topic& TrackedTopic(Group& group, std::string_view name, const Uuid& id, int64_t now_ms) {
   WithheldChildren::Topic& tracked = group.withheld.topics[std::string(name)];
   if (tracked.id == id) return tracked;
   std::set<int32_t> partitions = std::move(tracked.partitions);
   tracked = {};
   tracked.id = id;
+  tracked.tracked_since_ms = now_ms;
   tracked.partitions = std::move(partitions);
   return tracked;
 }
@@ -38,6 +41,7 @@ WithheldChildren::Topic& TrackedTopic(Group& group, std::string_view name, const
 
 ChildGate::Filter::Filter(const ChildGate& gate, Group& group) : gate_(gate), group_(group) {
   group.withheld.known = true;
+  group.withheld.assigned_at = gate.core_.now.monotonic;
   group.withheld.free_since.reset();
   for (auto& [name, topic] : group.withheld.topics) topic.partitions.clear();
 }
@@ -91,23 +95,34 @@ std::vector<ChildAdmission> ChildGate::Decide(const Group& group, std::string_vi
     if (position || !knows_start || partition >= std::ssize(tracked.start->offsets)) return position;
     return std::optional(tracked.start->offsets[static_cast<size_t>(partition)]);
   };
+  // librdkafka commits nothing in a partition from which it has received no record.
+  const auto position_in = [&](int32_t parent) {
+    const std::optional<int64_t> position = committed(parent);
+    if (position || !knows_start || parent >= std::ssize(tracked.start->lowest_lookups)) return position;
+    return std::optional(tracked.start->lowest_lookups[static_cast<size_t>(parent)]);
+  };
   const auto holds_no_record = [&](int32_t parent, int64_t position, int64_t barrier) {
     return !topic.restoring &&
            topics_->HoldsNoRecord({std::string(name), topic.id, parent, position, barrier});
   };
   // An empty group does not read the parent, and a restore may still import the offsets.
-  const bool lacks_commits =
-      group.member_count() > 0 && !topic.restoring && !HasCommitted(group, name, topic);
+  const bool reads = group.member_count() > 0 && !topic.restoring;
+  const bool has_committed = HasCommitted(group, name, topic);
   const auto never_commits = [&](int32_t child) {
-    return lacks_commits &&
-           now - tracked.without_offset_since.try_emplace(child, now).first->second >= kCommitPatience;
+    if (!reads) return false;
+    const auto since = tracked.without_offset_since.try_emplace(child, now).first;
+    const bool has_waited = now - since->second >= kCommitPatience;
+    if (!has_committed) return has_waited;
+    if (!has_waited) tracked.without_offset_since.erase(since);
+    // The first commit in a child that the group has got in this way must not take the child away again.
+    return has_waited && !committed(topic.growths.ParentOf(PartitionIndex(child))->partition.value());
   };
-  const bool awaits_start =
-      !knows_start && group.member_count() > 0 && now - tracked.first_withheld_at < kStartPatience;
+  const bool awaits_start = !(knows_start && tracked.start->joined_ms) && group.member_count() > 0 &&
+                            now - tracked.first_withheld_at < kStartPatience;
   std::vector<ChildAdmission> decisions;
   for (int32_t partition = 0; partition < topic.partition_count; ++partition) {
     ChildAdmission& admission = decisions.emplace_back(
-        AdmitChild(topic.growths, partition, {committed, holds_no_record, never_commits}));
+        AdmitChild(topic.growths, partition, {position_in, holds_no_record, never_commits}));
     if (admission.waits_for || !awaits_start || !tracked.first_withheld.contains(partition) ||
         committed(partition))
       continue;
@@ -121,7 +136,7 @@ std::vector<ChildAdmission> ChildGate::Decide(const Group& group, std::string_vi
 std::vector<ChildAdmission> ChildGate::DecideAndTrack(Group& group, std::string_view name) const {
   const std::optional<TopicLookup::OrderedTopic> topic = topics_->FindOrdered(name);
   if (!topic) return {};
-  WithheldChildren::Topic& tracked = TrackedTopic(group, name, topic->id);
+  WithheldChildren::Topic& tracked = TrackedTopic(group, name, topic->id, core_.now.wall_ms);
   std::vector<ChildAdmission> decisions = Decide(group, name, *topic, tracked);
   if (!tracked.first_withheld.empty()) return decisions;
   for (int32_t child = 0; child < topic->partition_count; ++child) {
@@ -136,27 +151,39 @@ void ChildGate::OnOffsetFetch(Group& group) const {
   if (group.withheld.topics.empty() || group.member_count() == 0 || !Covers(group)) return;
   for (auto& [name, tracked] : group.withheld.topics) {
     if (tracked.partitions.empty() || tracked.first_withheld.empty()) continue;
-    if (tracked.start != nullptr && (!tracked.start->done || !tracked.start->offsets.empty())) continue;
-    const std::optional<TopicLookup::Topic> topic = topics_->Find(name);
-    bool lacks_offset = false;
-    for (int32_t partition = 0; topic && partition < topic->partition_count && !lacks_offset; ++partition)
-      lacks_offset = !core_.offsets.PositionOf(group.id(), name, tracked.id, partition);
-    if (!lacks_offset) continue;
-    auto search = std::make_shared<GroupStart>();
-    search->topic = name;
-    search->topic_id = tracked.id;
-    search->joined_ms = tracked.first_withheld_ms;
-    const MemberSummary members = group.SummarizeMembers([](std::string_view) { return false; });
-    for (const std::string_view id : members.client_ids)
-      search->clients.push_back(kafka::OffsetLookups::HashClientId(id));
-    std::ranges::sort(search->clients);
-    tracked.start = search;
-    topics_->FindStart(std::move(search));
+    // Members that were running before the growth have started earlier, and have the offset 0 in the children.
+    if (tracked.first_withheld_ms != tracked.tracked_since_ms) continue;
+    const GroupStart* last = tracked.start.get();
+    if (last != nullptr && last->joined_ms && (!last->done || !last->offsets.empty())) continue;
+    FindStart(group, name, tracked, tracked.first_withheld_ms);
   }
+}
+
+void ChildGate::FindStart(const Group& group, const std::string& name, WithheldChildren::Topic& tracked,
+                          std::optional<int64_t> joined_ms) const {
+  const std::optional<TopicLookup::Topic> topic = topics_->Find(name);
+  bool lacks_offset = false;
+  for (int32_t partition = 0; topic && partition < topic->partition_count && !lacks_offset; ++partition)
+    lacks_offset = !core_.offsets.PositionOf(group.id(), name, tracked.id, partition);
+  if (!lacks_offset) return;
+  auto search = std::make_shared<GroupStart>();
+  search->topic = name;
+  search->topic_id = tracked.id;
+  search->joined_ms = joined_ms;
+  const MemberSummary members = group.SummarizeMembers([](std::string_view) { return false; });
+  // The members may have started before this broker became their coordinator.
+  search->running_since_ms =
+      std::min(tracked.tracked_since_ms, members.assigned_ms > 0 ? members.assigned_ms : INT64_MAX);
+  for (const std::string_view id : members.client_ids)
+    search->clients.push_back(kafka::OffsetLookups::HashClientId(id));
+  std::ranges::sort(search->clients);
+  tracked.start = search;
+  topics_->FindStart(std::move(search));
 }
 
 void ChildGate::Recover(Group& group, absl::FunctionRef<AssignedPartitions()> assigned) const {
   group.withheld.known = true;
+  group.withheld.assigned_at = core_.now.monotonic;
   const auto names = group.Subscriptions([this](std::string_view name) { return KeepsKeyOrder(name); });
   if (names.empty()) return;
   AssignedPartitions all = assigned();
@@ -164,7 +191,7 @@ void ChildGate::Recover(Group& group, absl::FunctionRef<AssignedPartitions()> as
   for (const std::string_view name : names) {
     const std::optional<TopicLookup::OrderedTopic> topic = topics_->FindOrdered(name);
     if (!topic || topic->growths.list.empty()) continue;
-    WithheldChildren::Topic& tracked = TrackedTopic(group, name, topic->id);
+    WithheldChildren::Topic& tracked = TrackedTopic(group, name, topic->id, core_.now.wall_ms);
     tracked.partitions.clear();
     for (int32_t child = topic->growths.list.front().from; child < topic->growths.list.back().to; ++child) {
       if (std::ranges::binary_search(all, AssignedPartition{topic->id, child})) {
@@ -185,9 +212,16 @@ bool ChildGate::HasReleased(Group& group, absl::FunctionRef<AssignedPartitions()
   if (now < withheld.next_check) return false;
   withheld.next_check = now + kChildCheckInterval;
   bool any_free = false, any_waits = false;
-  for (const auto& [name, topic] : withheld.topics) {
+  for (auto& [name, topic] : withheld.topics) {
     if (topic.partitions.empty()) continue;
     const std::vector<ChildAdmission> decisions = DecideAndTrack(group, name);
+    // Members that were running before the growth fetch no offsets, so nothing else would start a search.
+    const GroupStart* last = topic.start.get();
+    const bool needs_search =
+        last == nullptr || (last->done && !last->joined_ms && last->lowest_lookups.empty());
+    if (needs_search && !topic.first_withheld.empty() &&
+        now - topic.first_withheld_at >= kOffsetFetchPatience)
+      FindStart(group, name, topic, std::nullopt);
     for (const int32_t child : topic.partitions) {
       if (!MustWait(decisions, child)) {
         any_free = true;
@@ -212,7 +246,7 @@ void ChildGate::OnGrowth(Group& group, const std::string& topic) const {
   if (const std::optional<TopicLookup::OrderedTopic> ordered = topics_->FindOrdered(topic)) {
     if (ordered->growths.stage() != kafka::KeyGrowth::Stage::kPreparing) group.withheld.known = false;
   } else if (const std::optional<TopicLookup::Topic> plain = topics_->Find(topic)) {
-    TrackedTopic(group, topic, plain->id).partitions.insert(plain->partition_count - 1);
+    TrackedTopic(group, topic, plain->id, core_.now.wall_ms).partitions.insert(plain->partition_count - 1);
     group.withheld.next_check = core_.now.monotonic + kGrowthNoticeDelay;
   }
 }

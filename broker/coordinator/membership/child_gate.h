@@ -5,6 +5,7 @@
 // A new group with auto.offset.reset=latest would skip what a child receives while it is withheld, and would never pass
 // the barrier of an idle parent. No request reveals that setting, so the gate asks the leaders where the members have
 // started. If that was the end, the group gets the offsets of the moment at which it joined (see GrowthAnnouncements).
+// For a running group, the offset that a member has looked up stands in for a missing commit in a parent.
 //
 // The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not thread-safe.
 #pragma once
@@ -82,6 +83,9 @@ class ChildGate {
                                      WithheldChildren::Topic& tracked) const;
   // Returns the decisions for the topic `name` and starts the waits. It returns none if the topic keeps no order.
   std::vector<ChildAdmission> DecideAndTrack(Group& group, std::string_view name) const;
+  // Starts a search if the group lacks an offset in the topic `name`. See GroupStart for `joined_ms`.
+  void FindStart(const Group& group, const std::string& name, WithheldChildren::Topic& tracked,
+                 std::optional<int64_t> joined_ms) const;
   // Derives the withheld children from the assignment.
   void Recover(Group& group, absl::FunctionRef<AssignedPartitions()> assigned) const;
 

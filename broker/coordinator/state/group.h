@@ -61,6 +61,7 @@ struct WithheldChildren {
   struct Topic {
     Uuid id;
     std::set<int32_t> partitions;
+    int64_t tracked_since_ms = 0;  // The wall-clock time of the first decision for the running members.
     // For each child, the time since which the group may read its parent and has committed nothing in the topic.
     std::map<int32_t, env::MonotonicTime> without_offset_since;
     // The children that the running members were denied first, and the wall-clock and monotonic times of that decision.
@@ -68,10 +69,12 @@ struct WithheldChildren {
     int64_t first_withheld_ms = 0;
     env::MonotonicTime first_withheld_at;
     std::shared_ptr<const GroupStart> start;  // The latest search for the group's start, or null.
+    bool start_removed = false;               // True if the result of that search must not be stored again.
   };
   // The topics that keep the order of their keys, even those of which nothing is withheld.
   std::map<std::string, Topic, std::less<>> topics;
   bool known = false;  // False if the partitions must be derived from the assignment again.
+  env::MonotonicTime assigned_at;
   env::MonotonicTime next_check;
   std::optional<env::MonotonicTime> free_since;  // The time at which the first of the partitions became free.
 };

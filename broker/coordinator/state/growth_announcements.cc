@@ -142,6 +142,41 @@ void GrowthAnnouncements::OnTopicsGrowing(const std::vector<std::string>& topics
   AddStartOffsetsToAllGroups(Call(), TopicNames(topics.begin(), topics.end()));
 }
 
+void GrowthAnnouncements::RemoveUnusedStart(Group& group) {
+  // The members fetch their offsets within this time after an assignment.
+  constexpr absl::Duration kStartLifetime = absl::Seconds(90);
+  WithheldChildren& withheld = group.withheld;
+  const bool is_running = group.member_count() > 0;
+  if (is_running && (withheld.topics.empty() || core_.now.monotonic - withheld.assigned_at < kStartLifetime))
+    return;
+  const OffsetStore::Topics* offsets = core_.offsets.Find(group.id());
+  if (offsets == nullptr) return;
+  std::vector<OffsetKey> unused;
+  for (const auto& [topic, partitions] : *offsets) {
+    const bool has_committed = std::ranges::any_of(partitions, [](const auto& entry) {
+      const CommittedOffset* offset = entry.second.Latest();
+      return offset != nullptr && offset->offset > 0 && offset->metadata != kGroupStartMetadata;
+    });
+    if (has_committed) continue;
+    const auto tracked = withheld.topics.find(topic);
+    if (is_running && (tracked == withheld.topics.end() || !tracked->second.partitions.empty())) continue;
+    for (const auto& [partition, entry] : partitions) {
+      if (entry.Latest() == nullptr || entry.Latest()->metadata != kGroupStartMetadata) continue;
+      unused.push_back({group.id(), topic, partition});
+      if (is_running) tracked->second.start_removed = true;
+    }
+  }
+  Erase(std::move(unused));
+}
+
+void GrowthAnnouncements::Erase(std::vector<OffsetKey> keys) {
+  std::sort(keys.begin(), keys.end());
+  for (const OffsetKey& key : keys) {
+    core_.EraseOffset(key.group, key.topic, key.partition);
+    core_.AppendRecords({OffsetTombstone(key.group, key.topic, key.partition)});
+  }
+}
+
 void GrowthAnnouncements::RemoveCompleted() {
   std::vector<OffsetKey> completed;
   for (auto group = reserved_groups_.begin(); group != reserved_groups_.end();) {
@@ -157,11 +192,7 @@ void GrowthAnnouncements::RemoveCompleted() {
     }
     ++group;
   }
-  std::sort(completed.begin(), completed.end());
-  for (const OffsetKey& key : completed) {
-    core_.EraseOffset(key.group, key.topic, key.partition);
-    core_.AppendRecords({OffsetTombstone(key.group, key.topic, key.partition)});
-  }
+  Erase(std::move(completed));
 }
 
 std::optional<GrowthAnnouncements::FuturePartitions> GrowthAnnouncements::FindFuturePartitions(
@@ -222,7 +253,8 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
   if (kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;
   if (ordered) {
     const auto tracked = group->withheld.topics.find(topic);
-    const GroupStart* start = tracked == group->withheld.topics.end() ? nullptr : tracked->second.start.get();
+    const bool may_store = tracked != group->withheld.topics.end() && !tracked->second.start_removed;
+    const GroupStart* start = may_store ? tracked->second.start.get() : nullptr;
     if (start != nullptr && start->done && start->topic_id == ordered->id) {
       std::vector<int32_t> all(start->offsets.size());
       std::iota(all.begin(), all.end(), 0);

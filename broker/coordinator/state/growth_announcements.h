@@ -59,6 +59,10 @@ class GrowthAnnouncements {
   // Adds the offsets for all groups, because partitions are being added to these topics.
   void OnTopicsGrowing(const std::vector<std::string>& topics);
 
+  // Deletes the stored start of `group` in each topic in which the group has committed nothing itself, once its members
+  // no longer need it. A group that never commits would otherwise return there after each restart and rebalance. Call it
+  // before each join and heartbeat.
+  void RemoveUnusedStart(Group& group);
   // Deletes the announcements of topics that have reached the announced number of partitions or no longer
   // exist.
   void RemoveCompleted();
@@ -86,6 +90,7 @@ class GrowthAnnouncements {
   // Stores the offset 0, or the entry of `found` if that is not null, for those `partitions` that have no offset.
   bool PutStartOffsets(const Call& call, Group& group, std::string_view topic, const Uuid& topic_id,
                        const std::vector<int32_t>& partitions, const GroupStart* found = nullptr);
+  void Erase(std::vector<OffsetKey> keys);
   void Put(std::string_view group_id, std::string_view topic, int32_t partition, const Uuid& topic_id,
            int64_t value, std::vector<Record>& records, std::string_view metadata = "");
 

@@ -29,11 +29,15 @@ struct GroupStart {
   std::string topic;
   Uuid topic_id;
   std::vector<uint32_t> clients;
-  int64_t joined_ms = 0;
+  int64_t running_since_ms = 0;
+  std::optional<int64_t> joined_ms;  // It is absent if the members are not about to look up their offsets.
 
+  // The results may only be read when this is true.
   std::atomic<bool> done = false;
-  // The start of each partition, or nothing unless the group has started at the end. Read it only when `done` is true.
+  // The start of each partition, or nothing unless the group has started at the end.
   std::vector<int64_t> offsets;
+  // For each partition, the lowest offset that a member has looked up since `running_since_ms`, or 0.
+  std::vector<int64_t> lowest_lookups;
 };
 
 // Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an

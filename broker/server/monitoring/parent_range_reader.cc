@@ -19,7 +19,12 @@ constexpr absl::Duration kLookupDelay = absl::Seconds(2);
 env::Task<void> ParentRangeReader::Search(std::shared_ptr<coordinator::GroupStart> search) {
   co_await env::Sleep(kLookupDelay);
   const std::vector<kafka::LogHistory> logs = co_await monitor_.ReadHistories(search->topic_id);
-  search->offsets = kafka::StartOfLatestGroup(logs, search->clients, search->joined_ms);
+  if (search->joined_ms)
+    search->offsets = kafka::StartOfLatestGroup(logs, search->clients, *search->joined_ms);
+  for (const kafka::LogHistory& log : logs) {
+    search->lowest_lookups.push_back(
+        log.history.lookups.LowestOf(search->clients, search->running_since_ms).value_or(0));
+  }
   search->done = true;
 }
 
