@@ -5,7 +5,7 @@
 // A new group with auto.offset.reset=latest would skip what a child receives while it is withheld, and would never pass
 // the barrier of an idle parent. No request reveals that setting, so the gate asks the leaders where the members have
 // started. If that was the end, the group gets the offsets of the moment at which it joined (see GrowthAnnouncements).
-// For a running group, the offset that a member has looked up stands in for a missing commit in a parent.
+// For a running group, the offset that a member has looked up replaces a missing commit in a parent.
 //
 // The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not thread-safe.
 #pragma once

@@ -58,7 +58,8 @@ std::optional<Problem> ProblemOfListing(const metadata::MetadataImage& image, co
     return Problem{
         Reason::kSourceWritten, name, -1,
         fmt::format("The source's topic {} has records that were not copied before its {}. Move its "
-                    "remaining producers, and recover the records, which `dohle link verify` locates. Then "
+                    "remaining producers, and recover the records, which `dohle link verify --source "
+                    "ADDRESS` locates. Then "
                     "exclude the topic from the link.",
                     name, promotion->failover ? "failover" : "promotion")};
   }
