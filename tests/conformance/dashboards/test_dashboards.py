@@ -183,6 +183,8 @@ WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 WITHOUT_SERIES |= {"dohle_consumergroup_start_offset"}
 # This family has series only 90 seconds after a growth. tests/local/test_key_order_status.py checks it.
 WITHOUT_SERIES |= {"dohle_consumergroup_released_without_offset"}
+# This family needs a producer that has missed a growth. key_gate_test.cc checks its source.
+WITHOUT_SERIES |= {"dohle_partition_late_producer"}
 # These families need a fault. broker/archive/tiering/tiering_test.cc checks them.
 WITHOUT_SERIES |= {
     "dohle_object_storage_problem",
