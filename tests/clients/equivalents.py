@@ -57,7 +57,9 @@ def reassignment(trial):
 
     added = cluster.add(4, APACHE, BROKER).start()
     cluster.await_brokers()
-    reassign({(t, p): [4 if i == p % 4 else b for i, b in enumerate(ids)] for (t, p), ids in before.items()})
+    # The fourth partition loses its leader, because that broker always leads another partition of the topic.
+    moved = {(t, p): (p + 1) % 4 for t, p in before}
+    reassign({key: [4 if i == moved[key] else b for i, b in enumerate(ids)] for key, ids in before.items()})
     trial.keep_running(BETWEEN_BROKERS_S)
     reassign(before)
     added.stop()

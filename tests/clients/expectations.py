@@ -57,6 +57,13 @@ ALL = [
         "records that it has not delivered, and its successor can wait for a session timeout of 60 s.",
     ),
     Expectation(
+        "scaling",
+        "platformatic",
+        {"exits": 2, "pause_s": 130},
+        "If the consumer fetches several partitions from a broker and one of them moves away, it repeats "
+        "that request until it gives up. Its successor can wait for a session timeout of 60 s.",
+    ),
+    Expectation(
         _GROWTHS,
         "kafka-streams quix-streams",
         {"approvals": 1},

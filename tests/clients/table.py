@@ -53,7 +53,7 @@ figures come from one run on two cores, and those that depend on timing vary bet
 | reordered | The group has received the record after a later record with the same key. |
 | failed | The producer has reported an error to the application. |
 | exit | The library has raised an error that ended the process, which was then started again. |
-| waits for approval | The Topic keeps its size until you [approve the growth](../how-to/add-partitions.md#approve-a-growth). |
+| waits for approval | The growth needs [your approval](../how-to/add-partitions.md#approve-a-growth). |
 
 ## Overview"""
 
