@@ -48,6 +48,8 @@ class KeyOrderChecker {
   const History& h_;
   const KeyOrderContext& context_;
   std::vector<KeyedRecord> records_;  // They are in the order of sending.
+  // For each topic and number of partitions, the time of the first send that knew more partitions. It is a cache.
+  mutable std::map<std::pair<std::string, int32_t>, int64_t> growth_noticed_ms_;
 };
 
 // Returns when `group` first asked to commit an offset above `offset`, or kNever.
@@ -66,11 +68,15 @@ bool KeyOrderChecker::MayBeLate(const KeyedRecord& record, const KeyedRecord& ot
   const KeyedSend& send = *record.send;
   const int64_t stored_ms = std::min(record.written->times.acknowledged_ms, h_.ended_ms);
   if (!send.stored_if_late || send.partitions >= other.send->partitions) return false;
-  const auto first_to_notice = std::ranges::find_if(records_, [&](const KeyedRecord& any) {
-    return any.written->partition.topic == record.written->partition.topic &&
-           any.send->partitions > send.partitions;
-  });
-  const int64_t grown_ms = first_to_notice->send->queued_ms;
+  const std::string& topic = record.written->partition.topic;
+  const auto [noticed, is_new] = growth_noticed_ms_.try_emplace({topic, send.partitions});
+  if (is_new) {
+    noticed->second =
+        std::ranges::find_if(records_, [&](const KeyedRecord& any) {
+          return any.written->partition.topic == topic && any.send->partitions > send.partitions;
+        })->send->queued_ms;
+  }
+  const int64_t grown_ms = noticed->second;
   if (context_.is_disturbed(std::min(grown_ms, send.queued_ms), stored_ms)) return true;
   return send.kind == ProducerKind::kFrozen && stored_ms >= grown_ms + kMinSwitchMs;
 }
