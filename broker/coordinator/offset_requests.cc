@@ -222,7 +222,7 @@ FetchedGroup GroupFailed(const FetchGroupRequest& request, ErrorCode error, int1
   FetchedGroup failed;
   failed.group_id = Own(request.group_id);
   if (version >= kFirstFetchWithGroupError) failed.error_code = Code(error);
-  // aiokafka ignores the group's error, and resets its position unless a partition tells it to ask again.
+  // aiokafka ignores the group's error, and resets its position unless a partition has a retriable error.
   const bool is_temporary =
       error == ErrorCode::kCoordinatorLoadInProgress || error == ErrorCode::kNotCoordinator;
   const bool in_partitions =

@@ -1,5 +1,5 @@
-// Decides which topics and groups the link copies, which settings a mirror gets, and what users must
-// know in advance. Everything here is pure.
+// Decides which topics and groups the link copies, which settings a mirror gets, and which warnings users
+// need before a promotion. All functions are pure.
 #pragma once
 
 #include <optional>

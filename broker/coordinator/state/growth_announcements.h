@@ -61,7 +61,7 @@ class GrowthAnnouncements {
 
   // Deletes the stored start of `group` in each topic in which the group has committed nothing itself, once its members
   // no longer need it. A group that never commits would otherwise return there after each restart and rebalance. Call it
-  // before each join and heartbeat.
+  // before each heartbeat, and before a member joins an empty group.
   void RemoveUnusedStart(Group& group);
   // Deletes the announcements of topics that have reached the announced number of partitions or no longer
   // exist.

@@ -81,8 +81,8 @@ struct RequestedMirror : coordinator::AwaitedMirror {
 // Returns whether the group is taken to exist only here, so that its consumers do not even wait for an attempt to import.
 bool IsLocalGroup(const GroupImport& group, const RequestedMirror& mirror, env::MonotonicTime now);
 
-// Returns whether the group must not use its offsets of `mirror` yet. `fresh` is true if the group's last import has
-// begun after the consumer's request.
+// Returns whether the group must not use its offsets of `mirror` yet. `fresh` is true if the group's last import
+// started after the consumer's request.
 bool MustWait(const GroupImport& group, const RequestedMirror& mirror, bool fresh, env::MonotonicTime now);
 
 }  // namespace dohle::link
