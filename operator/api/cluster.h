@@ -77,6 +77,23 @@ struct Listener {
   bool operator==(const Listener&) const = default;
 };
 
+// States whether a change by an autoscaler has had the effect that was predicted.
+enum class ScalingOutcome { kPending, kHelped, kDidNotHelp };
+
+// A change that an autoscaler has made. It is stored in the status, so that a restarted operator still checks its
+// effect, and does not repeat a change that did not help.
+struct ScalingChange {
+  int32_t from = 0, to = 0;  // The numbers of brokers or partitions.
+  int64_t time_ms = 0;       // The Unix time of the change.
+  std::string reason;        // The reason of the decision.
+  std::string group;         // The consumer group whose lag caused the change, or "".
+  // The figure that the change was to improve, before the change and as predicted. `reason` determines the unit.
+  double measured = 0, predicted = 0;
+  ScalingOutcome outcome = ScalingOutcome::kPending;
+  std::string message;  // States the measurement, the prediction, and later the outcome.
+  bool operator==(const ScalingChange&) const = default;
+};
+
 // The latest decision of the autoscaler of a Cluster or a Topic.
 struct AutoscalingStatus {
   int32_t wanted = 0;     // The number of brokers or partitions that the load needs.
@@ -84,6 +101,7 @@ struct AutoscalingStatus {
   std::string message;    // An explanation with the measurements at the time of the decision.
   int64_t since_ms = 0;   // The Unix time at which `wanted` and `reason` got their current values.
   int64_t scaled_ms = 0;  // The Unix time of the last scaling, or 0 if there was none.
+  std::optional<ScalingChange> last_change = {};
 };
 
 inline constexpr int32_t kMaxBrokers = 100;

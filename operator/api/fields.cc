@@ -27,6 +27,26 @@ void DescribeCondition(FieldVisitor& v, Condition& c) {
          c.last_transition_time_ms);
 }
 
+constexpr std::string_view kScalingOutcomes[] = {"Pending", "Helped", "DidNotHelp"};
+
+void DescribeScalingChange(FieldVisitor& v, ScalingChange& change) {
+  v.Scalar({.name = "from", .doc = "The number of brokers or partitions before the change."}, change.from);
+  v.Scalar({.name = "to", .doc = "The number of brokers or partitions after the change."}, change.to);
+  v.Time({.name = "time", .doc = "The time of the change."}, change.time_ms);
+  v.Scalar({.name = "reason", .doc = "The reason for the change."}, change.reason);
+  v.Scalar({.name = "group", .doc = "The consumer group whose lag caused the change."}, change.group);
+  v.Scalar({.name = "measured", .doc = "The figure that the change was to improve. `message` has its unit."},
+           change.measured);
+  v.Scalar({.name = "predicted", .doc = "The value of that figure that the autoscaler expected afterwards."},
+           change.predicted);
+  v.EnumChoice({.name = "outcome",
+                .doc = "States whether the change had the predicted effect. The autoscaler does not repeat a "
+                       "change that did not help."},
+               kScalingOutcomes, change.outcome);
+  v.Scalar({.name = "message", .doc = "The measurement, the prediction and later the outcome."},
+           change.message);
+}
+
 }  // namespace
 
 bool EndsProtection(const Field& field, const nlohmann::json& value) {
@@ -122,6 +142,8 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
                s.since_ms);
         v.Time({.name = "lastScaleTime", .doc = "The time at which the autoscaler last changed the number."},
                s.scaled_ms);
+        v.OptionalObject({.name = "lastChange", .doc = "The last change that the autoscaler has made."},
+                         s.last_change, DescribeScalingChange);
       });
 }
 

@@ -16,6 +16,7 @@
 
 #include "lib/base/ids.h"
 #include "lib/kafka/lag/group_type.h"
+#include "lib/kafka/lag/group_verdict.h"
 
 namespace dohle::kafka::lag {
 
@@ -110,6 +111,7 @@ struct GroupSize {
   GroupType type = GroupType::kClassic;
   uint64_t owner = 0;       // See ConsumerGroup::owner().
   bool incomplete = false;  // True if the group may consume topics that LagSnapshot::lags omits.
+  GroupVerdict verdict = {};
 };
 
 // The last known bounds of each partition of a topic. An entry is empty if no leader has ever responded.

@@ -1,0 +1,55 @@
+// States why a consumer group lags, and how many consumers it needs. Every part of Dohle that judges a group uses
+// this verdict, so that they all agree. These are plain values that any thread may read.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace dohle::kafka::lag {
+
+enum class Verdict : uint8_t {
+  kUnknown,      // The group has not been observed for long enough, or its lag is unknown.
+  kKeepsUp,      // The group reads the records about as fast as they arrive, and has no backlog to speak of.
+  kCatchesUp,    // The group has a backlog that shrinks.
+  kFallsBehind,  // The group reads, but its backlog grows or does not shrink.
+  kStuck,        // The group has members, but makes no progress in a partition that has unread records.
+  kStopped,      // The group has no member, and commits nothing.
+};
+
+// What keeps a group that falls behind from reading faster.
+enum class Bottleneck : uint8_t {
+  kNone,          // The group does not fall behind.
+  kConsumers,     // More consumers would help, and the partitions are enough for them.
+  kPartitions,    // The group needs more consumers than it has partitions.
+  kHotPartition,  // One partition gets more than a consumer can read, and far more than the others.
+  kDownstream,    // More active consumers have not raised the group's rate, as with a database that they share.
+};
+
+struct GroupVerdict {
+  Verdict verdict = Verdict::kUnknown;
+  Bottleneck bottleneck = Bottleneck::kNone;
+  // The records per second that arrive in the group's topics, and that the group reads. Both are 0 for kUnknown.
+  double written_per_second = 0, read_per_second = 0;
+  // The records per second that one consumer reads when it is busy. It is empty until the group has had a backlog.
+  std::optional<double> consumer_records_per_second;
+  std::optional<double> catch_up_seconds;  // The time until the backlog is gone. It is set only for kCatchesUp.
+  // The number of consumers with which the group would keep up. It is never more than can help, so a Deployment
+  // can be scaled on it. It is empty if that is unknown.
+  std::optional<int32_t> consumers_needed;
+  // The partition that is stuck or hot. `topic` is empty otherwise.
+  std::string topic;
+  int32_t partition = 0;
+};
+
+// Returns one CamelCase word, such as "KeepsUp". Statuses, labels and JSON use these names.
+std::string_view VerdictName(Verdict verdict);
+std::string_view BottleneckName(Bottleneck bottleneck);
+
+// Returns a few words for a table's cell, such as "catches up in 3 min" or "stuck on orders-2".
+std::string VerdictSummary(const GroupVerdict& verdict);
+// Returns complete sentences that give the verdict on `group`, its figures, and what would help.
+std::string VerdictText(std::string_view group, const GroupVerdict& verdict);
+
+}  // namespace dohle::kafka::lag
