@@ -190,6 +190,7 @@ struct Broker::Parts {
   std::unique_ptr<server::ClientMetrics> client_metrics;  // It is null without dohle.client.metrics.enable.
   std::vector<std::string> initial_users;
   env::Executor* ping_executor = env.executors.front();
+  std::function<env::ProcessorTimes()> read_processor_times;  // It may be null.
   std::unique_ptr<NodeMembership> membership;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
   std::atomic<bool> has_metrics_source{false};
@@ -214,6 +215,10 @@ Broker::Broker(env::Env& env, server::LoadedConfig config, std::string host_name
 Broker::~Broker() = default;
 
 void Broker::SetPingExecutor(env::Executor& executor) { parts_->ping_executor = &executor; }
+
+void Broker::SetProcessorTimesReader(std::function<env::ProcessorTimes()> read) {
+  parts_->read_processor_times = std::move(read);
+}
 
 void Broker::SetInitialUsers(std::vector<std::string> scram_users) {
   parts_->initial_users = std::move(scram_users);
@@ -507,6 +512,11 @@ void Broker::Parts::ServeMetrics() {
   components.share_persister = &shares->persister();
   components.grown_topic_readers = &grown_topic_readers;
   components.count_damaged_replicas = [this] { return data->CountDamagedReplicas(); };
+  if (read_processor_times) {
+    components.read_resource_times = [this] {
+      return server::ResourceTimes{read_processor_times(), data->DiskBusyTimes()};
+    };
+  }
   if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
     components.write_archive = [this, tiering](metrics::Exposition& out) {
       tiering->WriteMetrics(out);

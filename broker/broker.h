@@ -14,6 +14,7 @@
 #include "broker/startup/safety_rules.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
+#include "lib/env/processor_times.h"
 #include "lib/env/task.h"
 
 namespace dohle::object_store {
@@ -40,6 +41,10 @@ class Broker {
   // mistaken for a frozen one. By default, the first executor sends them. Call it before Start(). The executor
   // must run until Stop() has returned.
   void SetPingExecutor(env::Executor& executor);
+
+  // Makes the node publish its saturation, for which it calls `read` on an I/O thread during each scrape. A simulated
+  // node has no processor, and publishes none by default. Call it before Start().
+  void SetProcessorTimesReader(std::function<env::ProcessorTimes()> read);
 
   // Sets the SCRAM users with which Start() formats new storage (format/scram_users.h). Call it before Start().
   void SetInitialUsers(std::vector<std::string> scram_users);

@@ -106,6 +106,8 @@ int Serve(env::PosixEnv& posix, ProcessConfig config, const std::vector<std::str
   BrokerProcess process(posix.env(), std::move(config), env::LocalHostName(), terminate);
   process.broker().SetPlatform({env::EnvironmentVariables()});
   process.broker().SetPingExecutor(*for_pings.env().executors.front());
+  const auto event_loops = static_cast<int>(posix.env().executors.size());
+  process.broker().SetProcessorTimesReader([event_loops] { return env::ReadProcessorTimes(event_loops); });
   // Startup may wait for other nodes indefinitely, and must not prevent a shutdown.
   env::Spawn(*posix.env().executors.front(), process.Start());
   posix.WaitForTermination();

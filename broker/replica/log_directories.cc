@@ -60,6 +60,12 @@ std::shared_ptr<DiskPacer> LogDirectories::PacerOf(const DirectoryId& directory)
   return pacer == pacers_.end() ? nullptr : pacer->second;
 }
 
+std::vector<absl::Duration> LogDirectories::BusyTimes() const {
+  std::vector<absl::Duration> times;
+  for (const auto& [id, pacer] : pacers_) times.push_back(pacer->busy_time());
+  return times;
+}
+
 bool LogDirectories::IsOffline(const DirectoryId& directory) const {
   return std::ranges::count(offline()->ids, directory) > 0;
 }

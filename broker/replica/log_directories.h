@@ -107,6 +107,8 @@ class LogDirectories : public StorageListener {
   bool IsSpaceLow() const;
   // Returns true if an online directory is so full that tiered logs should drop segments. It is thread-safe.
   bool IsFilling() const;
+  // Returns DiskPacer::busy_time() of each directory, always in the same order. It is thread-safe.
+  std::vector<absl::Duration> BusyTimes() const;
   // Returns the estimate of the free space in the directory of a partition. It is thread-safe.
   const storage::DiskReserve& reserve(const DirectoryId& directory) const { return reserves_.at(directory); }
   // These four methods implement StorageListener.

@@ -139,6 +139,8 @@ uint64_t DataPlane::CountDamagedReplicas() const {
   return repairer_->CountDamagedReplicas() + rebuilder_->withholding_leaders();
 }
 
+std::vector<absl::Duration> DataPlane::DiskBusyTimes() const { return replicas_->directories().BusyTimes(); }
+
 env::Task<replica::LogsHealth> DataPlane::CheckLogs() {
   replica::LogsHealth health = co_await replicas_->CheckHealth();
   health.damaged_replicas = CountDamagedReplicas();

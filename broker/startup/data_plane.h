@@ -54,6 +54,8 @@ class DataPlane {
   env::Task<replica::LogsHealth> CheckLogs();
   // Returns LogsHealth::damaged_replicas. Unlike CheckLogs(), it does not wait for the log directories.
   uint64_t CountDamagedReplicas() const;
+  // Returns LogDirectories::BusyTimes(). It is thread-safe.
+  std::vector<absl::Duration> DiskBusyTimes() const;
 
  private:
   void MakeReplicas(const Uuid& incarnation_id);

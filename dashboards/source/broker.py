@@ -90,12 +90,15 @@ def _latency():
             request_time("local", "FetchConsumer", "0.99", BROKER, BY),
         ),
         shared.failed_requests(BROKER),
-        broker_graph(
-            "Event loop utilization",
-            "The share of time that the event loops are busy. Near 100%, requests queue up, and the "
-            "broker needs more CPU or less traffic.",
+        graph(
+            "Saturation",
+            "How close the processor and the busiest disk of each broker are to their limits. Near 100%, "
+            "requests queue up, and the broker needs more of that resource or less traffic.",
             styles.UTILIZATION,
-            f"1 - {largest('kafka_network_socketserver_networkprocessoravgidle_percent', BROKER, BY)}",
+            Series(
+                rate("dohle_busy_seconds_total", BROKER, f"{BY}, resource"),
+                "Broker {{dohle_broker}}: {{resource}}",
+            ),
         ),
         broker_graph(
             "Disk sync latency (p99)",

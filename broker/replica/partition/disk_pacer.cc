@@ -86,6 +86,11 @@ uint64_t DiskPacer::backlog_bytes() const {
   return foreground_.backlog_bytes + background_.backlog_bytes;
 }
 
+absl::Duration DiskPacer::busy_time() const {
+  const MutexLock lock(mutex_);
+  return busy_time_;
+}
+
 DiskPacer::Queue& DiskPacer::QueueOf(const Account& account) {
   return account.priority == WritePriority::kBackground ? background_ : foreground_;
 }
@@ -140,6 +145,8 @@ absl::Duration DiskPacer::Add(const std::shared_ptr<Account>& account, Range ran
   const absl::Duration pause =
       limits_.Pause(bytes, account->backlog_bytes() / account->weight(),
                     queue.backlog_bytes / account->weight(), queue.turns.size(), longest);
+  if (pause > absl::ZeroDuration() && &queue == &foreground_)
+    paused_until_ = std::max(paused_until_, clock_.Now() + pause);
   const bool starts = !std::exchange(pumping_, true);
   lock.Unlock();
   if (starts) pump_pool_.Submit([self = shared_from_this()] { self->Pump(); });
@@ -188,6 +195,7 @@ void DiskPacer::WriteBack(const Range& range, bool wait) {
 }
 
 void DiskPacer::Pump() {
+  const env::MonotonicTime began = std::min(step_began_, clock_.Now());
   while (std::optional<InFlight> next = TakeTurn()) {
     WriteBack(next->range, /*wait=*/false);
     window_.push_back(*std::move(next));
@@ -196,10 +204,12 @@ void DiskPacer::Pump() {
   const InFlight oldest = std::move(window_.front());
   window_.pop_front();
   WriteBack(oldest.range, /*wait=*/true);
+  step_began_ = clock_.Now();
 
   MutexLock lock(mutex_);
   Account& account = *oldest.account;
   DOHLE_CHECK(pumping_ && account.in_flight_bytes >= oldest.range.length);
+  if (&QueueOf(account) == &foreground_ || began < paused_until_) busy_time_ += step_began_ - began;
   account.in_flight_bytes -= oldest.range.length;
   in_flight_bytes_ -= oldest.range.length;
   QueueOf(account).backlog_bytes -= oldest.range.length;
@@ -207,6 +217,7 @@ void DiskPacer::Pump() {
   pumping_ = !stopped_ && (in_flight_bytes_ > 0 || !foreground_.turns.empty() || !background_.turns.empty());
   if (!pumping_) {
     saturated_ = false;
+    step_began_ = env::MonotonicTime::Max();
     return;
   }
   lock.Unlock();

@@ -65,6 +65,10 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   void Stop();
   // Returns the number of bytes that wait for the disk.
   uint64_t backlog_bytes() const;
+  // Returns the total time for which the disk has written back the records of leaders and in-sync followers, or has
+  // made one of them pause. It excludes flushes, which occupy even a lightly loaded disk, and background writers, which
+  // use whatever bandwidth remains.
+  absl::Duration busy_time() const;
 
  private:
   friend class PacedWriter;
@@ -110,6 +114,8 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   // An append was slow shortly before this time, for example because another process saturates the disk.
   std::atomic<env::MonotonicTime> slow_until_{env::MonotonicTime()};
   std::deque<InFlight> window_;  // Only Pump() uses it.
+  env::MonotonicTime step_began_ =
+      env::MonotonicTime::Max();  // Only Pump() uses it. It is Max() while there is no work.
 
   mutable Mutex mutex_;  // It also guards the accounts.
   OnFailure on_failure_ ABSL_GUARDED_BY(mutex_);
@@ -117,6 +123,8 @@ class DiskPacer : public std::enable_shared_from_this<DiskPacer> {
   Queue background_ ABSL_GUARDED_BY(mutex_);
   uint64_t taken_turns_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t in_flight_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Duration busy_time_ ABSL_GUARDED_BY(mutex_);
+  env::MonotonicTime paused_until_ ABSL_GUARDED_BY(mutex_);  // The end of the foreground writers' last pause.
   bool pumping_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };

@@ -117,6 +117,7 @@ TEST_F(DiskPacerTest, AHeavyWriterRunsAtTheSpeedOfTheDiskAndDelaysNoSmallWriter)
   }
   EXPECT_TRUE((*written)->ok());
   EXPECT_LE(world_.now() - began, kBatches * 4 * absl::Milliseconds(2) * 1.1);
+  EXPECT_GE(pacer_->busy_time(), (world_.now() - began) * 0.95);
   world_.RunFor(absl::Seconds(1));
   ASSERT_TRUE(Run(heavy->flusher().Flush(0)).ok());
   ASSERT_TRUE(Run(small->flusher().Flush(0)).ok());
@@ -174,6 +175,12 @@ TEST_F(DiskPacerTest, ManyBackgroundWritersDoNotStallALeader) {
   ASSERT_TRUE(Run(AppendBytes(leader, limits_.turn_bytes, 60)).ok());
   EXPECT_LE(world_.now() - began, 60 * absl::Milliseconds(3));
   EXPECT_LT(pacer_->backlog_bytes(), backlog);
+  // The disk now works only for the background writers.
+  world_.RunFor(absl::Milliseconds(100));
+  const absl::Duration busy = pacer_->busy_time();
+  world_.RunFor(absl::Milliseconds(100));
+  ASSERT_GT(pacer_->backlog_bytes(), kDirtyBytes);
+  EXPECT_EQ(pacer_->busy_time(), busy);
 }
 
 TEST_F(DiskPacerTest, SmallAppendsToACalmDiskStayOnTheEventLoop) {

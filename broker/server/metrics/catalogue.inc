@@ -15,6 +15,7 @@
 {"dohle_backup_pauses_total", kCounter, "", "The pauses of this broker's coordinators. Each attempt to take a cut needs one."},
 {"dohle_backup_problem", kGauge, "cause", "1 for each reason why the last round has made no complete restore point."},
 {"dohle_backup_stale_partitions", kGauge, "cause", "The partitions of the whole cluster that the last restore point does not cover."},
+{"dohle_busy_seconds_total", kCounter, "resource", "The time for which the resource was saturated. The rate is between 0 and 1, and at 1 the broker can serve no more."},
 {"dohle_client_metrics_dropped_series_total", kCounter, "reason", "The values in pushes of clients that were dropped, because their series exceeded a limit or had an invalid name or label."},
 {"dohle_client_metrics_instances", kGauge, "", "The number of client instances that have recently asked this broker for their subscription or pushed metrics to it."},
 {"dohle_client_metrics_series", kGauge, "", "The number of series that this broker publishes for the metrics of its clients."},

@@ -458,6 +458,7 @@ env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry&
     WritePartitionTraffic(partitions, out);
     WriteGrownTopicReaders(components_.grown_topic_readers, *image, env_.clock.Now(), out);
     WriteProcessStat(env_.file_system, out);
+    WriteBusyTime(out);
   });
   co_return out.Take();
 }
@@ -498,10 +499,20 @@ env::Task<std::string> BrokerMetricsSource::ScrapeAll(metrics::Registry& registr
     WritePartitionMetrics(partitions, *image, now_ms, config_.transaction_max_timeout_ms, out);
     WriteGrownTopicReaders(components_.grown_topic_readers, *image, env_.clock.Now(), out);
     WriteProcessMetrics(env_.file_system, out);
+    WriteBusyTime(out);
     WriteMetric(out, "dohle_scrape_partitions", partitions.size());
     WriteMetric(out, "dohle_scrape_duration_seconds", absl::ToDoubleSeconds(env_.clock.Now() - started));
   });
   co_return out.Take();
+}
+
+void BrokerMetricsSource::WriteBusyTime(Exposition& out) {
+  if (!components_.read_resource_times) return;
+  ResourceTimes times = components_.read_resource_times();
+  const BusyTime::Totals totals = busy_time_.Observe(env_.clock.Now(), std::move(times));
+  BeginFamily(out, "dohle_busy_seconds_total");
+  out.Sample({{"resource", "disk"}}, absl::ToDoubleSeconds(totals.disk));
+  out.Sample({{"resource", "processor"}}, absl::ToDoubleSeconds(totals.processor));
 }
 
 double BrokerMetricsSource::TakeIdleRatio() {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/metadata/image.h"
+#include "broker/server/metrics/busy_time.h"
 #include "broker/server/monitoring/group_lag_monitor.h"
 #include "broker/server/monitoring/metrics_view.h"
 #include "lib/base/ids.h"
@@ -65,6 +66,8 @@ class BrokerMetricsSource {
     // Returns LogsHealth::damaged_replicas without waiting for a disk. It may be null in tests.
     std::function<uint64_t()> count_damaged_replicas = nullptr;
     GrownTopicReaders* grown_topic_readers = nullptr;  // It may be null in tests.
+    // It is called on an I/O thread. If it is null, the page lacks dohle_busy_seconds_total.
+    std::function<ResourceTimes()> read_resource_times = nullptr;
   };
 
   // `env` must outlive this object.
@@ -89,6 +92,7 @@ class BrokerMetricsSource {
                        metrics::Exposition& out) const;
   void WriteRaft(double idle_ratio, metrics::Exposition& out);
   void WriteBroker(const metadata::MetadataImage& image, double idle_ratio, metrics::Exposition& out) const;
+  void WriteBusyTime(metrics::Exposition& out);
   // Returns the fraction of time that the event loops were idle since the previous call.
   double TakeIdleRatio();
 
@@ -96,6 +100,7 @@ class BrokerMetricsSource {
   const Components components_;
   const BrokerConfig& config_;  // The configuration at startup.
   GroupLagMonitor lag_monitor_;
+  BusyTime busy_time_;
   std::atomic<bool> has_start_offsets_{false};  // True if a group lacked a commit at the previous scrape.
 
   // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.

@@ -2,13 +2,16 @@
 
 #include <fcntl.h>
 #include <sched.h>
+#include <time.h>
 
 #include <algorithm>
 #include <cmath>
+#include <filesystem>
 #include <fstream>
 #include <thread>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 
 namespace dohle::env {
@@ -38,6 +41,16 @@ void LowerLimits(const std::string& directory, ResourceLimits& limits) {
   }
 }
 
+// Returns whether the directory `thread` in /proc belongs to one of the first `event_loops` LoopThreads.
+bool IsLoopThread(const std::filesystem::path& thread, int event_loops) {
+  constexpr std::string_view kPrefix = "loop-";
+  std::string name;
+  std::ifstream(thread / "comm") >> name;
+  int index = 0;
+  return name.starts_with(kPrefix) && absl::SimpleAtoi(name.substr(kPrefix.size()), &index) &&
+         index < event_loops;
+}
+
 }  // namespace
 
 ResourceLimits ReadResourceLimits(const std::string& root) {
@@ -65,6 +78,23 @@ int UsableCores(const ResourceLimits& limits) {
                      : static_cast<int>(std::thread::hardware_concurrency());
   if (limits.cores) cores = std::min(cores, std::ceil(*limits.cores));
   return std::max(static_cast<int>(cores), 1);
+}
+
+ProcessorTimes ReadProcessorTimes(int event_loops) {
+  ProcessorTimes times;
+  times.cores = std::min<double>(ReadResourceLimits().cores.value_or(INFINITY), UsableCores({}));
+  timespec used{};
+  if (::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) times.used = absl::DurationFromTimespec(used);
+  std::error_code error;
+  for (std::filesystem::directory_iterator thread("/proc/self/task", error), end; !error && thread != end;
+       thread.increment(error)) {
+    if (!IsLoopThread(thread->path(), event_loops)) continue;
+    int64_t id = 0, running_ns = 0, waiting_ns = 0;
+    std::ifstream statistics(thread->path() / "schedstat");
+    if (statistics >> running_ns >> waiting_ns && absl::SimpleAtoi(thread->path().filename().string(), &id))
+      times.runnable_loops[id] = absl::Nanoseconds(running_ns + waiting_ns);
+  }
+  return times;
 }
 
 void EnlargePipe(int fd) {

@@ -1,10 +1,12 @@
 // Finds out how much of the machine this process may use. In a container, the limits come from Linux control groups
-// (version 1 or 2). The functions read a few small files, and are meant for the start of a program.
+// (version 1 or 2). The functions read a few small files, so they should not be called on an event loop.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include "lib/env/processor_times.h"
 
 namespace dohle::env {
 
@@ -20,6 +22,10 @@ ResourceLimits ReadResourceLimits(const std::string& root = "");
 // Returns the number of threads of this process that can run at the same time, which is at least 1. That is the
 // number of cores in the process's affinity mask, or its CPU limit rounded up if that is lower.
 int UsableCores(const ResourceLimits& limits);
+
+// Returns the current times of this process, and its current CPU limit or else the number of cores in its affinity
+// mask. The threads of the first `event_loops` event loops are reported. It reads a file for each thread of the process.
+ProcessorTimes ReadProcessorTimes(int event_loops);
 
 // Raises the capacity of the pipe `fd` to 1 MiB, which is the default limit for an unprivileged process. Does nothing
 // if `fd` is not a pipe, if the pipe is already that large, or if the kernel refuses.

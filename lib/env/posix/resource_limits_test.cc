@@ -8,7 +8,9 @@
 #include <filesystem>
 #include <fstream>
 
+#include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/unique_fd.h"
+#include "lib/env/run_and_wait.h"
 
 namespace dohle::env {
 namespace {
@@ -51,6 +53,25 @@ TEST_F(ResourceLimitsTest, ReadsTheTopOfAContainersMountInVersion1) {
   const ResourceLimits limits = ReadResourceLimits(root_);
   EXPECT_EQ(limits.cores, 0.5);
   EXPECT_EQ(limits.memory_bytes, std::nullopt);
+}
+
+TEST(ReadProcessorTimes, CountsTheWorkOfAnEventLoop) {
+  if (!std::filesystem::exists("/proc/self/schedstat"))
+    GTEST_SKIP() << "The kernel has no scheduler statistics.";
+  PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
+  posix.Start();
+  Executor& loop = *posix.env().executors.front();
+  const auto work = [](const Executor& executor) -> Task<void> {
+    while (executor.BusyTime() < absl::Milliseconds(50)) continue;
+    co_return;
+  };
+  RunAndWait(loop, work(loop));
+  const ProcessorTimes times = ReadProcessorTimes(1);
+  EXPECT_GE(times.used, absl::Milliseconds(50));
+  ASSERT_EQ(times.runnable_loops.size(), 1U);
+  EXPECT_GE(times.runnable_loops.begin()->second, absl::Milliseconds(40));
+  EXPECT_TRUE(ReadProcessorTimes(0).runnable_loops.empty());
+  posix.Stop();
 }
 
 TEST(UsableCores, RoundsTheLimitUpAndNeverExceedsTheMachine) {

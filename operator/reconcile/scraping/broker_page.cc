@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view kStartTimeMetric = "process_start_time_seconds";
 constexpr std::string_view kCpuMetric = "process_cpu_seconds_total";
+constexpr std::string_view kBusyMetric = "dohle_busy_seconds_total";
 // A broker publishes these two for each topic, and without labels as totals.
 constexpr std::string_view kBytesInMetric = "kafka_server_brokertopicmetrics_bytesin_total";
 constexpr std::string_view kBytesOutMetric = "kafka_server_brokertopicmetrics_bytesout_total";
@@ -102,6 +103,9 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (!sample.value && !is_mismatch) return;
   const double value = sample.value.value_or(kafka::kKeysMismatch);
   if (sample.labels.empty()) return AddBrokerValue(sample.name, value, page);
+  if (sample.name == kBusyMetric && sample.Label("resource") == "processor")
+    page.processor_busy_seconds = value;
+  if (sample.name == kBusyMetric && sample.Label("resource") == "disk") page.disk_busy_seconds = value;
   if (sample.name == kLoadedShardMetric) ++page.loaded_group_shards;
   // The broker lists the most severe problem first.
   if (sample.name == kStoreProblemMetric && value > 0 && !page.object_storage_problem)
@@ -162,6 +166,7 @@ bool BrokerPage::IsSameProcess(const BrokerPage& other) const {
 MetricsParser BrokerPageParser(BrokerPage* page) {
   return MetricsParser({kStartTimeMetric,
                         kCpuMetric,
+                        kBusyMetric,
                         kBytesInMetric,
                         kBytesOutMetric,
                         kPartitionBytesInMetric,

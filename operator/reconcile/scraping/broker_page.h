@@ -75,6 +75,8 @@ struct BrokerPage {
   size_t estimated_bytes = 0;  // The memory that the maps below take at most.
   // The totals of the broker. A field is unset if the page lacks it.
   std::optional<double> cpu_seconds, bytes_in, bytes_out;
+  // The rate of each of these counters is the saturation of the resource, from 0 to 1.
+  std::optional<double> processor_busy_seconds, disk_busy_seconds;
   // More than half of the slots can be empty, so they hold only pointers.
   absl::node_hash_map<std::string, Topic, StringHash, StringEqual> topics;
   // The reports about the topics that keep the order of their keys, by topic.

@@ -41,6 +41,8 @@ TEST(BrokerPageTest, ReadsAPageThatIsSplitAtAnyPosition) {
 process_cpu_seconds_total 12.5
 process_cpu_seconds_total_of_another 99
 process_start_time_seconds 1700000000.5
+dohle_busy_seconds_total{resource="disk"} 1.5
+dohle_busy_seconds_total{resource="processor"} 7
 kafka_server_brokertopicmetrics_bytesin_total 107
 kafka_server_brokertopicmetrics_bytesin_total{a="b,}",topic="x\"y"} 1e3 1700000000
 kafka_server_brokertopicmetrics_bytesout_total{topic="t",} 5
@@ -56,6 +58,8 @@ dohle_consumergroup_start_offset{consumergroup="g",topic="t",partition="9"} 42)"
   for (size_t size = 1; size <= kText.size(); ++size) {
     const BrokerPage page = ParsePage(kText, size);
     EXPECT_EQ(page.cpu_seconds, 12.5);
+    EXPECT_EQ(page.processor_busy_seconds, 7);
+    EXPECT_EQ(page.disk_busy_seconds, 1.5);
     EXPECT_EQ(page.start_time_ms, 1'700'000'000'500);
     EXPECT_EQ(page.bytes_in, 107);
     EXPECT_EQ(page.bytes_out, std::nullopt);
