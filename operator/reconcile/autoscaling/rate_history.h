@@ -32,6 +32,7 @@ class RateHistory {
   // Returns the statistics of the last `window_ms`, or nullopt if the mean of any third is unknown.
   std::optional<Thirds> LastThirds(int64_t window_ms) const;
 
+  void set_keep_ms(int64_t keep_ms) { keep_ms_ = keep_ms; }
   bool empty() const { return intervals_.empty(); }
   int64_t end_ms() const { return intervals_.empty() ? 0 : intervals_.back().to_ms; }
   // Returns the length of the newest interval, or 0 if there is none.
