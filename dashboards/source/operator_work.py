@@ -24,9 +24,10 @@ PHASES = {
 DECISIONS = {
     "WithinTargets": ("Within targets", GOOD),
     "Stabilizing": ("Stabilizing", BUSY),
-    "Cooldown": ("Cooling down", BUSY),
     "ClusterIsBusy": ("Cluster is busy", BUSY),
     "AtMaxBrokers": ("At maximum", WARNING),
+    "MoreBrokersWouldNotHelp": ("More brokers would not help", WARNING),
+    "Saturation": ("Scaling for saturation", BUSY),
     "BytesPerSecond": ("Scaling for traffic", BUSY),
     "Cpu": ("Scaling for CPU", BUSY),
     "Disk": ("Scaling for disk", BUSY),

@@ -292,6 +292,40 @@ spec:
                       description: The number of brokers or partitions that the load needs.
                       format: int32
                       type: integer
+                    lastChange:
+                      description: The last change that the autoscaler has made.
+                      properties:
+                        from:
+                          description: The number of brokers or partitions before the change.
+                          format: int32
+                          type: integer
+                        group:
+                          description: The consumer group whose lag caused the change.
+                          type: string
+                        measured:
+                          description: The figure that the change was to improve. `message` has its unit.
+                          type: number
+                        message:
+                          description: The measurement, the prediction and later the outcome.
+                          type: string
+                        outcome:
+                          description: States whether the change had the predicted effect. The autoscaler does not repeat a change that did not help.
+                          type: string
+                        predicted:
+                          description: The value of that figure that the autoscaler expected afterwards.
+                          type: number
+                        reason:
+                          description: The reason for the change.
+                          type: string
+                        time:
+                          description: The time of the change.
+                          format: date-time
+                          type: string
+                        to:
+                          description: The number of brokers or partitions after the change.
+                          format: int32
+                          type: integer
+                      type: object
                     lastScaleTime:
                       description: The time at which the autoscaler last changed the number.
                       format: date-time
@@ -302,6 +336,21 @@ spec:
                     reason:
                       description: The reason as one CamelCase word, for use by programs.
                       type: string
+                    recurringPeak:
+                      description: A peak of the load that has returned, and for which a Cluster keeps its brokers.
+                      properties:
+                        brokers:
+                          description: The height of the peak, as the number of brokers that would be on target.
+                          type: number
+                        lastSeen:
+                          description: The last time at which the peak occurred.
+                          format: date-time
+                          type: string
+                        until:
+                          description: The brokers are removed if the peak has not returned by this time.
+                          format: date-time
+                          type: string
+                      type: object
                     since:
                       description: The time at which the autoscaler first made this decision.
                       format: date-time

@@ -94,6 +94,13 @@ struct ScalingChange {
   bool operator==(const ScalingChange&) const = default;
 };
 
+// A peak of the load for which the autoscaler keeps brokers. The times are Unix times.
+struct ExpectedPeak {
+  double brokers = 0;  // The brokers that would have been exactly on target.
+  int64_t seen_ms = 0, until_ms = 0;
+  bool operator==(const ExpectedPeak&) const = default;
+};
+
 // The latest decision of the autoscaler of a Cluster or a Topic.
 struct AutoscalingStatus {
   int32_t wanted = 0;     // The number of brokers or partitions that the load needs.
@@ -102,6 +109,7 @@ struct AutoscalingStatus {
   int64_t since_ms = 0;   // The Unix time at which `wanted` and `reason` got their current values.
   int64_t scaled_ms = 0;  // The Unix time of the last scaling, or 0 if there was none.
   std::optional<ScalingChange> last_change = {};
+  std::optional<ExpectedPeak> recurring_peak = {};  // Only a Cluster has one.
 };
 
 inline constexpr int32_t kMaxBrokers = 100;
@@ -132,19 +140,18 @@ struct Balance {
   bool operator==(const Balance&) const = default;
 };
 
-// Configures the autoscaling of brokers. At least one target is set.
+// Configures the autoscaling of brokers. The targets apply in addition to the saturation that the brokers report.
 struct ClusterAutoscaling {
   int32_t min_brokers = 1;
   int32_t max_brokers = 0;
   // The target for the traffic of clients to and from each broker, as a Kubernetes quantity.
   std::optional<std::string> target_bytes_per_second;
-  // The targets for the average use of the brokers' CPU limit (or request, if there is no limit) and volumes.
-  std::optional<int32_t> target_cpu_percent, target_disk_percent;
+  // The target for the average use of the brokers' CPU limit, or of their request if there is no limit.
+  std::optional<int32_t> target_cpu_percent;
+  int32_t target_disk_percent = 80;  // The target for the average use of the brokers' volumes.
   // The time for which the load must require more brokers (out) or fewer brokers (in) before the autoscaler
-  // acts.
-  int32_t out_stabilization_seconds = 60, in_stabilization_seconds = 1800;
-  // The time to wait after a scaling before the next one. It does not delay adding brokers after a removal.
-  int32_t cooldown_seconds = 300;
+  // acts. If one is unset, it follows from the time that moving replicas takes.
+  std::optional<int32_t> out_stabilization_seconds, in_stabilization_seconds;
   // If true, the autoscaler reports its decisions but does not change `brokers`.
   bool dry_run = false;
   bool operator==(const ClusterAutoscaling&) const = default;

@@ -124,32 +124,30 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
 
 constexpr CelRule kBrokerAutoscalingRules[] = {
     {"!has(self.minBrokers) || self.minBrokers <= self.maxBrokers",
-     "minBrokers is more than maxBrokers. Lower minBrokers, or raise maxBrokers."},
-    {"has(self.targetBytesPerSecondPerBroker) || has(self.targetCpuPercent) || has(self.targetDiskPercent)",
-     "Autoscaling needs a target. Set targetBytesPerSecondPerBroker, targetCpuPercent or "
-     "targetDiskPercent."}};
+     "minBrokers is more than maxBrokers. Lower minBrokers, or raise maxBrokers."}};
 
 void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
   v.Scalar(
       {.name = "targetBytesPerSecondPerBroker",
-       .doc =
-           "The target for the bytes per second that clients write to and read from each broker, as a "
-           "Kubernetes quantity such as `50Mi`. If omitted, traffic does not affect the number of brokers.",
+       .doc = "The target for the bytes per second that clients write to and read from each broker, as a "
+              "Kubernetes quantity such as `50Mi`. If omitted, the brokers' saturation alone limits their "
+              "traffic.",
        .max_length = 32,
        .form = &kSizeFormat},
       a.target_bytes_per_second);
   v.Scalar(
       {.name = "targetCpuPercent",
-       .doc = "The target for the average CPU use of the brokers, in percent of their CPU limit, or of their "
-              "request if they have no limit. If omitted, CPU use does not affect the number of brokers.",
+       .doc =
+           "The target for the average CPU use of the brokers, in percent of their CPU limit, or of their "
+           "request if they have no limit. If omitted, the brokers' saturation alone limits their CPU use.",
        .minimum = 1,
        .maximum = 1000},
       a.target_cpu_percent);
   v.Scalar({.name = "targetDiskPercent",
             .doc = "The target for the average disk use of the brokers, in percent of their "
-                   "volumes. If omitted, only a scale-in has a target, which is 85.",
+                   "volumes. Brokers are added before the disks exceed it.",
             .minimum = 1,
-            .maximum = 95},
+            .maximum = 90},
            a.target_disk_percent);
 }
 
@@ -169,23 +167,20 @@ void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
             .maximum = kMaxBrokers},
            a.max_brokers);
   DescribeTargets(v, a);
-  v.Scalar({.name = "scaleOutStabilizationSeconds",
-            .doc = "Sets how long the load must require more brokers before the autoscaler adds any.",
-            .minimum = 0,
-            .maximum = 3600},
-           a.out_stabilization_seconds);
-  v.Scalar({.name = "scaleInStabilizationSeconds",
-            .doc = "Sets how long fewer brokers must be sufficient before the autoscaler removes any.",
-            .minimum = 0,
-            .maximum = 604800},
-           a.in_stabilization_seconds);
   v.Scalar(
-      {.name = "cooldownSeconds",
-       .doc = "Sets how long the autoscaler waits after a change before it scales again. It does not wait "
-              "to add brokers after it has removed some.",
+      {.name = "scaleOutStabilizationSeconds",
+       .doc = "Sets how long the load must require more brokers before the autoscaler adds any. If omitted, "
+              "it is between 15 seconds and 5 minutes, depending on how long moving replicas takes.",
        .minimum = 0,
-       .maximum = 86400},
-      a.cooldown_seconds);
+       .maximum = 3600},
+      a.out_stabilization_seconds);
+  v.Scalar(
+      {.name = "scaleInStabilizationSeconds",
+       .doc = "Sets how long fewer brokers must be sufficient before the autoscaler removes any. If "
+              "omitted, it is between 30 minutes and 8 hours, depending on how long moving replicas takes.",
+       .minimum = 0,
+       .maximum = 604800},
+      a.in_stabilization_seconds);
   v.Scalar({.name = "dryRun",
             .doc = "If true, the autoscaler reports its decisions but does not change `brokers`."},
            a.dry_run);

@@ -339,8 +339,7 @@ TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"targetCpuPercent":50}})"), IsEmpty());
   EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6,"minBrokers":7,"targetDiskPercent":50}})"),
               ElementsAre("spec.autoscaling.minBrokers: must be at most maxBrokers, which is 6"));
-  EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6}})"),
-              ElementsAre(HasSubstr("spec.autoscaling: must have targetBytesPerSecondPerBroker")));
+  EXPECT_THAT(ClusterFaults(R"({"autoscaling":{"maxBrokers":6}})"), IsEmpty());
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","partitions":8,"autoscaling":
                               {"maxPartitions":6,"targetBytesPerSecondPerPartition":"10Mi"}})"),
               ElementsAre("spec.autoscaling.maxPartitions: must be at least spec.partitions, which is 8"));

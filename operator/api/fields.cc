@@ -47,6 +47,15 @@ void DescribeScalingChange(FieldVisitor& v, ScalingChange& change) {
            change.message);
 }
 
+void DescribeExpectedPeak(FieldVisitor& v, ExpectedPeak& peak) {
+  v.Scalar(
+      {.name = "brokers", .doc = "The height of the peak, as the number of brokers that would be on target."},
+      peak.brokers);
+  v.Time({.name = "lastSeen", .doc = "The last time at which the peak occurred."}, peak.seen_ms);
+  v.Time({.name = "until", .doc = "The brokers are removed if the peak has not returned by this time."},
+         peak.until_ms);
+}
+
 }  // namespace
 
 bool EndsProtection(const Field& field, const nlohmann::json& value) {
@@ -144,6 +153,10 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
                s.scaled_ms);
         v.OptionalObject({.name = "lastChange", .doc = "The last change that the autoscaler has made."},
                          s.last_change, DescribeScalingChange);
+        v.OptionalObject(
+            {.name = "recurringPeak",
+             .doc = "A peak of the load that has returned, and for which a Cluster keeps its brokers."},
+            s.recurring_peak, DescribeExpectedPeak);
       });
 }
 

@@ -129,11 +129,6 @@ void ValidateAutoscaling(const ClusterAutoscaling& autoscaling, std::vector<Fiel
     AddError(errors, "spec.autoscaling.minBrokers", "must be at most maxBrokers, which is {}",
              autoscaling.max_brokers);
   }
-  if (!autoscaling.target_bytes_per_second && !autoscaling.target_cpu_percent &&
-      !autoscaling.target_disk_percent) {
-    AddError(errors, "spec.autoscaling",
-             "must have targetBytesPerSecondPerBroker, targetCpuPercent or targetDiskPercent");
-  }
 }
 
 void ValidateAutoscaling(const TopicSpec& spec, std::vector<FieldError>& errors) {

@@ -127,9 +127,9 @@ TEST_F(CrdAdmissionTest, AutoscalingIsAbsentUnlessConfigured) {
   Json cluster = Object(k8s::kClusters, "c", "{}");
   EXPECT_EQ(Refusal(clusters_, cluster), "");
   EXPECT_FALSE(cluster["spec"].contains("autoscaling"));
-  Json scaled = Object(k8s::kClusters, "c", R"({"autoscaling": {"maxBrokers": 6, "targetCpuPercent": 50}})");
+  Json scaled = Object(k8s::kClusters, "c", R"({"autoscaling": {"maxBrokers": 6}})");
   EXPECT_EQ(Refusal(clusters_, scaled), "");
-  EXPECT_EQ(k8s::FindInt(scaled, "spec.autoscaling.cooldownSeconds", 0), 300);
+  EXPECT_EQ(k8s::FindInt(scaled, "spec.autoscaling.targetDiskPercent", 0), 80);
   Json topic = Object(k8s::kTopics, "t",
                       R"({"cluster": "c", "autoscaling": {"maxPartitions": 6, "targetLagSeconds": 5}})");
   EXPECT_EQ(Refusal(topics_, topic), "");

@@ -31,7 +31,7 @@ void CollectScaler(const ScalerReports& reports, const std::string& prefix, cons
     sink.Sample(WithLabel(ScalerLabels(scaled), "reason", report.reason), 1);
   sink.Gauge(prefix + "max_" + unit, "The largest number of " + unit + " that the autoscaler may choose.");
   for (const auto& [scaled, report] : reports) sink.Sample(ScalerLabels(scaled), report.max);
-  sink.Gauge(prefix + "wanted_" + unit, "The number of " + unit + " in the latest decision.");
+  sink.Gauge(prefix + "wanted_" + unit, "The number of " + unit + " that the load needs.");
   for (const auto& [scaled, report] : reports) sink.Sample(ScalerLabels(scaled), report.wanted);
 }
 

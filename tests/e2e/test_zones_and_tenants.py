@@ -35,7 +35,6 @@ AUTOSCALING = {
     "targetBytesPerSecondPerBroker": "50k",
     "scaleOutStabilizationSeconds": 5,
     "scaleInStabilizationSeconds": 15,
-    "cooldownSeconds": 5,
 }
 BURST = 220  # The records of 1,000 bytes per second. They need two brokers in each zone.
 OWNED = {"app.kubernetes.io/managed-by": "dohle-operator"}

@@ -175,9 +175,8 @@ class TestBrokers:
             "targetBytesPerSecondPerBroker": "100k",
             "scaleOutStabilizationSeconds": 10,
             "scaleInStabilizationSeconds": 15,
-            "cooldownSeconds": 10,
         }
-        topics = topic("loaded", partitions=6), topic("kept", partitions=6, replicas=2)
+        topics = topic("loaded", partitions=12), topic("kept", partitions=6, replicas=2)
         world.up(*topics, brokers=3, autoscaling=autoscaling)
         stream = world.start_stream("steady", "kept", 6)
         load = _load(world, "loaded", 10 * CALM)

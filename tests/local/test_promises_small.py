@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from harness.scenario import contains, equal
+from harness.scenario import check, contains, equal
 from harness.world import topic
 from local.edits import check_time
 
@@ -82,11 +82,8 @@ def test_promises_autoscaling_dry_run(world):
     ):
         world.edit(autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
         status = _scaling_status(world, reason)
-        equal(
-            (2, None),
-            (status["desired"], status.get("lastScaleTime")),
-            "the desired number of brokers and lastScaleTime",
-        )
+        check(status["desired"] >= 2, f"the status asks for {status['desired']} brokers")
+        equal(None, status.get("lastChange"), "the last change")
         contains(status["message"], word, "the message")
         check_time(status["since"], started, "status.autoscaling.since")
     world.event("main", "ScalingAdvised")

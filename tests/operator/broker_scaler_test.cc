@@ -61,11 +61,18 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
     Do(scaler_->Run(scaler_stop_.get()));
   }
 
+  void RestartScaler() {
+    scaler_stop_->Stop();
+    world_.RunFor(absl::Seconds(5));
+    StartScaler();
+  }
+
   // Returns the metrics of the brokers. Their counts of received bytes grow by `load_` per second.
   reconcile::SampleRef Sample() {
     const env::MonotonicTime time = executor_.clock().Now() + -sample_age_;
     const double seconds = absl::ToDoubleSeconds(world_.now() - env::MonotonicTime());
-    const reconcile::BrokerPage page{.cpu_seconds = 0, .bytes_in = load_ * seconds, .bytes_out = 0};
+    reconcile::BrokerPage page{.cpu_seconds = 0, .bytes_in = load_ * seconds, .bytes_out = 0};
+    page.processor_busy_seconds = busy_ * seconds;
     std::map<std::string, reconcile::BrokerPage> pages;
     for (int id = 0; id < brokers_; ++id) pages[std::to_string(id)] = page;
     return reconcile::TestSample(time, pages);
@@ -149,6 +156,7 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
   std::unique_ptr<kafka::client::TestBroker> broker_;
   std::optional<reconcile::KafkaAddress> kafka_address_;
   double load_ = 20 * kMiB;
+  double busy_ = 0;
   std::unique_ptr<env::StopSignal> scaler_stop_;
   std::unique_ptr<reconcile::autoscaling::BrokerScaler> scaler_;
 };
@@ -167,17 +175,18 @@ TEST_F(BrokerScalerTest, DoesNotScaleOnExpiredSamples) {
 TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
   CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
-  world_.RunFor(absl::Seconds(50));
-  EXPECT_EQ(Brokers(), 3) << "the stabilization period has not ended yet";
   world_.RunFor(absl::Seconds(40));
+  EXPECT_EQ(Brokers(), 3) << "the stabilization period has not ended yet";
+  world_.RunFor(absl::Seconds(15));
   const Json cluster = Cluster();
   EXPECT_EQ(k8s::FindInt(cluster, "spec.brokers", 0), 6);
   EXPECT_EQ(k8s::FindInt(cluster, "status.autoscaling.desired", 0), 6);
   EXPECT_EQ(k8s::FindString(cluster, "status.autoscaling.reason"), "BytesPerSecond");
-  EXPECT_NE(k8s::FindString(cluster, "status.autoscaling.lastScaleTime"), "");
-  EXPECT_THAT(events_.lines,
-              Contains(HasSubstr(
-                  "ScaledOut: Scaled from 3 to 6 brokers. The average traffic of 3 brokers is 20.0 MiB/s")));
+  EXPECT_NE(k8s::FindString(cluster, "status.autoscaling.lastChange.time"), "");
+  EXPECT_THAT(
+      events_.lines,
+      Contains(HasSubstr(
+          "ScaledOut: Scaled from 3 to 6 brokers. The average traffic of the brokers is 20.0 MiB/s")));
 }
 
 TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
@@ -187,7 +196,7 @@ TEST_F(BrokerScalerTest, ScalesOutWhenDisksFill) {
   world_.RunFor(absl::Seconds(90));
   EXPECT_EQ(Brokers(), 5);
   EXPECT_THAT(events_.lines, Contains(HasSubstr("ScaledOut: Scaled from 3 to 5 brokers. The average disk "
-                                                "usage of 3 brokers is 75 %, and the target is 50 %.")));
+                                                "usage of the brokers is 75 %, and the target is 50 %.")));
 }
 
 TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
@@ -215,19 +224,18 @@ TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
   EXPECT_EQ(events_.Count("ScalingAdvised"), 1);
 }
 
-TEST_F(BrokerScalerTest, ANewOperatorKeepsTheCooldown) {
-  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
-                                         "targetBytesPerSecondPerBroker": "10Mi"}})");
-  world_.RunFor(absl::Seconds(90));
-  ASSERT_EQ(Brokers(), 6);
-  scaler_stop_->Stop();
-  world_.RunFor(absl::Seconds(5));
-  StartScaler();
-  load_ = 40 * kMiB;
-  world_.RunFor(absl::Minutes(3));
-  EXPECT_EQ(Brokers(), 6) << "the cooldown has not ended yet";
-  world_.RunFor(absl::Minutes(3));
-  EXPECT_EQ(Brokers(), 8);
+TEST_F(BrokerScalerTest, NeedsNoTargetAndRemembersAcrossARestartThatBrokersDidNotHelp) {
+  busy_ = 0.85;
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"maxBrokers": 8}})");
+  for (int i = 0; i < 90 && Brokers() == 3; ++i) world_.RunFor(absl::Seconds(1));
+  brokers_ = 4;
+  load_ = load_ * 3 / 4;
+  world_.RunFor(absl::Minutes(2));
+  EXPECT_EQ(k8s::FindString(Cluster(), "status.autoscaling.lastChange.outcome"), "DidNotHelp");
+  RestartScaler();
+  world_.RunFor(absl::Minutes(10));
+  EXPECT_EQ(Brokers(), 4);
+  EXPECT_EQ(events_.Count("MoreBrokersWouldNotHelp"), 1);
 }
 
 TEST_F(BrokerScalerTest, RemovesStatusWhenAutoscalingIsDisabled) {

@@ -24,7 +24,7 @@ enum class Bottleneck : uint8_t {
   kConsumers,     // More consumers would help, and the partitions are enough for them.
   kPartitions,    // The group needs more consumers than it has partitions.
   kHotPartition,  // One partition gets more than a consumer can read, and far more than the others.
-  kDownstream,    // More active consumers have not raised the group's rate, as with a database that they share.
+  kDownstream,  // More active consumers have not raised the group's rate, as with a database that they share.
 };
 
 struct GroupVerdict {
@@ -34,7 +34,8 @@ struct GroupVerdict {
   double written_per_second = 0, read_per_second = 0;
   // The records per second that one consumer reads when it is busy. It is empty until the group has had a backlog.
   std::optional<double> consumer_records_per_second;
-  std::optional<double> catch_up_seconds;  // The time until the backlog is gone. It is set only for kCatchesUp.
+  std::optional<double>
+      catch_up_seconds;  // The time until the backlog is gone. It is set only for kCatchesUp.
   // The number of consumers with which the group would keep up. It is never more than can help, so a Deployment
   // can be scaled on it. It is empty if that is unknown.
   std::optional<int32_t> consumers_needed;

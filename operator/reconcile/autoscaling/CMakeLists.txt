@@ -1,9 +1,9 @@
 # Pure logic that decides when a topic needs more partitions and when a Cluster needs more or fewer brokers.
 dohle_library(reconcile_autoscaling
-  SRCS broker_decider.cc partition_decider.cc rate_history.cc scaler_report.cc sliding_extremes.cc
+  SRCS broker_decider.cc cluster_load.cc load_history.cc partition_decider.cc rate_history.cc scaler_report.cc peak_history.cc
   DEPS operator_api)
 
 dohle_test(reconcile_autoscaling_test
   SRCS broker_decider_test.cc testing/test_loads.cc partition_decider_test.cc rate_history_test.cc
-       scaler_report_test.cc sliding_extremes_test.cc
+       scaler_report_test.cc peak_history_test.cc
   DEPS reconcile_autoscaling)

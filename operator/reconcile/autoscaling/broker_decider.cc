@@ -16,316 +16,417 @@ namespace dohle::reconcile::autoscaling {
 namespace {
 
 namespace reason = broker_reason;
+using api::ScalingOutcome;
 
-constexpr double kTolerance = 0.1;
-// The disk usage that a scale-in must respect if the spec has no target for it. The balancer has the same limit.
-constexpr double kScaleInDiskShare = 0.85;
-constexpr double kSmoothingMs = 10'000;
-// Observations are normally a few seconds apart. After a longer gap, the history is discarded.
-constexpr int64_t kMaxObservationGapMs = 60'000;
+constexpr int64_t kOneMinuteMs = 60'000;
+// A load that has lasted for a good part of a move is likely to outlast the move. The upper limit applies because an
+// overload costs more than a needless copy.
+constexpr int64_t kWindowsPerMove = 4, kMinWindowMs = 15'000, kMaxWindowMs = 5 * kOneMinuteMs;
+// A scale-in copies the same replicas as the next scale-out, so the brokers must have been needless for many moves.
+constexpr int64_t kMovesPerScaleInDelay = 10, kMinScaleInDelayMs = 30 * kOneMinuteMs,
+                  kMaxScaleInDelayMs = 8 * 60 * kOneMinuteMs;
+constexpr int64_t kQuickMoveMs = 3 * kOneMinuteMs;
+// The growth of the used space is measured over this time, and extrapolated for as long beyond the end of a move.
+constexpr int64_t kSpaceForecastMs = 10 * kOneMinuteMs;
+// A load that rises is extrapolated for this many windows. No guess raises a measured demand by more than this factor.
+constexpr double kRiseWindows = 3, kMaxRise = 1.5;
+// A cluster that is still saturated after a scale-out grows again only by at least this factor.
+constexpr double kMinSaturatedGrowth = 1.5;
+// A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
+constexpr double kMinGainShare = 0.25;
+// The balancer's tolerance adds to that of the autoscaler, so only a load above this value is reported as uneven.
+constexpr double kUnevenLoad = 1.3;
 
-// The requirement of the most demanding target.
-struct Requirement {
-  std::string_view reason;
-  double brokers = 0;  // Not rounded yet.
-  std::string note;
+// The inputs of one decision.
+struct Situation {
+  const BrokerLimits& limits;
+  const BrokerObservation& observed;
+  BrokerScalingState& state;
+  const int32_t brokers = observed.shape.brokers;
+  const int32_t min_brokers = std::max(limits.min_brokers, observed.shape.max_replication_factor);
+  const int64_t now_ms = observed.time_ms;
+  const int64_t window_ms = limits.scale_out_window_ms.value_or(
+      std::clamp(observed.move_ms / kWindowsPerMove, kMinWindowMs, kMaxWindowMs));
+  const int64_t scale_in_delay_ms = limits.scale_in_window_ms.value_or(
+      std::clamp(kMovesPerScaleInDelay * observed.move_ms, kMinScaleInDelayMs, kMaxScaleInDelayMs));
+
+  // Returns the mean of the last window, or 0 if it is unknown.
+  double Recent(const RateHistory& history) const {
+    return history.Mean(now_ms - std::max(window_ms, history.last_length_ms()), now_ms).value_or(0);
+  }
+  // Returns the level of two of the last three windows, so that neither a spike nor a pause counts. It is 0 if unknown.
+  double Lasting(const RateHistory& history) const {
+    const auto thirds = history.LastThirds(3 * std::max(window_ms, history.last_length_ms()));
+    return thirds && history.end_ms() == now_ms ? thirds->median : 0;
+  }
+  // Returns true if a whole window has been measured since brokers or replicas last moved.
+  bool IsSettled() const { return now_ms - state.moving_ms >= std::max<int64_t>(window_ms, 1); }
+  // Returns the bytes per second at which the busiest broker would be on target.
+  double Capacity() const {
+    return Recent(state.load.traffic()) / std::max(Recent(state.load.busiest()), 0.01);
+  }
+  std::vector<PartitionShare> Partitions() const {
+    return observed.partitions ? observed.partitions() : std::vector<PartitionShare>();
+  }
 };
-struct Requirements {
-  std::optional<Requirement> out, in;
+
+// A demand that exceeds the size of the cluster.
+struct Shortage {
+  Usage usage;
+  double certain = 0;                // The demand that has been measured.
+  double assumed = 0;                // The demand for which the cluster is sized.
+  std::string_view assumption = {};  // A sentence with a leading space that explains a large difference.
 };
 
-// The whole brokers that the cluster needs.
-struct BrokerNeed {
-  std::string_view reason;
-  int32_t brokers = 0;
-  std::string note;
-  int32_t per_zone = 0;  // The brokers that the busiest zone needs for a scale-out, or 0.
-};
-struct BrokerNeeds {
-  BrokerNeed out, in;
-};
+BrokerDecision Keep(int32_t needed, std::string_view cause, std::string note) {
+  return {needed, std::string(cause), std::move(note)};
+}
 
-struct Target {
-  std::string_view reason;
-  std::optional<double> (*get)(const BrokerReading& reading);
-  std::string_view noun;                 // The name of the load in a note.
-  std::string (*format)(double amount);  // Formats an amount of the load with its unit.
-};
+BrokerDecision Change(const Situation& s, int32_t to, std::string_view cause, const std::string& note) {
+  return {to, std::string(cause), note,
+          api::ScalingChange{.from = s.brokers, .to = to, .reason = std::string(cause), .message = note}};
+}
 
-std::string ShareText(double share) { return fmt::format("{:.0f} %", 100 * share); }
+double LoadLimit(const Usage& usage) { return usage.brokers * (1 + kLoadTolerance); }
 
-const Target kBytes = {reason::kBytes, [](const BrokerReading& reading) { return reading.bytes_per_second; },
-                       "traffic", [](double rate) { return BytesText(rate) + "/s"; }};
-const Target kCpu = {reason::kCpu, [](const BrokerReading& reading) { return reading.cpu_share; },
-                     "CPU usage", ShareText};
-const Target kDisk = {reason::kDisk, DiskShare, "disk usage", ShareText};
+std::optional<Shortage> ActivityShortage(const Situation& s) {
+  const LoadHistory& load = s.state.load;
+  const Usage& usage = load.usage();
+  const double recent = s.Recent(load.demand());
+  const std::optional<LoadHistory::Saturation>& saturation = load.saturation();
+  if (!saturation || s.now_ms - saturation->since_ms < s.window_ms || recent <= LoadLimit(usage)) {
+    const double lasting = s.Lasting(load.demand());
+    if (lasting <= LoadLimit(usage)) return std::nullopt;
+    return Shortage{usage, lasting,
+                    std::clamp(lasting + kRiseWindows * (recent - lasting), lasting, kMaxRise * lasting)};
+  }
+  const int64_t length_ms = std::max<int64_t>(s.now_ms - saturation->since_ms, 1);
+  const double certain = saturation->demand_ms / static_cast<double>(length_ms);
+  const double twice = 2 * std::ceil(certain);
+  // If copies take long, a wrong guess is expensive, so the saturation must first outlast a move.
+  const bool may_guess =
+      s.IsSettled() && (s.observed.move_ms <= kQuickMoveMs || length_ms >= s.observed.move_ms);
+  if (may_guess && twice >= kMinSaturatedGrowth * usage.brokers)
+    return Shortage{usage, certain, twice,
+                    " Saturated brokers hide the demand, so twice as much is assumed."};
+  if (certain > LoadLimit(usage)) return Shortage{usage, certain, certain};
+  return std::nullopt;  // The producers may only be sending what they queued before the last scale-out.
+}
 
-BrokerScalingState::Demand Smooth(BrokerScalingState::Demand now, int64_t now_ms,
-                                  BrokerScalingState::Smoothed& smoothed) {
-  const auto passed_ms = static_cast<double>(now_ms - smoothed.time_ms);
-  smoothed.time_ms = now_ms;
-  if (!smoothed.value || passed_ms >= kMaxObservationGapMs) {
-    smoothed.value = now;
+// Returns the demand for space at the time when new brokers could relieve the disks.
+double SpaceForecast(const Situation& s) {
+  const double lasting = s.Lasting(s.state.space);
+  // Copies occupy space twice. The smaller of two rises ignores a single large write.
+  if (s.now_ms - s.state.moving_ms < kSpaceForecastMs) return lasting;
+  const int64_t third_ms = kSpaceForecastMs / 3;
+  const auto level = [&](int64_t thirds_ago) {
+    return s.state.space.Mean(s.now_ms - (thirds_ago + 1) * third_ms, s.now_ms - thirds_ago * third_ms);
+  };
+  const std::optional<double> first = level(2), second = level(1), third = level(0);
+  if (!first || !second || !third) return lasting;
+  const double rise = std::max(std::min(*second - *first, *third - *second), 0.0);
+  const double thirds_ahead =
+      static_cast<double>(kSpaceForecastMs + s.observed.move_ms) / static_cast<double>(third_ms);
+  return std::min(lasting + rise * thirds_ahead, kMaxRise * lasting);
+}
+
+// Returns the part of `demand` that brokers can share, which is at most one broker for each partition.
+double DivisibleDemand(const Situation& s, double demand) {
+  double excess = 0;
+  for (const PartitionShare& partition : s.Partitions())
+    excess += std::max(partition.share * demand - 1, 0.0);
+  return demand - excess;
+}
+
+// Returns the load of the busiest of `brokers` brokers. A partition counts with at most the load 1.
+double PredictBusiest(const Situation& s, double demand, int32_t brokers) {
+  const auto share =
+      s.observed.predict && demand > 0 ? s.observed.predict(brokers, 1 / demand) : std::nullopt;
+  return share ? *share * demand : DivisibleDemand(s, demand) / brokers;
+}
+
+// Returns the first size from `least` to `most` whose predicted load is at most `load`. The steps double, because a
+// prediction is expensive.
+std::optional<int32_t> FirstSizeWithin(const Situation& s, double demand, double load, int32_t least,
+                                       int32_t most) {
+  const int32_t step = std::max(static_cast<int32_t>(s.observed.shape.zones.size()), s.observed.shape.step);
+  for (int32_t extra = 0;; extra = std::max(2 * extra, step)) {
+    const int32_t brokers = std::min(least + extra, most);
+    if (PredictBusiest(s, demand, brokers) <= load) return brokers;
+    if (brokers == most) return std::nullopt;
+  }
+}
+
+// Reports a broker that is above its target, although more brokers would not relieve it.
+BrokerDecision UnevenLoad(const Situation& s) {
+  const Usage& usage = s.state.load.usage();
+  const Resource& resource = *usage.resource;
+  std::string note = fmt::format("The {} of the busiest broker is {}, and the target is {}. ", resource.noun,
+                                 resource.format(usage.busiest), resource.format(usage.target));
+  const std::vector<PartitionShare> partitions = s.Partitions();
+  if (!partitions.empty() && partitions.front().share * usage.demand > usage.busiest / usage.target / 2) {
+    note += fmt::format(
+        "More brokers would not relieve it, because partition {} has {:.0f} % of the cluster's traffic. "
+        "Spread its "
+        "records over more keys or partitions, or give the brokers more resources.",
+        partitions.front().name, 100 * partitions.front().share);
   } else {
-    const double share = 1 - std::exp(-passed_ms / kSmoothingMs);
-    smoothed.value->out += (now.out - smoothed.value->out) * share;
-    smoothed.value->in += (now.in - smoothed.value->in) * share;
+    note += "More brokers would not relieve it. Check in the condition Balanced that replicas may move.";
   }
-  return *smoothed.value;
+  return Keep(s.brokers, reason::kWouldNotHelp, std::move(note));
 }
 
-// Evaluates one target and records it in `requirements` if it is the most demanding one so far. `smoothed` is
-// null for a load that changes slowly and needs no smoothing. A `zone` without a name stands for the whole cluster.
-void EvaluateTarget(const Target& kind, double target, const BrokerObservation& observed,
-                    const BrokerZone& zone, BrokerScalingState::Smoothed* smoothed,
-                    Requirements& requirements) {
-  if (target <= 0) return;
-  double known = 0;
-  int32_t reporting = 0;
-  for (const BrokerReading& reading : observed.readings) {
-    if (!zone.name.empty() && reading.rack != zone.name) continue;
-    const std::optional<double> value = kind.get(reading);
-    if (!value || !std::isfinite(*value) || *value < 0) continue;
-    known += *value;
-    ++reporting;
+BrokerDecision AtMaxBrokers(const Situation& s, const Shortage& shortage, int32_t needed) {
+  needed = std::max(needed, s.brokers + 1);
+  return Keep(
+      needed, reason::kAtMaxBrokers,
+      fmt::format("{}{} The load needs at least {}, but spec.autoscaling.maxBrokers is {}. Raise it.",
+                  UsageText(shortage.usage), LackingZonesText(shortage.certain, s.observed.shape, s.brokers),
+                  CountText(needed, "broker"), s.limits.max_brokers));
+}
+
+// Returns the decision to grow to `to` brokers, of which the busiest is predicted to have `load`.
+BrokerDecision Grow(const Situation& s, const Shortage& shortage, int32_t needed, int32_t to, double load) {
+  const Usage& usage = shortage.usage;
+  if (!s.observed.scale_out_blocker.empty()) {
+    return Keep(needed, reason::kBusy,
+                fmt::format("{} No broker is added yet, because {}.", UsageText(usage),
+                            s.observed.scale_out_blocker));
   }
-  if (reporting == 0) {
-    // An unknown load counts as being on target, so that the other targets alone cannot remove a broker.
-    if (!requirements.in || requirements.in->brokers < zone.brokers)
-      requirements.in = Requirement{kind.reason, static_cast<double>(zone.brokers), ""};
+  BrokerDecision decision = Change(
+      s, to, usage.resource->reason,
+      fmt::format("{}{} With {}, the busiest one should be at {}.{}", UsageText(usage), shortage.assumption,
+                  CountText(to, "broker"), usage.resource->format(load * usage.target),
+                  LackingZonesText(shortage.certain, s.observed.shape, to)));
+  decision.needed = std::max(needed, to);
+  return decision;
+}
+
+std::optional<BrokerDecision> ScaleOutForSpace(const Situation& s, const Usage& space) {
+  // The space has no tolerance, because a full disk stops the producers.
+  const double forecast = SpaceForecast(s);
+  if (forecast <= space.brokers) return std::nullopt;
+  const Shortage shortage{space, forecast, forecast,
+                          space.demand > space.brokers ? "" : " The disks would exceed it before long."};
+  const int32_t needed = BrokersFor(forecast, s.observed.shape);
+  if (s.brokers >= s.limits.max_brokers) return AtMaxBrokers(s, shortage, needed);
+  const int32_t to = std::clamp(needed, s.brokers + 1, s.limits.max_brokers);
+  BrokerDecision decision = Grow(s, shortage, needed, to, forecast / to);
+  if (decision.change) {
+    decision.change->measured = std::round(100 * space.busiest);
+    decision.change->predicted = std::round(100 * space.target * forecast / to);
+  }
+  return decision;
+}
+
+std::optional<BrokerDecision> ScaleOutForActivity(const Situation& s) {
+  const std::optional<Shortage> shortage = ActivityShortage(s);
+  if (!shortage) return std::nullopt;
+  const auto size_for = [&](double demand) {
+    return BrokersFor(DivisibleDemand(s, demand), s.observed.shape);
+  };
+  const int32_t needed = size_for(shortage->certain), wanted = size_for(shortage->assumed);
+  if (wanted <= s.brokers) return UnevenLoad(s);
+  const std::optional<api::ScalingChange>& last = s.state.last_change;
+  if (last && last->to == s.brokers && last->from < last->to && last->reason != kSpaceReason) {
+    if (last->outcome == ScalingOutcome::kDidNotHelp) {
+      return Keep(
+          s.brokers, reason::kWouldNotHelp,
+          UsageText(shortage->usage) +
+              " No broker is added, because the last ones have not raised the cluster's capacity. Find out "
+              "what keeps the brokers busy. A change of spec.brokers makes the autoscaler try again.");
+    }
+    if (last->outcome == ScalingOutcome::kPending && !s.observed.moving) {
+      return Keep(needed, reason::kStabilizing,
+                  UsageText(shortage->usage) + " The effect of the last change is being measured.");
+    }
+  }
+  if (s.brokers >= s.limits.max_brokers) return AtMaxBrokers(s, *shortage, needed);
+
+  // A few large partitions may divide evenly only among more brokers than their sum needs.
+  const int32_t least = std::min(wanted, s.limits.max_brokers);
+  const int32_t most = std::min(std::max(least, 2 * s.brokers), s.limits.max_brokers);
+  const double before = PredictBusiest(s, shortage->assumed, s.brokers);
+  const double min_relief = std::min(kLoadTolerance, 0.5 * (least - s.brokers) / least);
+  const std::optional<int32_t> to =
+      FirstSizeWithin(s, shortage->assumed, (1 - min_relief) * before, least, most);
+  if (!to) return needed > s.limits.max_brokers ? AtMaxBrokers(s, *shortage, needed) : UnevenLoad(s);
+  const double after = PredictBusiest(s, shortage->assumed, *to);
+  BrokerDecision decision = Grow(s, *shortage, needed, *to, after);
+  if (decision.change) {
+    decision.change->measured = std::round(s.Capacity());
+    decision.change->predicted = std::round(s.Capacity() * before / after);
+  }
+  return decision;
+}
+
+// `usage` is the resource with the highest load, and `demand` is the highest demand of any resource.
+BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
+  const ClusterShape& shape = s.observed.shape;
+  const std::optional<RecurringPeak> recurring = s.state.peaks.recurring();
+  // A recurring peak may use the tolerance, whereas the headroom keeps the usual load from undoing a scale-in.
+  const int32_t kept = recurring ? BrokersFor(recurring->demand / (1 + kLoadTolerance), shape) : 0;
+  const auto size_since = [&](int64_t ago_ms) {
+    const double peak = s.state.peaks.MaxSince(s.now_ms - ago_ms);
+    return std::max({s.min_brokers, kept, BrokersFor(peak / (1 - kLoadTolerance), shape)});
+  };
+  const int32_t needed = std::min(std::max(BrokersFor(demand, shape), s.min_brokers), s.brokers);
+  const auto keep = [&](std::string_view why) {
+    return Keep(needed, reason::kWithinTargets,
+                UsageText(usage) + std::string(needed < s.brokers ? why : ""));
+  };
+  if (kept >= s.brokers) return keep(" No broker is removed, because a peak that needs them recurs.");
+  const int32_t enough = size_since(s.scale_in_delay_ms);
+  const int64_t since_ms =
+      std::max(s.state.known_since_ms, s.state.last_change ? s.state.changed_ms : INT64_MIN);
+  // While the need is still falling, the brokers stay, so that no replica moves twice.
+  if (enough >= s.brokers || s.now_ms - since_ms < s.scale_in_delay_ms ||
+      size_since(s.scale_in_delay_ms * 9 / 10) < enough) {
+    return keep(fmt::format(" Brokers are removed when fewer have had room to spare for {}.",
+                            Seconds(s.scale_in_delay_ms)));
+  }
+  if (!s.observed.scale_in_blocker.empty()) {
+    return Keep(needed, reason::kBusy,
+                fmt::format("{} No broker is removed yet, because {}.", UsageText(usage),
+                            s.observed.scale_in_blocker));
+  }
+  const double activity = s.Lasting(s.state.load.demand());
+  const double acceptable = std::max(1.0, PredictBusiest(s, activity, s.brokers));
+  const int32_t to = FirstSizeWithin(s, activity, acceptable, enough, s.brokers).value_or(s.brokers);
+  if (to == s.brokers) return keep(" Fewer brokers could not share the largest partitions evenly enough.");
+  return Change(s, to, reason::kFewerBrokersSuffice,
+                fmt::format("{} The load has needed at most {} for {}.", UsageText(usage),
+                            CountText(to, "broker"), Seconds(s.scale_in_delay_ms)));
+}
+
+// Sets the outcome of the last change once it is known. A change that has not helped may still do so later.
+void CheckOutcome(const Situation& s, const Usage& usage) {
+  std::optional<api::ScalingChange>& change = s.state.last_change;
+  if (!change || change->outcome == ScalingOutcome::kHelped || change->to != s.brokers || !s.IsSettled())
     return;
+  const bool pending = change->outcome == ScalingOutcome::kPending;
+  const double busiest = usage.busiest / usage.target;
+  bool helped = pending && busiest <= 1 + kLoadTolerance;
+  if (change->reason == kSpaceReason) {
+    helped = helped || 100 * usage.busiest < change->measured - 1;
+  } else if (change->from < change->to) {
+    // A load that has merely ended says nothing in favour of a change that has already failed.
+    helped = helped || s.Capacity() >= std::lerp(change->measured, change->predicted, kMinGainShare);
   }
-  BrokerScalingState::Demand demand = {known / target,
-                                       known / target + std::max(zone.brokers - reporting, 0)};
-  if (smoothed != nullptr) demand = Smooth(demand, observed.time_ms, *smoothed);
-  const std::string note =
-      fmt::format("The average {} of {}{} is {}, and the target is {}.", kind.noun,
-                  CountText(reporting, "broker"), zone.name.empty() ? "" : " in zone " + zone.name,
-                  kind.format(demand.out * target / reporting), kind.format(target));
-  if (!requirements.out || demand.out > requirements.out->brokers)
-    requirements.out = Requirement{kind.reason, demand.out, note};
-  if (!requirements.in || demand.in > requirements.in->brokers)
-    requirements.in = Requirement{kind.reason, demand.in, note};
+  if (!helped && !pending) return;
+  change->outcome = helped ? ScalingOutcome::kHelped : ScalingOutcome::kDidNotHelp;
+  change->message +=
+      fmt::format(" After {}, the busiest one was at {}, and the cluster served {}/s.",
+                  Seconds(s.now_ms - s.state.changed_ms), usage.resource->format(usage.busiest),
+                  BytesText(s.Recent(s.state.load.traffic())));
 }
 
-int32_t Ceiling(double brokers) { return RoundedUp(brokers, static_cast<double>(api::kMaxBrokers)); }
-
-// A load within the tolerance above the target does not require more brokers.
-int32_t BrokersForScaleOut(const Requirement& demand, int32_t brokers) {
-  if (demand.brokers <= brokers * (1 + kTolerance)) return std::min(Ceiling(demand.brokers), brokers);
-  return Ceiling(demand.brokers);
-}
-// Leaves the tolerance as headroom, so that a scale-in is not followed by a scale-out.
-int32_t BrokersForScaleIn(const Requirement& demand) { return Ceiling(demand.brokers / (1 - kTolerance)); }
-
-// Returns the brokers that `zone` needs to hold its data, or 0 if no disk has been measured.
-int32_t BrokersForData(const BrokerObservation& observed, const BrokerZone& zone) {
-  Requirements required;
-  EvaluateTarget(kDisk, kScaleInDiskShare, observed, zone, nullptr, required);
-  return required.out ? BrokersForScaleIn(*required.in) : 0;
-}
-
-// Returns the zones as they will be with `brokers` brokers in total (see membership/zones.h).
-std::vector<BrokerZone> ResizedZones(std::vector<BrokerZone> zones, int32_t brokers) {
-  if (zones.empty()) return zones;
-  for (const BrokerZone& zone : zones) brokers -= zone.brokers;
-  for (; brokers > 0; --brokers) ++std::ranges::min_element(zones, {}, &BrokerZone::brokers)->brokers;
-  for (; brokers < 0; ++brokers) --std::ranges::max_element(zones, {}, &BrokerZone::brokers)->brokers;
-  return zones;
+// The configured bounds apply without a delay. Only safety can postpone them.
+std::optional<BrokerDecision> EnforceBounds(const Situation& s) {
+  if (s.brokers < s.limits.min_brokers) {
+    return Change(s, s.limits.min_brokers, reason::kBelowMinBrokers,
+                  fmt::format("The cluster has fewer brokers than spec.autoscaling.minBrokers, which is {}.",
+                              s.limits.min_brokers));
+  }
+  if (s.brokers <= s.limits.max_brokers) return std::nullopt;
+  const std::string note = fmt::format(
+      "The cluster has more brokers than spec.autoscaling.maxBrokers, which is {}.", s.limits.max_brokers);
+  if (s.observed.scale_in_blocker.empty())
+    return Change(s, s.limits.max_brokers, reason::kAboveMaxBrokers, note);
+  return Keep(s.brokers, reason::kBusy,
+              fmt::format("{} No broker is removed yet, because {}.", note, s.observed.scale_in_blocker));
 }
 
-// Returns nothing if no load has been measured.
-std::optional<BrokerNeeds> EvaluateLoad(const BrokerLimits& limits, const BrokerObservation& observed,
-                                        BrokerScalingState& state) {
-  std::vector<BrokerZone> zones = ResizedZones(observed.zones, observed.brokers);
-  // Until every zone has a broker, a new broker opens a zone and can relieve all others.
-  if (zones.empty() || std::ranges::count(zones, 0, &BrokerZone::brokers) > 0)
-    zones.assign(1, BrokerZone{"", observed.brokers});
-  const auto count = static_cast<int32_t>(zones.size());
-  const auto is_gone = [&](const auto& entry) {
-    return std::ranges::count(zones, entry.first, &BrokerZone::name) == 0;
-  };
-  std::erase_if(state.bytes, is_gone);
-  std::erase_if(state.cpu, is_gone);
-  BrokerNeeds needs;
-  double highest_load = -1;
-  int32_t sum = 0, missing = 0, for_data = 0;
-  for (const BrokerZone& zone : zones) {
-    Requirements required;
-    EvaluateTarget(kBytes, limits.bytes_per_second, observed, zone, &state.bytes[zone.name], required);
-    EvaluateTarget(kCpu, limits.cpu_share, observed, zone, &state.cpu[zone.name], required);
-    EvaluateTarget(kDisk, limits.disk_share, observed, zone, nullptr, required);
-    if (required.in && count * BrokersForScaleIn(*required.in) >= needs.in.brokers)
-      needs.in = {required.in->reason, count * BrokersForScaleIn(*required.in), required.in->note};
-    if (limits.disk_share <= 0) for_data = std::max(for_data, count * BrokersForData(observed, zone));
-    if (!required.out) continue;
-    const int32_t brokers = BrokersForScaleOut(*required.out, zone.brokers);
-    sum += brokers;
-    missing += std::max(brokers - zone.brokers, 0);
-    if (brokers > zone.brokers && count > 1) needs.out.per_zone = std::max(needs.out.per_zone, brokers);
-    const double load = required.out->brokers / std::max(zone.brokers, 1);
-    if (load <= highest_load) continue;
-    highest_load = load;
-    needs.out.reason = required.out->reason;
-    needs.out.note = required.out->note;
-  }
-  if (highest_load < 0) return std::nullopt;
-  needs.in.brokers = std::max(needs.in.brokers, for_data);
-  // If the scheduler has placed the brokers unevenly, a whole step can be smaller than the cluster.
-  needs.out.brokers = missing == 0 ? sum : std::max(count * needs.out.per_zone, observed.brokers + missing);
-  DOHLE_CHECK(observed.step > 0);
-  if (missing > 0 && observed.zones.empty())
-    needs.out.brokers = (needs.out.brokers + observed.step - 1) / observed.step * observed.step;
-  return needs;
+// Adds the observation to the histories, and returns the demand that a smaller cluster would have to meet.
+double Remember(const Situation& s, const std::vector<Usage>& activity, const std::optional<Usage>& space) {
+  BrokerScalingState& state = s.state;
+  const std::optional<int64_t> last_ms = std::exchange(state.last_ms, s.now_ms);
+  const bool after_gap = !last_ms || s.now_ms - *last_ms >= kMaxObservationGapMs;
+  if (after_gap || s.observed.moving) state.moving_ms = s.now_ms;
+  const int64_t keep_ms = std::max(3 * s.window_ms, kSpaceForecastMs) + kMaxObservationGapMs;
+  if (!activity.empty()) state.load.Add(s.now_ms, activity, s.observed.readings, s.observed.moving, keep_ms);
+  state.space.set_keep_ms(keep_ms);
+  if (space && !after_gap) state.space.Add(*last_ms, s.now_ms, space->demand);
+
+  // A broker without a reading may be the busiest one.
+  if (!activity.empty() && state.load.usage().reporting >= s.brokers) state.complete_ms = s.now_ms;
+  if (after_gap || activity.empty() || s.now_ms - state.complete_ms >= kMaxObservationGapMs)
+    state.known_since_ms = s.now_ms;
+  const double demand =
+      std::max({s.Lasting(state.load.demand()), SpaceForecast(s), space ? space->even_demand : 0,
+                state.load.DiskDemand(s.Lasting(state.load.traffic()))});
+  state.peaks.Add(s.now_ms, demand, s.scale_in_delay_ms);
+  return demand;
 }
 
-// Returns a sentence with a leading space that names the zones for which `brokers` are too few, or "".
-std::string LackingZonesText(const BrokerObservation& observed, const BrokerNeed& demand, int32_t brokers) {
-  std::vector<std::string> names;
-  for (const BrokerZone& zone : ResizedZones(observed.zones, brokers)) {
-    if (zone.brokers < demand.per_zone) names.push_back(zone.name);
-  }
-  if (names.empty()) return "";
-  return fmt::format(" With {}, a broker is missing in zone{} {}.", CountText(brokers, "broker"),
-                     names.size() == 1 ? "" : "s", JoinWithAnd(names));
-}
+BrokerDecision DecideSize(const Situation& s) {
+  if (std::optional<BrokerDecision> bounded = EnforceBounds(s)) return *std::move(bounded);
+  const std::vector<Usage> activity = ActivityOf(s.limits.targets, s.observed.shape, s.observed.readings);
+  const std::optional<Usage> space = SpaceOf(s.limits.targets, s.observed.shape, s.observed.readings);
+  const double demand = Remember(s, activity, space);
+  const LoadHistory& load = s.state.load;
+  if (activity.empty() && !space)
+    return Keep(s.brokers, reason::kNoData, "The load has not been measured yet.");
+  const bool space_leads = activity.empty() || (space && space->demand / space->brokers >
+                                                             load.usage().demand / load.usage().brokers);
+  const Usage& usage = space_leads ? *space : load.usage();
+  const bool was_for_space = s.state.last_change && s.state.last_change->reason == kSpaceReason;
+  if (was_for_space ? space.has_value() : !activity.empty())
+    CheckOutcome(s, was_for_space ? *space : load.usage());
 
-BrokerDecision Decision(bool scale, int32_t wanted, std::string_view cause, std::string note) {
-  return {scale, wanted, std::string(cause), std::move(note)};
-}
-
-bool IsInCooldown(const BrokerLimits& limits, const BrokerObservation& observed,
-                  const BrokerScalingState& state) {
-  return state.scaled_ms && observed.time_ms - *state.scaled_ms < limits.cooldown_ms;
-}
-
-std::optional<BrokerDecision> ScaleOut(const BrokerLimits& limits, const BrokerObservation& observed,
-                                       const BrokerScalingState& state, const BrokerNeed& demand) {
-  if (demand.brokers <= observed.brokers) return std::nullopt;
-  if (observed.brokers >= limits.max_brokers) {
-    return Decision(
-        false, observed.brokers, reason::kAtMaxBrokers,
-        fmt::format("{}{} No broker is added, because spec.autoscaling.maxBrokers is {}. Raise it "
-                    "to allow more brokers.",
-                    demand.note, LackingZonesText(observed, demand, observed.brokers), limits.max_brokers));
+  std::optional<BrokerDecision> out = activity.empty() ? std::nullopt : ScaleOutForActivity(s);
+  if (std::optional<BrokerDecision> for_space = space ? ScaleOutForSpace(s, *space) : std::nullopt) {
+    if (!out || !out->change || (for_space->change && for_space->change->to > out->change->to))
+      out = for_space;
   }
-  const auto sustained_demand = state.scale_out_demand.Min(limits.scale_out_window_ms);
-  if (sustained_demand.value_or(0) <= observed.brokers) {
-    return Decision(false, observed.brokers, reason::kStabilizing,
-                    fmt::format("{} Brokers will be added once the load has stayed above the target for {}.",
-                                demand.note, Seconds(limits.scale_out_window_ms)));
+  if (out) return *std::move(out);
+  if (usage.demand > (space_leads ? usage.brokers : LoadLimit(usage))) {
+    const bool is_replay = load.has_replay() && !space_leads;
+    return Keep(s.brokers, reason::kStabilizing,
+                UsageText(usage) +
+                    (is_replay ? " Consumers are reading a backlog, which adds brokers only if it lasts."
+                               : " Brokers will be added if that lasts."));
   }
-  if (state.scaled_out && IsInCooldown(limits, observed, state)) {
-    return Decision(false, observed.brokers, reason::kCooldown,
-                    fmt::format("{} No broker is added yet, because brokers were added less than {} ago.",
-                                demand.note, Seconds(limits.cooldown_ms)));
-  }
-  const int32_t recent_demand =
-      state.scale_out_demand.Min(limits.scale_out_window_ms / 3).value_or(*sustained_demand);
-  DOHLE_CHECK(recent_demand >= *sustained_demand);  // A shorter window cannot have a lower minimum.
-  const int32_t wanted = std::min(recent_demand, limits.max_brokers);
-  return Decision(true, wanted, demand.reason,
-                  fmt::format("{} The load needs {}.{}", demand.note, CountText(recent_demand, "broker"),
-                              wanted < recent_demand ? LackingZonesText(observed, demand, wanted) : ""));
-}
-
-BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& observed,
-                       const BrokerScalingState& state, const BrokerNeed& demand) {
-  const int32_t min_brokers = std::max(limits.min_brokers, observed.max_replication_factor);
-  const auto within = [&] {
-    return Decision(false, observed.brokers, reason::kWithinTargets,
-                    fmt::format("The cluster keeps its size of {}, which is enough for its load.",
-                                CountText(observed.brokers, "broker")));
-  };
-  if (std::max(demand.brokers, min_brokers) >= observed.brokers) return within();
-  const std::optional<int32_t> max_brokers = state.scale_in_demand.Max(limits.scale_in_window_ms);
-  if (!max_brokers || std::max(*max_brokers, min_brokers) >= observed.brokers) return within();
-  // The requirement is still falling. Wait and remove the brokers in one step, so that no replica moves
-  // twice.
-  if (state.scale_in_demand.Max(limits.scale_in_window_ms - limits.scale_in_window_ms / 10) < max_brokers)
-    return within();
-  const int32_t wanted = std::max(*max_brokers, min_brokers);
-  if (IsInCooldown(limits, observed, state)) {
-    return Decision(
-        false, observed.brokers, reason::kCooldown,
-        fmt::format("{} No broker is removed yet, because the number of brokers changed less than {} ago.",
-                    demand.note, Seconds(limits.cooldown_ms)));
-  }
-  if (!observed.scale_in_blocker.empty()) {
-    return Decision(
-        false, observed.brokers, reason::kBusy,
-        fmt::format("{} No broker is removed yet, because {}.", demand.note, observed.scale_in_blocker));
-  }
-  return Decision(true, wanted, reason::kFewerBrokersSuffice,
-                  fmt::format("{} The load has needed at most {} for {}.", demand.note,
-                              CountText(wanted, "broker"), Seconds(limits.scale_in_window_ms)));
-}
-
-BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& observed,
-                          BrokerScalingState& state) {
-  // The configured bounds apply without stabilization or cooldown. Only safety can delay them.
-  if (observed.brokers < limits.min_brokers) {
-    return Decision(
-        true, limits.min_brokers, reason::kBelowMinBrokers,
-        fmt::format("The cluster has fewer brokers than spec.autoscaling.minBrokers, which is {}.",
-                    limits.min_brokers));
-  }
-  if (observed.brokers > limits.max_brokers) {
-    const std::string note = fmt::format(
-        "The cluster has more brokers than spec.autoscaling.maxBrokers, which is {}.", limits.max_brokers);
-    if (observed.scale_in_blocker.empty())
-      return Decision(true, limits.max_brokers, reason::kAboveMaxBrokers, note);
-    return Decision(false, observed.brokers, reason::kBusy,
-                    fmt::format("{} No broker is removed yet, because {}.", note, observed.scale_in_blocker));
-  }
-  const std::optional<BrokerNeeds> needs = EvaluateLoad(limits, observed, state);
-  if (!needs)
-    return Decision(false, observed.brokers, reason::kNoData, "The load has not been measured yet.");
-  const int64_t keep_ms = std::max(limits.scale_out_window_ms, limits.scale_in_window_ms);
-  state.scale_out_demand.Add(observed.time_ms, needs->out.brokers, keep_ms, kMaxObservationGapMs);
-  state.scale_in_demand.Add(observed.time_ms, needs->in.brokers, keep_ms, kMaxObservationGapMs);
-  if (auto out = ScaleOut(limits, observed, state, needs->out)) return *std::move(out);
-  return ScaleIn(limits, observed, state, needs->in);
+  const bool uneven = s.Lasting(load.busiest()) > kUnevenLoad && s.Lasting(load.demand()) <= LoadLimit(usage);
+  if (uneven && !s.observed.moving && load.usage().busiest > load.usage().target) return UnevenLoad(s);
+  return ScaleIn(s, usage, demand);
 }
 
 }  // namespace
 
-std::optional<double> DiskShare(const BrokerReading& reading) {
-  if (!reading.disk_used_bytes || reading.disk_bytes.value_or(0) <= 0) return std::nullopt;
-  return *reading.disk_used_bytes / *reading.disk_bytes;
-}
-
 BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
   const int64_t bytes = api::ParseQuantity(autoscaling.target_bytes_per_second.value_or("0")).value_or(0);
+  const auto in_ms = [](const std::optional<int32_t>& seconds) {
+    return seconds ? std::optional(int64_t{1000} * *seconds) : std::nullopt;
+  };
   return {.min_brokers = autoscaling.min_brokers,
           .max_brokers = autoscaling.max_brokers,
-          .bytes_per_second = static_cast<double>(bytes),
-          .cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0,
-          .disk_share = autoscaling.target_disk_percent.value_or(0) / 100.0,
-          .scale_out_window_ms = int64_t{1000} * autoscaling.out_stabilization_seconds,
-          .scale_in_window_ms = int64_t{1000} * autoscaling.in_stabilization_seconds,
-          .cooldown_ms = int64_t{1000} * autoscaling.cooldown_seconds,
-          .dry_run = autoscaling.dry_run};
+          .targets = {.bytes_per_second = static_cast<double>(bytes),
+                      .cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0,
+                      .disk_share = autoscaling.target_disk_percent / 100.0},
+          .scale_out_window_ms = in_ms(autoscaling.out_stabilization_seconds),
+          .scale_in_window_ms = in_ms(autoscaling.in_stabilization_seconds)};
 }
 
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
                              BrokerScalingState& state) {
-  if (state.brokers != 0 && state.brokers != observed.brokers) {
-    state.scaled_ms = observed.time_ms;
-    state.scaled_out = observed.brokers > state.brokers;
-  }
-  state.brokers = observed.brokers;
-  BrokerDecision decision = DecideSize(limits, observed, state);
-  DOHLE_CHECK(decision.scale == (decision.wanted != observed.brokers));
-  if (decision.scale && limits.min_brokers <= limits.max_brokers) {
-    DOHLE_CHECK(limits.min_brokers <= decision.wanted && decision.wanted <= limits.max_brokers);
-  }
-  if (decision.wanted < observed.brokers) {
+  BrokerDecision decision = DecideSize({limits, observed, state});
+  if (!decision.change) return decision;
+  const int32_t from = observed.shape.brokers, to = decision.change->to;
+  DOHLE_CHECK(to != from);
+  DOHLE_CHECK(limits.min_brokers > limits.max_brokers ||
+              (limits.min_brokers <= to && to <= limits.max_brokers));
+  if (to < from) {
     DOHLE_CHECK(observed.scale_in_blocker.empty());
     // Only maxBrokers, and never the load, can ask for fewer brokers than a topic has replicas.
-    DOHLE_CHECK(decision.wanted >= observed.max_replication_factor || observed.brokers > limits.max_brokers);
+    DOHLE_CHECK(to >= observed.shape.max_replication_factor || from > limits.max_brokers);
   }
   return decision;
+}
+
+void RecordChange(api::ScalingChange change, int64_t time_ms, BrokerScalingState& state) {
+  state.last_change = std::move(change);
+  state.changed_ms = state.moving_ms = time_ms;
 }
 
 }  // namespace dohle::reconcile::autoscaling

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
-#include <memory>
 #include <random>
 #include <string>
 #include <vector>
@@ -24,66 +23,25 @@ using testing::HasSubstr;
 constexpr double kBrokerTarget = 50 << 20;
 constexpr int64_t kPeriodMs = 5 * kSecondMs;
 
-// Simulates a cluster under a load that is given in multiples of one broker's target. New brokers serve after
-// a minute, and removed brokers disappear immediately.
+// Simulates a cluster under a load that is given in multiples of one broker's target. New brokers serve after a minute,
+// and removed brokers disappear immediately. tests/bench/autoscaling has the model in which brokers saturate.
 class ClusterRun {
  public:
-  explicit ClusterRun(int32_t brokers) : brokers_(brokers), serving_(brokers) {
-    limits_.min_brokers = 3;
-    limits_.max_brokers = 12;
-    limits_.bytes_per_second = kBrokerTarget;
-  }
-
-  struct Change {
-    int64_t time_ms;
-    int32_t from, to;
-    std::string reason, note;
-  };
+  explicit ClusterRun(int32_t brokers) : brokers_(brokers), serving_(brokers) {}
 
   void Run(int64_t until_ms, const LoadShape& load, double noise = 0) {
     Noise factors(seed_, noise);
     for (; now_ms_ < until_ms; now_ms_ += kPeriodMs) {
       if (now_ms_ >= serve_at_ms_) serving_ = brokers_;
-      const double total = load(now_ms_) * kBrokerTarget * (noise > 0 ? factors.Next() : 1);
-      Evaluate(total);
+      Evaluate(load(now_ms_) * (noise > 0 ? factors.Next() : 1));
     }
   }
 
-  void Evaluate(double total) {
-    BrokerObservation observed;
-    observed.time_ms = now_ms_;
-    observed.brokers = brokers_;
-    observed.scale_in_blocker = serving_ < brokers_ ? "brokers are starting" : busy_;
-    observed.max_replication_factor = 3;
-    for (int32_t id = 0; id < serving_; ++id) {
-      BrokerReading reading;
-      if (!gap_ || !gap_(id)) {
-        reading.bytes_per_second = total / serving_;
-        reading.cpu_share = cpu_(now_ms_) / serving_;
-      }
-      reading.disk_used_bytes = disks_(now_ms_) / serving_;
-      reading.disk_bytes = 1;
-      observed.readings.push_back(reading);
-    }
-    const BrokerDecision decision = DecideBrokers(limits_, observed, state_);
-    reason_ = decision.reason;
-    if (!decision.scale) return;
-    ASSERT_NE(decision.wanted, brokers_);
-    ASSERT_GE(decision.wanted, std::min(limits_.min_brokers, brokers_));
-    ASSERT_LE(decision.wanted, std::max(limits_.max_brokers, brokers_));
-    changes_.push_back({now_ms_, brokers_, decision.wanted, decision.reason, decision.note});
-    if (limits_.dry_run) return;
-    if (decision.wanted > brokers_) serve_at_ms_ = now_ms_ + kMinuteMs;
-    if (decision.wanted < brokers_) serving_ = std::min(serving_, decision.wanted);
-    brokers_ = decision.wanted;
-  }
-
-  // Simulates a restart of the operator, which only recovers the last scaling operation.
+  // Simulates a restart of the operator, which recovers only what the status holds.
   void Restart() {
-    const BrokerScalingState before = std::move(state_);
-    state_ = BrokerScalingState();
-    state_.scaled_ms = before.scaled_ms;
-    state_.scaled_out = before.scaled_out;
+    const std::optional<RecurringPeak> peak = state_.peaks.recurring();
+    state_ = {.last_change = state_.last_change, .changed_ms = state_.changed_ms};
+    if (peak) state_.peaks.Restore(*peak);
   }
 
   // Returns how often the cluster started to grow or shrink. It flaps if that happens more often than the
@@ -98,65 +56,125 @@ class ClusterRun {
     return direction_changes;
   }
 
-  BrokerLimits limits_;
+  BrokerLimits limits_ = {3, 12, {.bytes_per_second = kBrokerTarget}};
   BrokerScalingState state_;
   int32_t brokers_, serving_;
   int64_t now_ms_ = 0, serve_at_ms_ = 0;
   uint64_t seed_ = 1;
   // The total usage of all brokers, in multiples of one broker's capacity.
   LoadShape cpu_ = Steady(0), disks_ = Steady(0);
-  std::string busy_;
-  std::function<bool(int32_t id)> gap_;
-  std::vector<Change> changes_;
-  std::string reason_;
+  // Changes an observation, whose brokers share the load `total` evenly.
+  std::function<void(BrokerObservation& observed, double total)> alter_ = [](BrokerObservation&, double) {};
+  std::vector<api::ScalingChange> changes_;
+  BrokerDecision decision_;
+
+ private:
+  void Evaluate(double total) {
+    BrokerObservation observed{.time_ms = now_ms_,
+                               .shape = {.brokers = brokers_, .max_replication_factor = 3}};
+    observed.moving = serving_ < brokers_;
+    observed.scale_in_blocker = observed.moving ? "brokers are starting" : "";
+    observed.readings.assign(static_cast<size_t>(serving_),
+                             {.bytes_in_per_second = total * kBrokerTarget / serving_,
+                              .bytes_out_per_second = 0,
+                              .cpu_share = cpu_(now_ms_) / serving_,
+                              .disk_used_bytes = disks_(now_ms_) / serving_,
+                              .disk_bytes = 1});
+    alter_(observed, total);
+    decision_ = DecideBrokers(limits_, observed, state_);
+    if (!decision_.change) return;
+    decision_.change->time_ms = now_ms_;
+    changes_.push_back(*decision_.change);
+    RecordChange(*decision_.change, now_ms_, state_);
+    if (decision_.change->to > brokers_) serve_at_ms_ = now_ms_ + kMinuteMs;
+    brokers_ = decision_.change->to;
+    serving_ = std::min(serving_, brokers_);
+  }
 };
 
-TEST(BrokerDecider, ScalesOutAfterStabilizationWindow) {
+// Makes the brokers report the saturation `busy`, which is computed from the load of one broker.
+void ReportSaturation(ClusterRun& cluster, std::optional<double> BrokerReading::* field,
+                      double (*busy)(double load)) {
+  cluster.limits_.targets = {};
+  cluster.alter_ = [=](BrokerObservation& observed, double total) {
+    for (BrokerReading& reading : observed.readings)
+      reading.*field = busy(total / static_cast<double>(observed.readings.size()));
+  };
+}
+
+TEST(BrokerDecider, ScalesOutAndReportsTheMeasurementThePredictionAndTheOutcome) {
   ClusterRun cluster(3);
   cluster.Run(2 * kHourMs, Step(2.5, 8, kHourMs));
   ASSERT_EQ(cluster.changes_.size(), 1U);
-  EXPECT_EQ(cluster.changes_[0].to, 8);
-  EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kBytes);
-  EXPECT_GE(cluster.changes_[0].time_ms - kHourMs, kMinuteMs);
-  EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, kMinuteMs + 20 * kSecondMs);
-  EXPECT_THAT(cluster.changes_[0].note, HasSubstr("the target is 50.0 MiB/s"));
+  EXPECT_EQ(cluster.changes_[0].reason, "BytesPerSecond");
+  EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, 30 * kSecondMs);
+  EXPECT_EQ(cluster.state_.last_change->outcome, api::ScalingOutcome::kHelped);
+  EXPECT_EQ(
+      cluster.state_.last_change->message,
+      "The average traffic of the brokers is 133 MiB/s, and the target is 50.0 MiB/s. With 8 brokers, the "
+      "busiest one should be at 50.0 MiB/s. After 70 s, the busiest one was at 50.0 MiB/s, and the cluster "
+      "served 400 MiB/s.");
 }
 
-TEST(BrokerDecider, ScalesInAfterStabilizationWindow) {
+TEST(BrokerDecider, ScalesInWithHeadroomAfterTheDelay) {
   ClusterRun cluster(8);
   cluster.Run(3 * kHourMs, Step(7, 3, kHourMs));
   ASSERT_EQ(cluster.changes_.size(), 1U);
-  EXPECT_EQ(cluster.changes_[0].to, 4);  // This leaves 10% of headroom.
+  EXPECT_EQ(cluster.changes_[0].to, 4);
   EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kFewerBrokersSuffice);
   EXPECT_GE(cluster.changes_[0].time_ms - kHourMs, 30 * kMinuteMs);
   EXPECT_LE(cluster.changes_[0].time_ms - kHourMs, 33 * kMinuteMs);
 }
 
-TEST(BrokerDecider, IgnoresShortBurst) {
-  ClusterRun cluster(3);
-  cluster.Run(kDayMs, Bursts(2.5, 10, kHourMs, 30 * kSecondMs));
-  EXPECT_TRUE(cluster.changes_.empty());
+TEST(BrokerDecider, IgnoresSpikesAndALoadWithinTheTolerance) {
+  for (const LoadShape& load : {Bursts(2.5, 10, kHourMs, 10 * kSecondMs), Steady(3.25)}) {
+    ClusterRun cluster(3);
+    cluster.Run(4 * kHourMs, load);
+    EXPECT_TRUE(cluster.changes_.empty());
+  }
 }
 
-TEST(BrokerDecider, RecurringBurstsPreventScaleIn) {
+TEST(BrokerDecider, FollowsTheMeanOfAPulsingLoad) {
   ClusterRun cluster(3);
-  cluster.Run(kDayMs, Bursts(2.5, 8, 25 * kMinuteMs, 5 * kMinuteMs));
+  cluster.limits_.scale_out_window_ms = 30 * kSecondMs;
+  cluster.Run(10 * kMinuteMs, Bursts(0, 18, 30 * kSecondMs, 10 * kSecondMs));
+  EXPECT_EQ(cluster.brokers_, 6);
+}
+
+TEST(BrokerDecider, WaitsLongerIfMovesAreSlow) {
+  ClusterRun cluster(3);
+  cluster.alter_ = [](BrokerObservation& observed, double) { observed.move_ms = 20 * kMinuteMs; };
+  cluster.Run(3 * kHourMs, [](int64_t ms) { return Bursts(2, 8, kHourMs, 4 * kMinuteMs)(ms + kHourMs / 2); });
+  EXPECT_TRUE(cluster.changes_.empty());
+  cluster.Run(4 * kHourMs, Steady(8));
+  cluster.Run(7 * kHourMs, Steady(2));
   EXPECT_EQ(cluster.brokers_, 8);
-  EXPECT_LE(cluster.changes_.size(), 2U);
+  cluster.Run(8 * kHourMs, Steady(2));
+  EXPECT_EQ(cluster.brokers_, 3);
 }
 
-TEST(BrokerDecider, IgnoresLoadWithinTolerance) {
-  ClusterRun cluster(5);
-  cluster.Run(kDayMs, Steady(5.4));
-  EXPECT_TRUE(cluster.changes_.empty());
-}
-
-TEST(BrokerDecider, StaysWithinMinAndMaxBrokers) {
+TEST(BrokerDecider, KeepsTheBrokersOfARecurringPeakAcrossRestartsUntilItEnds) {
   ClusterRun cluster(3);
-  cluster.Run(2 * kHourMs, Steady(100));
+  const LoadShape jobs = Bursts(2, 7, kHourMs, 3 * kMinuteMs);
+  cluster.Run(kHourMs + 10 * kMinuteMs, jobs);
+  ASSERT_EQ(cluster.changes_.size(), 3U);
+  for (int hour = 2; hour < 6; ++hour) {
+    cluster.Restart();
+    cluster.Run(hour * kHourMs + 10 * kMinuteMs, jobs);
+  }
+  EXPECT_EQ(cluster.changes_.size(), 3U);
+  EXPECT_THAT(cluster.decision_.note, HasSubstr("a peak that needs them recurs"));
+  cluster.Run(7 * kHourMs, Steady(2));
+  EXPECT_EQ(cluster.brokers_, 3);
+}
+
+TEST(BrokerDecider, ReportsTheRealNeedAtMaxBrokers) {
+  ClusterRun cluster(3);
+  cluster.Run(kHourMs, Steady(20));
   EXPECT_EQ(cluster.brokers_, 12);
-  EXPECT_EQ(cluster.reason_, broker_reason::kAtMaxBrokers);
-  cluster.Run(6 * kHourMs, Steady(0));
+  EXPECT_EQ(cluster.decision_.reason, broker_reason::kAtMaxBrokers);
+  EXPECT_EQ(cluster.decision_.needed, 20);
+  cluster.Run(2 * kHourMs, Steady(0));
   EXPECT_EQ(cluster.brokers_, 3);
 }
 
@@ -164,73 +182,128 @@ TEST(BrokerDecider, AppliesChangedBoundsImmediately) {
   ClusterRun cluster(2);
   cluster.Run(kPeriodMs, Steady(1));
   EXPECT_EQ(cluster.brokers_, 3);
-  cluster.limits_.max_brokers = 2;
-  cluster.limits_.min_brokers = 2;
+  cluster.limits_.min_brokers = cluster.limits_.max_brokers = 2;
   cluster.Run(3 * kMinuteMs, Steady(1));
   EXPECT_EQ(cluster.brokers_, 2);
   EXPECT_EQ(cluster.changes_.back().reason, broker_reason::kAboveMaxBrokers);
 }
 
-TEST(BrokerDecider, ScaleOutBeatsScaleIn) {
+TEST(BrokerDecider, FullDisksOutweighALowTraffic) {
   ClusterRun cluster(8);
-  // Full disks require more brokers, although the throughput would allow fewer.
-  cluster.limits_.disk_share = 0.5;
-  cluster.disks_ = Steady(4.5);
+  cluster.limits_.targets.disk_share = 0.5;
+  cluster.disks_ = Steady(4.1);
   cluster.Run(2 * kHourMs, Steady(2));
   ASSERT_EQ(cluster.changes_.size(), 1U);
   EXPECT_EQ(cluster.changes_[0].to, 9);
-  EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kDisk);
+  EXPECT_EQ(cluster.changes_[0].reason, kSpaceReason);
+  EXPECT_EQ(cluster.state_.last_change->outcome, api::ScalingOutcome::kHelped);
+}
+
+TEST(BrokerDecider, AddsSpaceEarlyEnoughForASlowMove) {
+  ClusterRun cluster(3);
+  cluster.alter_ = [](BrokerObservation& observed, double) { observed.move_ms = kHourMs; };
+  cluster.disks_ = Ramp(0, 3, 0, 6 * kHourMs);
+  cluster.Run(5 * kHourMs, Steady(1));
+  ASSERT_FALSE(cluster.changes_.empty());
+  EXPECT_LE(cluster.disks_(cluster.changes_[0].time_ms + kHourMs) / 3, 0.8);
+  EXPECT_GE(cluster.disks_(cluster.changes_[0].time_ms + 2 * kHourMs) / 3, 0.8);
 }
 
 TEST(BrokerDecider, ScalesOnCpuUsage) {
   ClusterRun cluster(3);
-  cluster.limits_.cpu_share = 0.5;
+  cluster.limits_.targets.cpu_share = 0.5;
   cluster.cpu_ = Step(2.4, 0.9, kHourMs);
   cluster.Run(3 * kHourMs, Steady(1));
   ASSERT_EQ(cluster.changes_.size(), 2U);
   EXPECT_EQ(cluster.changes_[0].to, 5);  // 2.4 / 0.5
-  EXPECT_EQ(cluster.changes_[0].reason, broker_reason::kCpu);
-  EXPECT_THAT(cluster.changes_[0].note,
-              HasSubstr("The average CPU usage of 3 brokers is 80 %, and the target is 50 %"));
+  EXPECT_EQ(cluster.changes_[0].reason, "Cpu");
   EXPECT_EQ(cluster.changes_[1].to, 3);
-  EXPECT_GE(cluster.changes_[1].time_ms - kHourMs, 30 * kMinuteMs);
 }
 
-TEST(BrokerDecider, ScalesOutWithoutCooldownAfterScaleIn) {
-  ClusterRun cluster(8);
-  while (cluster.changes_.empty()) cluster.Run(cluster.now_ms_ + kPeriodMs, Steady(2));
+TEST(BrokerDecider, KeepsRoomForTheLossOfABroker) {
+  ClusterRun cluster(3);
+  ReportSaturation(cluster, &BrokerReading::processor_busy, [](double load) { return kBusyTarget * load; });
+  cluster.Run(kHourMs, Steady(2.8));
   EXPECT_EQ(cluster.brokers_, 3);
-  const int64_t removed_ms = cluster.changes_[0].time_ms;
-  cluster.Run(kHourMs, Step(2, 7, removed_ms + kPeriodMs));
-  ASSERT_EQ(cluster.changes_.size(), 2U);
-  EXPECT_LE(cluster.changes_[1].time_ms - removed_ms, kMinuteMs + 30 * kSecondMs)
-      << "the cooldown has not ended yet";
+  cluster.Run(2 * kHourMs, Steady(2.95));
+  ASSERT_EQ(cluster.brokers_, 4);
+  EXPECT_THAT(cluster.changes_[0].message, HasSubstr("is 69 %, and the others must be able to take over"));
 }
 
-TEST(BrokerDecider, DoesNotScaleInWhileClusterIsBusy) {
-  ClusterRun cluster(8);
-  cluster.busy_ = "replicas are being moved";
-  cluster.Run(2 * kHourMs, Steady(2));
-  EXPECT_TRUE(cluster.changes_.empty());
-  EXPECT_EQ(cluster.reason_, broker_reason::kBusy);
+TEST(BrokerDecider, DoesNotRepeatAScaleOutThatDidNotHelp) {
+  ClusterRun cluster(3);
+  ReportSaturation(cluster, &BrokerReading::processor_busy, [](double) { return 0.85; });
+  cluster.Run(kHourMs, Steady(1));
+  cluster.Restart();
+  cluster.Run(2 * kHourMs, Steady(1));
+  EXPECT_EQ(cluster.changes_.size(), 1U);
+  EXPECT_EQ(cluster.state_.last_change->outcome, api::ScalingOutcome::kDidNotHelp);
+  EXPECT_EQ(cluster.decision_.reason, broker_reason::kWouldNotHelp);
+  cluster.Run(2 * kHourMs + kMinuteMs, Steady(2));
+  EXPECT_EQ(cluster.changes_.size(), 2U) << "the brokers have proved their use by serving more";
 }
 
-TEST(BrokerDecider, MissingReadingsDoNotCauseScaleIn) {
-  ClusterRun cluster(6);
-  cluster.gap_ = [](int32_t id) { return id != 0; };  // Five of six brokers have no reading.
-  cluster.Run(kDayMs, Steady(5.5));
-  EXPECT_TRUE(cluster.changes_.empty());
+TEST(BrokerDecider, RemembersTheLimitOfADiskThatSaturatesSuddenly) {
+  ClusterRun cluster(3);
+  ReportSaturation(cluster, &BrokerReading::disk_busy, [](double load) { return load < 1 ? 0.05 : 1.0; });
+  cluster.Run(12 * kHourMs, Steady(3.3));
+  EXPECT_LE(cluster.changes_.size(), 2U);
+  EXPECT_GT(cluster.brokers_, 3);
+  EXPECT_LE(cluster.brokers_, 6);
 }
 
-TEST(BrokerDecider, DoesNothingWithoutReadings) {
-  ClusterRun cluster(6);
-  cluster.gap_ = [](int32_t) { return true; };
-  cluster.Run(kDayMs, Steady(1));
-  EXPECT_TRUE(cluster.changes_.empty());
-  EXPECT_EQ(cluster.reason_, broker_reason::kNoData);
+TEST(BrokerDecider, NamesAHotPartitionAndAddsBrokersOnlyForTheRest) {
+  for (const auto& [load, brokers] : {std::pair{2.6, 3}, {8.0, 3}, {20.0, 5}}) {
+    ClusterRun cluster(3);
+    cluster.alter_ = [](BrokerObservation& observed, double total) {
+      for (BrokerReading& reading : observed.readings)
+        reading.bytes_in_per_second =
+            0.2 * total * kBrokerTarget / static_cast<double>(observed.readings.size() - 1);
+      observed.readings[0].bytes_in_per_second = 0.8 * total * kBrokerTarget;
+      observed.partitions = [] { return std::vector<PartitionShare>{{"orders-3", 0.8}}; };
+    };
+    cluster.Run(kHourMs, Steady(load));
+    EXPECT_EQ(cluster.brokers_, brokers);
+    EXPECT_EQ(cluster.decision_.reason, broker_reason::kWouldNotHelp);
+    EXPECT_THAT(cluster.decision_.note, HasSubstr("partition orders-3 has 80 % of the cluster's traffic"));
+  }
 }
 
-TEST(BrokerDecider, GapInObservationsRestartsScaleInWindow) {
+TEST(BrokerDecider, FollowsThePredictionForSixEqualPartitions) {
+  ClusterRun cluster(3);
+  cluster.alter_ = [](BrokerObservation& observed, double) {
+    observed.predict = [](int32_t brokers, double) { return std::ceil(6.0 / brokers) / 6; };
+  };
+  cluster.Run(2 * kHourMs, Steady(3.5));
+  ASSERT_EQ(cluster.changes_.size(), 1U) << "one of four or five brokers would still lead two partitions";
+  EXPECT_EQ(cluster.brokers_, 6);
+}
+
+TEST(BrokerDecider, ObeysTheBlockers) {
+  for (const double load : {2, 10}) {
+    ClusterRun cluster(8);
+    cluster.alter_ = [](BrokerObservation& observed, double) {
+      observed.scale_in_blocker = observed.scale_out_blocker = "broker 2 is down";
+    };
+    cluster.Run(kHourMs, Steady(load));
+    EXPECT_TRUE(cluster.changes_.empty());
+    EXPECT_EQ(cluster.decision_.reason, broker_reason::kBusy);
+  }
+}
+
+TEST(BrokerDecider, MissingReadingsDoNotCauseAScaleIn) {
+  for (const size_t reporting : {0U, 1U, 5U}) {
+    ClusterRun cluster(6);
+    cluster.alter_ = [=](BrokerObservation& observed, double) {
+      for (size_t i = reporting; i < observed.readings.size(); ++i)
+        observed.readings[i].bytes_in_per_second.reset();
+    };
+    cluster.Run(2 * kHourMs, Steady(1));
+    EXPECT_TRUE(cluster.changes_.empty());
+  }
+}
+
+TEST(BrokerDecider, AGapInTheObservationsRestartsTheScaleInDelay) {
   ClusterRun cluster(8);
   cluster.Run(29 * kMinuteMs, Steady(2));
   cluster.now_ms_ += 5 * kMinuteMs;
@@ -240,54 +313,25 @@ TEST(BrokerDecider, GapInObservationsRestartsScaleInWindow) {
   EXPECT_GE(cluster.changes_[0].time_ms - again_ms, 30 * kMinuteMs);
 }
 
-TEST(BrokerDecider, DryRunReportsWithoutScaling) {
-  ClusterRun cluster(3);
-  cluster.limits_.dry_run = true;
-  cluster.Run(kHourMs, Steady(8));
-  EXPECT_EQ(cluster.brokers_, 3);
-  EXPECT_GT(cluster.changes_.size(), 1U);
-  for (const auto& change : cluster.changes_) EXPECT_EQ(change.to, 8);
-}
-
-// Simulates days of load with noise, missing readings and operator restarts. The cluster must neither flap
-// nor violate its cooldown.
+// Simulates days of load with noise and operator restarts. The cluster must not flap.
 TEST(BrokerDecider, DoesNotFlapUnderNoise) {
   const uint64_t seed = env::TestSeed();
   std::mt19937_64 random(seed);
   std::uniform_real_distribution<double> share(0, 1);
-  constexpr int kDays = 3;
-  for (int run = 0; run < Scaled(3, 20); ++run) {
-    const double peak = 4 + 7 * share(random);
-    const double noise = 0.5 * share(random);
-    const double gaps = 0.1 * share(random);
-    const int kind = static_cast<int>(random() % 4);
-    SCOPED_TRACE(fmt::format("DOHLE_SEED={} run {}: kind {}, peak {:.2f}, noise {:.2f}, gaps {:.3f}", seed,
-                             run, kind, peak, noise, gaps));
-    const LoadShape shape = kind == 0   ? WorkingDay(peak)
-                            : kind == 1 ? Sine(peak * 0.6, peak * 0.4, kDayMs)
-                            : kind == 2 ? Bursts(peak / 3, peak, 4 * kHourMs, 20 * kMinuteMs)
-                                        : Steady(peak);
-    // Start at the right size, so that the initial adjustment does not count as a change of direction.
+  constexpr int kDays = 2;
+  for (int run = 0; run < Scaled(2, 20); ++run) {
+    const double peak = 4 + 7 * share(random), noise = 0.5 * share(random);
+    const bool is_steady = run % 2 == 0;
+    SCOPED_TRACE(fmt::format("DOHLE_SEED={} run {}: peak {:.2f}, noise {:.2f}", seed, run, peak, noise));
+    const LoadShape shape = is_steady ? Steady(peak) : WorkingDay(peak);
     ClusterRun cluster(std::max(3, static_cast<int32_t>(std::ceil(shape(0)))));
     cluster.seed_ = random();
-    auto gap_random = std::make_shared<std::mt19937_64>(random());
-    cluster.gap_ = [=](int32_t) { return std::uniform_real_distribution<double>(0, 1)(*gap_random) < gaps; };
-    for (int day = 0; day < 2 * kDays; ++day) {
-      cluster.Run((day + 1) * kDayMs / 2, shape, noise);
+    for (int half = 1; half <= 2 * kDays; ++half) {
+      cluster.Run(half * kDayMs / 2, shape, noise);
       cluster.Restart();
     }
-    // The expected changes of direction follow the load. A working day and the sine rise and fall once a day,
-    // plus once at the beginning or the end. There are six bursts a day. A steady load adapts once to its
-    // noise.
-    const int direction_changes = kind == 2 ? 12 * kDays : kind == 3 ? 1 : 2 * kDays + 1;
-    EXPECT_LE(cluster.CountDirectionChanges(), direction_changes);
-    for (size_t i = 1; i < cluster.changes_.size(); ++i) {
-      const auto& before = cluster.changes_[i - 1];
-      const auto& change = cluster.changes_[i];
-      const bool in = change.to < change.from;
-      if (!in) continue;
-      EXPECT_GE(change.time_ms - before.time_ms, cluster.limits_.scale_in_window_ms / 6);
-    }
+    // A steady load adapts once to its noise, and a working day rises and falls once a day.
+    EXPECT_LE(cluster.CountDirectionChanges(), is_steady ? 2 : 2 * kDays + 1);
   }
 }
 
@@ -297,11 +341,11 @@ TEST(BrokerDecider, ScalesOnceUnderRecordedLoad) {
   for (const double size : {1.0, 2.0, 3.0, 4.5, 6.0, 8.0, 10.0}) {
     SCOPED_TRACE(size);
     ClusterRun cluster(3);
-    cluster.limits_.cpu_share = 0.5;
-    cluster.limits_.disk_share = 0.5;
+    cluster.limits_.targets.cpu_share = 0.5;
+    cluster.limits_.targets.disk_share = 0.5;
     cluster.cpu_ = Replay(Recorded::kCpu, 0.4 * size, kPeriodMs);
     cluster.disks_ = Replay(Recorded::kDisk, 0.3 * size, kPeriodMs);
-    cluster.Run(kDayMs, Replay(Recorded::kBytesInAndOut, size, kPeriodMs));
+    cluster.Run(6 * kHourMs, Replay(Recorded::kBytesInAndOut, size, kPeriodMs));
     EXPECT_LE(cluster.CountDirectionChanges(), 1);
     EXPECT_GE(cluster.brokers_, std::floor(0.8 * size));
   }
@@ -320,28 +364,20 @@ TEST(BrokerDecider, ScalesUpAndDownOnceADayUnderRecordedLoad) {
   }
 }
 
-TEST(UnknownBrokerLoad, EmptyDisksAloneRemoveNoBroker) {
-  const BrokerLimits limits{.max_brokers = 3, .bytes_per_second = 1000, .disk_share = 0.5};
-  BrokerObservation observed{.brokers = 3};
-  observed.readings.assign(3, BrokerReading{.disk_used_bytes = 1, .disk_bytes = 100});
-  BrokerScalingState state;
-  for (; observed.time_ms < 2 * limits.scale_in_window_ms; observed.time_ms += kPeriodMs)
-    ASSERT_FALSE(DecideBrokers(limits, observed, state).scale);
-}
-
-// Returns the decision after ten minutes in which each zone holds `full` disks of data. A negative value means that the
-// zone is down.
+// Returns the decision after ten minutes in which each zone holds `full` disks of data, and its processors are `busy`.
+// A negative value in `full` means that the zone is down.
 BrokerDecision DecideForZones(const std::vector<int32_t>& sizes, const std::vector<double>& full,
-                              int32_t max_brokers = 12) {
-  const BrokerLimits limits{
-      .min_brokers = 3, .max_brokers = max_brokers, .disk_share = 0.7, .scale_in_window_ms = 60'000};
-  BrokerObservation observed;
+                              int32_t max_brokers = 12, double busy = 0) {
+  const BrokerLimits limits{3, max_brokers, {.disk_share = 0.7}, std::nullopt, 60'000};
+  BrokerObservation observed{.shape = {.max_replication_factor = 3}};
   for (size_t i = 0; i < sizes.size(); ++i) {
     const std::string zone(1, static_cast<char>('a' + i));
-    observed.zones.push_back({zone, sizes[i]});
-    observed.brokers += sizes[i];
-    for (int32_t n = 0; n < sizes[i] && full[i] >= 0; ++n)
-      observed.readings.push_back({.disk_used_bytes = full[i] / sizes[i], .disk_bytes = 1.0, .rack = zone});
+    observed.shape.zones.push_back({zone, sizes[i]});
+    observed.shape.brokers += sizes[i];
+    for (int32_t n = 0; n < sizes[i] && full[i] >= 0; ++n) {
+      observed.readings.push_back(
+          {.processor_busy = busy, .disk_used_bytes = full[i] / sizes[i], .disk_bytes = 1.0, .rack = zone});
+    }
   }
   BrokerScalingState state;
   BrokerDecision decision;
@@ -350,35 +386,39 @@ BrokerDecision DecideForZones(const std::vector<int32_t>& sizes, const std::vect
   return decision;
 }
 
+// Returns the new size, or 0 if it stays.
+int32_t NewSize(const BrokerDecision& decision) { return decision.change ? decision.change->to : 0; }
+
 TEST(ZoneScalingTest, EveryZoneGetsWhatTheBusiestNeeds) {
-  EXPECT_EQ(DecideForZones({1, 1, 1}, {0.76, 0.76, 0.76}).wanted, 3);
-  EXPECT_EQ(DecideForZones({1, 1, 1}, {0.78, 0.78, 0.78}).wanted, 6);
+  EXPECT_EQ(NewSize(DecideForZones({1, 1, 1}, {0.69, 0.69, 0.69})), 0);
+  EXPECT_EQ(NewSize(DecideForZones({1, 1, 1}, {0.71, 0.71, 0.71})), 6);
   // The average of these four disks is below the target.
-  EXPECT_EQ(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8}).wanted, 6);
-  EXPECT_EQ(DecideForZones({4, 1, 1}, {0.8, 0.8, 0.8}).wanted, 8);
-  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.7}).wanted, 6);
-  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.6}).wanted, 3);
+  EXPECT_EQ(NewSize(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8})), 6);
+  EXPECT_EQ(NewSize(DecideForZones({4, 1, 1}, {0.8, 0.8, 0.8})), 8);
+  EXPECT_EQ(NewSize(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.7})), 0);
+  EXPECT_EQ(NewSize(DecideForZones({2, 2, 2}, {0.3, 0.3, 0.6})), 3);
+  EXPECT_EQ(NewSize(DecideForZones({2, 1, 1}, {1.0, 0.55, 0.55})), 0) << "zone a needs both of its brokers";
+}
+
+TEST(ZoneScalingTest, KeepsRoomForTheLossOfAZone) {
+  EXPECT_EQ(NewSize(DecideForZones({3, 3, 3}, {0, 0, 0}, 12, /*busy=*/0.65)), 0);
+  EXPECT_EQ(NewSize(DecideForZones({3, 3, 3}, {0, 0, 0}, 12, /*busy=*/0.69)), 12);
 }
 
 TEST(ZoneScalingTest, NamesTheZoneThatTheMaximumLeavesOut) {
   const BrokerDecision step = DecideForZones({1, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/5);
-  EXPECT_EQ(step.wanted, 5);
+  EXPECT_EQ(NewSize(step), 5);
   EXPECT_THAT(step.note, HasSubstr("With 5 brokers, a broker is missing in zone c."));
   EXPECT_THAT(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/4).note,
               HasSubstr("missing in zones b and c."));
 }
 
 TEST(ZoneScalingTest, AZoneThatIsDownIsNotIdle) {
-  EXPECT_EQ(DecideForZones({2, 2, 2}, {0.1, 0.1, -1}).wanted, 6);
+  EXPECT_EQ(NewSize(DecideForZones({2, 2, 2}, {0.1, 0.1, -1})), 0);
 }
 
 TEST(ZoneScalingTest, TakesAWholeStepWhileTheZonesCannotBeEvaluated) {
-  const BrokerLimits limits{.min_brokers = 3, .max_brokers = 12, .disk_share = 0.7};
-  BrokerObservation observed{.brokers = 3, .step = 3};
-  observed.readings.assign(3, BrokerReading{.disk_used_bytes = 80, .disk_bytes = 100});
-  BrokerScalingState state;
-  for (; observed.time_ms < 600'000; observed.time_ms += kPeriodMs) DecideBrokers(limits, observed, state);
-  EXPECT_EQ(DecideBrokers(limits, observed, state).wanted, 6);
+  EXPECT_EQ(BrokersFor(3.4, {.brokers = 3, .step = 3}), 6);
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "operator/reconcile/autoscaling/scaler_report.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 namespace dohle::reconcile::autoscaling {
@@ -32,26 +31,12 @@ std::optional<double> LargestLagSeconds(const PartitionObservation& observed, co
 
 ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& observed,
                           const BrokerDecision& decision) {
-  ScalerReport report{{}, limits.min_brokers, limits.max_brokers, decision.wanted, decision.reason};
-  const auto add = [&](std::string_view metric, double target, auto read) {
-    if (target <= 0) return;
-    std::map<std::string_view, std::pair<double, int>> sums;
-    for (const BrokerReading& reading : observed.readings) {
-      const std::optional<double> value = read(reading);
-      if (!value) continue;
-      auto& [sum, count] = sums[observed.zones.empty() ? std::string_view() : std::string_view(reading.rack)];
-      sum += *value;
-      ++count;
-    }
-    // The busiest zone decides.
-    std::optional<double> highest;
-    for (const auto& [zone, total] : sums)
-      highest = std::max(highest.value_or(0), total.first / total.second);
-    report.inputs.push_back({metric, target, highest});
-  };
-  add(kBytesInput, limits.bytes_per_second, [](const BrokerReading& r) { return r.bytes_per_second; });
-  add("cpu_ratio", limits.cpu_share, [](const BrokerReading& r) { return r.cpu_share; });
-  add("disk_ratio", limits.disk_share, DiskShare);
+  ScalerReport report{{}, limits.min_brokers, limits.max_brokers, decision.needed, decision.reason};
+  std::vector<Usage> usages = ActivityOf(limits.targets, observed.shape, observed.readings);
+  if (auto space = SpaceOf(limits.targets, observed.shape, observed.readings))
+    usages.push_back(*std::move(space));
+  for (const Usage& usage : usages)
+    report.inputs.push_back({usage.resource->metric, usage.target, usage.mean});
   return report;
 }
 

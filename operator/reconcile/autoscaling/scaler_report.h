@@ -29,7 +29,7 @@ struct ScalerReport {
 // Reports by the key of the Kafka cluster (see KafkaKey()) and the topic, which is empty for a Cluster.
 using ScalerReports = std::map<std::pair<std::string, std::string>, ScalerReport>;
 
-// Returns the report for a Cluster. Each input is the mean of the brokers that have a reading.
+// Returns the report for a Cluster. It has the inputs that some broker has measured, as the mean of the busiest zone.
 ScalerReport BrokerReport(const BrokerLimits& limits, const BrokerObservation& observed,
                           const BrokerDecision& decision);
 

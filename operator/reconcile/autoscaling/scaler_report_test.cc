@@ -6,15 +6,13 @@ namespace dohle::reconcile::autoscaling {
 namespace {
 
 TEST(ScalerReportTest, AveragesTheBrokersThatHaveAReading) {
-  BrokerObservation observed;
-  observed.readings = {{.bytes_per_second = 10, .cpu_share = 1}, {.bytes_per_second = 30}, {}};
-  const ScalerReport report =
-      BrokerReport({.max_brokers = 5, .bytes_per_second = 50, .disk_share = 0.8}, observed, {.wanted = 3});
-  ASSERT_EQ(report.inputs.size(), 2u) << "the CPU has no target";
-  EXPECT_EQ(report.inputs[0].value, 20);
-  EXPECT_EQ(report.inputs[0].target, 50);
-  EXPECT_EQ(report.inputs[1].metric, "disk_ratio");
-  EXPECT_EQ(report.inputs[1].value, std::nullopt);
+  BrokerObservation observed{.shape = {.brokers = 3}};
+  observed.readings = {{.cpu_share = 1, .processor_busy = 0.25}, {.processor_busy = 0.75}, {}};
+  const ScalerReport report = BrokerReport({.max_brokers = 5}, observed, {.needed = 3});
+  ASSERT_EQ(report.inputs.size(), 1u) << "the CPU has no target, and the disks have no reading";
+  EXPECT_EQ(report.inputs[0].metric, "processor_busy_ratio");
+  EXPECT_EQ(report.inputs[0].value, 0.5);
+  EXPECT_EQ(report.inputs[0].target, kBusyTarget);
 }
 
 TEST(ScalerReportTest, DividesTheThroughputAndKeepsTheLagBetweenMeasurements) {

@@ -7,9 +7,7 @@
 #include "operator/reconcile/kafka/topology_queries.h"
 
 namespace dohle::reconcile {
-namespace {
 
-// A partition has no rates if the broker did not lead it both times, or if its counters started again.
 void AddPartitionRates(const BrokerInterval& broker, std::vector<TrafficSample>* rates) {
   for (const auto& [name, topic] : broker.after->topics) {
     const auto& led_before = broker.before->TopicOrEmpty(name).partitions;
@@ -22,8 +20,6 @@ void AddPartitionRates(const BrokerInterval& broker, std::vector<TrafficSample>*
     }
   }
 }
-
-}  // namespace
 
 void BrokerTraffic::Update(SampleRef sample, env::MonotonicTime now, std::span<const PodState> pods,
                            Topology* topology) {

@@ -4,6 +4,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "operator/reconcile/balancing/traffic_history.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
@@ -14,6 +15,10 @@ namespace dohle::reconcile {
 // The shortest time between two rounds of the TrafficHistory. It is a little less than kClusterResync, so that
 // every reconcile of an idle Cluster adds a round. It grows with the number of partitions (resync_interval.h).
 inline constexpr absl::Duration kTrafficRoundInterval = absl::Seconds(8);
+
+// Appends the rates of the partitions that `broker` leads to `rates`. A partition has none if the broker did not lead it
+// at both ends of the interval, or if its counters started again.
+void AddPartitionRates(const BrokerInterval& broker, std::vector<TrafficSample>* rates);
 
 class BrokerTraffic {
  public:

@@ -2,13 +2,29 @@
 
 #include <algorithm>
 
+#include "operator/api/quantity.h"
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/state/node.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/broker_config.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile::autoscaling {
+namespace {
+
+// Growing a volume is much cheaper than adding a broker, so it comes first.
+int64_t ReachableBytes(const std::vector<api::StorageVolume>& volumes, const Claim& claim,
+                       const VolumeUsage& usage) {
+  const auto volume = std::ranges::find(volumes, claim.volume, &api::StorageVolume::name);
+  if (volume == volumes.end() || !volume->auto_grow) return usage.total_bytes;
+  // A volume that is well beyond its threshold evidently cannot grow.
+  const int64_t stuck_percent = (volume->auto_grow->when_used_percent + 100) / 2;
+  if (usage.used_bytes > usage.total_bytes / 100 * stuck_percent) return usage.total_bytes;
+  return std::max(usage.total_bytes, api::ParseQuantity(volume->auto_grow->max_size).value_or(0));
+}
+
+}  // namespace
 
 int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topology) {
   size_t min_brokers = 1;
@@ -24,6 +40,8 @@ std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const Li
                                         const Topology& topology) {
   std::vector<BrokerReading> readings;
   const Nodes nodes = ObserveNodes(cluster, live);
+  const std::vector<api::StorageVolume> volumes =
+      resources::VolumesOf(cluster.spec, resources::Role::kBroker);
   for (const BrokerInfo& broker : topology.brokers) {
     BrokerReading reading{.rack = nodes[broker.id.value()].zone};
     for (const Claim& claim : nodes[broker.id.value()].claims) {
@@ -32,7 +50,8 @@ std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const Li
       const VolumeUsage usage = VolumeUsageOf(*log_dir, claim);
       if (usage.used_bytes < 0 || usage.total_bytes <= 0) continue;
       reading.disk_used_bytes = reading.disk_used_bytes.value_or(0) + static_cast<double>(usage.used_bytes);
-      reading.disk_bytes = reading.disk_bytes.value_or(0) + static_cast<double>(usage.total_bytes);
+      reading.disk_bytes =
+          reading.disk_bytes.value_or(0) + static_cast<double>(ReachableBytes(volumes, claim, usage));
     }
     if (reading.disk_bytes) readings.push_back(reading);
   }
@@ -48,7 +67,7 @@ std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const Br
     (listed == zones.end() ? zones.emplace_back(BrokerZone{zone.name}) : *listed).brokers = zone.brokers;
   }
   const int32_t replicas =
-      std::max(observed.max_replication_factor, resources::DefaultReplicasFor(observed.brokers));
+      std::max(observed.shape.max_replication_factor, resources::DefaultReplicasFor(observed.shape.brokers));
   if (zones.size() < 2 || (cluster.spec.zones.empty() && std::ssize(zones) > replicas)) return {};
   int32_t brokers = 0;
   for (const BrokerZone& zone : zones) brokers += zone.brokers;
@@ -58,7 +77,7 @@ std::vector<BrokerZone> ZonesToEvaluate(const ClusterResource& cluster, const Br
     if (std::ranges::count(zones, reading.rack, &BrokerZone::name) == 0) return {};
     disks += reading.disk_bytes ? 1 : 0;
   }
-  if (!cluster.spec.zones.empty() && std::max(brokers, disks) > observed.brokers) return {};
+  if (!cluster.spec.zones.empty() && std::max(brokers, disks) > observed.shape.brokers) return {};
   return zones;
 }
 

@@ -18,7 +18,7 @@ int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topolo
 // Returns one reading with the used and the total bytes for each broker that reports its volumes. A volume
 // that shares its file system, such as a directory on the node, counts with the bytes of its replicas and the
 // size of its claim. The usage of the file system is ignored there, because adding brokers would not free the
-// space that other programs use.
+// space that other programs use. A volume that grows automatically counts with its largest size.
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology);
 

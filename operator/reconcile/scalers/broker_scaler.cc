@@ -10,9 +10,12 @@
 #include "operator/api/encode.h"
 #include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
-#include "operator/reconcile/common/foreign_time.h"
+#include "operator/reconcile/balancing/broker_traffic.h"
+#include "operator/reconcile/common/conditions.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/scalers/broker_forecast.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
 #include "operator/reconcile/state/node.h"
 #include "operator/reconcile/state/records_lost.h"
@@ -39,6 +42,33 @@ double CoresOf(const api::RawJson& resources) {
     if (millicores > 0) return static_cast<double>(*millicores) / 1000;
   }
   return 1;
+}
+
+// Returns true until the brokers of the spec have started or left, and the balancer has spread the load over them.
+bool IsMoving(const ClusterResource& cluster) {
+  const api::ClusterStatus& status = cluster.status;
+  const api::Condition* balanced = api::FindCondition(status.conditions, kBalancedCondition);
+  if (balanced == nullptr) return false;
+  if (status.observed_generation != cluster.meta.generation || status.replicas != cluster.spec.brokers)
+    return true;
+  if (balanced->reason == kReasonNotCompared) return cluster.spec.balance.mode != api::BalanceMode::kDisabled;
+  return balanced->reason != kReasonNoMovesLeft && balanced->reason != kReasonBlocked;
+}
+
+// The balancer moves no load while a broker is down, so a new broker would stay idle.
+std::string ScaleOutBlocker(const Topology& topology) {
+  for (const BrokerInfo& broker : topology.brokers) {
+    if (broker.fenced && ReplicasOn(topology, broker.id) > 0)
+      return fmt::format("broker {} is down, and replicas move only while all brokers serve",
+                         broker.id.value());
+  }
+  return "";
+}
+
+std::vector<TrafficSample> PartitionTraffic(const SampleWindow& window) {
+  std::vector<TrafficSample> traffic;
+  for (const BrokerInterval& broker : window.brokers()) AddPartitionRates(broker, &traffic);
+  return traffic;
 }
 
 }  // namespace
@@ -106,20 +136,23 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
   cluster = Cluster();
   cluster.uid = resource.meta.uid;
   cluster.status = resource.autoscaling;
-  if (cluster.status && cluster.status->scaled_ms != 0) {
-    const int64_t ago_ms =
-        CertainAgeMs(cluster.status->scaled_ms, dependencies_.executor.clock().WallTimeMs());
-    cluster.state.scaled_ms = NowMs() - ago_ms;
-    // The direction is not recorded. Assuming a scale-out only delays the next one until the cooldown ends.
-    cluster.state.scaled_out = true;
-  }
+  if (!cluster.status) return cluster;
+  // A difference between the clocks of two operators only changes how long brokers are kept.
+  const int64_t now_ms = NowMs(), offset_ms = now_ms - dependencies_.executor.clock().WallTimeMs();
+  cluster.state.last_change = cluster.status->last_change;
+  if (const auto& change = cluster.status->last_change)
+    cluster.state.changed_ms = std::min(change->time_ms + offset_ms, now_ms);
+  if (const auto& peak = cluster.status->recurring_peak)
+    cluster.state.peaks.Restore(
+        {peak->brokers, std::min(peak->seen_ms + offset_ms, now_ms), peak->until_ms + offset_ms});
   return cluster;
 }
 
 env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   Cluster& cluster = ClusterOf(*resource);
-  const bool disks_due = !cluster.disks_ms || NowMs() - *cluster.disks_ms >= kDiskRefreshIntervalMs;
-  if (disks_due) co_await ReadDiskUsage(resource, &cluster);
+  const bool moves_ended = std::exchange(cluster.was_moving, IsMoving(*resource)) && !cluster.was_moving;
+  if (moves_ended || !cluster.disks_ms || NowMs() - *cluster.disks_ms >= kDiskRefreshIntervalMs)
+    co_await ReadTopology(resource, &cluster);
   const SampleRef sample = dependencies_.samples(ToString(resource->meta.name));
   const bool sampled = cluster.window.Advance(sample, dependencies_.executor.clock().Now());
   const bool ignored = dependencies_.locate(resource->meta.name).ignored;
@@ -137,14 +170,17 @@ env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   cluster.busy = false;
 }
 
-BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, const Cluster& cluster) const {
-  BrokerObservation observed{.time_ms = NowMs(),
-                             .brokers = resource.spec.brokers,
-                             .readings = cluster.disks,
-                             .scale_in_blocker = ScaleInBlocker(resource),
-                             .max_replication_factor = cluster.max_replication_factor};
+BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, Cluster& cluster) const {
+  BrokerObservation observed{
+      .time_ms = NowMs(),
+      .shape = {.brokers = resource.spec.brokers, .max_replication_factor = cluster.max_replication_factor},
+      .readings = cluster.disks,
+      .scale_in_blocker = ScaleInBlocker(resource),
+      .scale_out_blocker = ScaleOutBlocker(cluster.topology),
+      .moving = IsMoving(resource)};
   if (cluster.disks_ms && observed.time_ms - *cluster.disks_ms > kMaxDiskAgeMs) {
     observed.readings.clear();
+    observed.scale_out_blocker.clear();
     if (observed.scale_in_blocker.empty()) observed.scale_in_blocker = "the usage of the disks is unknown";
   }
   const double cores = CoresOf(resource.spec.resources);
@@ -153,18 +189,36 @@ BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, const C
     const Nodes nodes = ObserveNodes(resource, dependencies_.live(resource.meta.name));
     for (const auto& [id, node] : nodes.by_id) zone_of_host[node.pod.pod_ip] = node.zone;
   }
+  double busiest_bytes = 0;
   for (const BrokerInterval& broker : cluster.window.brokers()) {
     // The Pod has been replaced since the sample was taken.
     if (resource.spec.rack_topology_key && !zone_of_host.contains(broker.host)) continue;
     BrokerReading& reading = observed.readings.emplace_back();
     reading.rack = zone_of_host[broker.host];
-    const std::optional<double> in = broker.Rate(&BrokerPage::bytes_in);
-    const std::optional<double> out = broker.Rate(&BrokerPage::bytes_out);
-    if (in && out) reading.bytes_per_second = *in + *out;
+    reading.bytes_in_per_second = broker.Rate(&BrokerPage::bytes_in);
+    reading.bytes_out_per_second = broker.Rate(&BrokerPage::bytes_out);
     if (const auto cpu = broker.Rate(&BrokerPage::cpu_seconds)) reading.cpu_share = *cpu / cores;
+    reading.processor_busy = broker.Rate(&BrokerPage::processor_busy_seconds);
+    reading.disk_busy = broker.Rate(&BrokerPage::disk_busy_seconds);
+    // A broker receives each write once for every replica that it has.
+    busiest_bytes = std::max({busiest_bytes, reading.bytes_out_per_second.value_or(0),
+                              reading.bytes_in_per_second.value_or(0) * cluster.max_replication_factor});
   }
-  observed.zones = ZonesToEvaluate(resource, observed);
-  observed.step = std::max(static_cast<int32_t>(resource.spec.zones.size()), 1);
+  observed.shape.zones = ZonesToEvaluate(resource, observed);
+  observed.shape.step = std::max(static_cast<int32_t>(resource.spec.zones.size()), 1);
+  observed.move_ms = MoveMs(cluster.topology, resource.spec.balance, busiest_bytes);
+  observed.partitions = [&cluster, known = std::optional<std::vector<PartitionShare>>()]() mutable {
+    if (!known) known = BusiestPartitions(PartitionTraffic(cluster.window));
+    return *known;
+  };
+  observed.predict = [&resource, &cluster](int32_t brokers, double max_share) {
+    const auto [entry, is_new] = cluster.predictions.try_emplace(brokers);
+    if (is_new) {
+      entry->second = PredictBusiestShare(cluster.topology, PartitionTraffic(cluster.window),
+                                          resource.spec.balance, brokers, max_share);
+    }
+    return entry->second;
+  };
   return observed;
 }
 
@@ -173,7 +227,8 @@ absl::Duration BrokerScaler::SampleInterval(const std::string& key) const {
   return std::ranges::any_of(clusters_, has_key) ? kBrokerEvaluationInterval : absl::InfiniteDuration();
 }
 
-env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
+env::Task<void> BrokerScaler::ReadTopology(Ref resource, Cluster* cluster) {
+  cluster->predictions.clear();
   const std::optional<KafkaAddress> address = dependencies_.locate(resource->meta.name).address;
   if (!address) co_return;
   const StatusOr<std::shared_ptr<KafkaClient>> kafka = dependencies_.kafka.Get(*address);
@@ -195,63 +250,77 @@ env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
     co_return;
   }
   cluster->disks = DiskReadings(*resource, dependencies_.live(resource->meta.name), topology);
+  cluster->topology = std::move(topology);
   cluster->disks_ms = NowMs();
 }
 
+api::AutoscalingStatus BrokerScaler::MemoryOf(const Cluster& cluster) const {
+  api::AutoscalingStatus status{.last_change = cluster.state.last_change};
+  if (const std::optional<RecurringPeak> peak = cluster.state.peaks.recurring()) {
+    const int64_t offset_ms = dependencies_.executor.clock().WallTimeMs() - NowMs();
+    status.recurring_peak = {peak->demand, peak->seen_ms + offset_ms, peak->until_ms + offset_ms};
+  }
+  return status;
+}
+
 env::Task<void> BrokerScaler::ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision) {
-  const int64_t wall_ms = dependencies_.executor.clock().WallTimeMs();
-  api::AutoscalingStatus status = cluster->status.value_or(api::AutoscalingStatus());
-  const bool same = cluster->status && status.reason == decision.reason && status.wanted == decision.wanted;
-  const bool dry_run = resource->spec.autoscaling->dry_run;
-  if (decision.scale && !dry_run) co_await Scale(resource, cluster, &decision);
-  const bool scaled = decision.scale && !dry_run;
-  if (same && !scaled) co_return;
-  if (!decision.scale && cluster->status && NowMs() - cluster->written_ms < kMinStatusIntervalMs) co_return;
-  const bool already_recommended = dry_run && decision.scale && status.reason == decision.reason &&
-                                   decision.wanted <= status.wanted &&
-                                   NowMs() - cluster->written_ms < kRecommendationHoldMs;
-  if (already_recommended) co_return;
-  if (decision.scale && dry_run) {
+  const bool advises = decision.change && resource->spec.autoscaling->dry_run;
+  if (decision.change && !advises) co_await Scale(resource, cluster, &decision);
+  const api::AutoscalingStatus stored = cluster->status.value_or(api::AutoscalingStatus());
+  api::AutoscalingStatus status = MemoryOf(*cluster);
+  const auto expiry_minute = [](const api::AutoscalingStatus& of) {
+    return of.recurring_peak ? of.recurring_peak->until_ms / 60'000 : 0;
+  };
+  const bool same_reason = stored.reason == decision.reason;
+  const bool same_decision = same_reason && stored.wanted == decision.needed;
+  const int64_t age_ms = NowMs() - cluster->written_ms;
+  if (cluster->status && status.last_change == stored.last_change) {
+    if (same_decision && std::abs(expiry_minute(status) - expiry_minute(stored)) <= 1) co_return;
+    if (!advises && age_ms < kMinStatusIntervalMs) co_return;
+    if (advises && same_reason && decision.needed <= stored.wanted && age_ms < kRecommendationHoldMs)
+      co_return;
+  }
+  if (advises && !same_decision) {
     dependencies_.events.Normal(
         k8s::kClusters, resource->meta, "ScalingAdvised", "Scale",
         fmt::format("Autoscaling would scale from {} to {} brokers, but spec.autoscaling.dryRun is true. {}",
-                    resource->spec.brokers, decision.wanted, decision.note));
+                    decision.change->from, decision.change->to, decision.note));
   }
-  if (decision.reason == broker_reason::kAtMaxBrokers) {
-    dependencies_.events.Warning(k8s::kClusters, resource->meta, "AtMaxBrokers", "Scale", decision.note);
-  }
-  status.wanted = decision.wanted;
+  if (!same_reason &&
+      (decision.reason == broker_reason::kAtMaxBrokers || decision.reason == broker_reason::kWouldNotHelp))
+    dependencies_.events.Warning(k8s::kClusters, resource->meta, decision.reason, "Scale", decision.note);
+  status.wanted = decision.needed;
   status.reason = decision.reason;
   status.message = decision.note;
-  status.since_ms = wall_ms;
-  if (scaled) status.scaled_ms = wall_ms;
+  status.since_ms = same_decision ? stored.since_ms : dependencies_.executor.clock().WallTimeMs();
   cluster->status = status;
   cluster->written_ms = NowMs();
   co_await WriteStatus(resource, std::move(status));
 }
 
-// Writes the new number of brokers. Clears `decision->scale` if the API server rejects the write.
+// Writes the new number of brokers, and records the change unless the API server rejects it.
 env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecision* decision) {
   const k8s::ObjectName name = resource->meta.name;
+  api::ScalingChange change = *decision->change;
   k8s::Json patch = k8s::Json::object();
-  patch["spec"]["replicas"] = decision->wanted;
-  const int32_t before = resource->spec.brokers;
+  patch["spec"]["replicas"] = change.to;
   const StatusOr<k8s::Json> written = co_await dependencies_.client.MergePatch(
       k8s::kClusters, name, std::move(patch), k8s::Subresource::kScale);
   if (absl::IsNotFound(written.status())) co_return;
   if (!written.ok()) {
     cluster->retry_ms = NowMs() + kRetryMs;
-    decision->scale = false;
     decision->note +=
         fmt::format(" The number of brokers could not be changed: {}", Message(written.status()));
     dependencies_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
     co_return;
   }
-  const std::string note =
-      fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note);
-  const char* reason = decision->wanted > before ? "ScaledOut" : "ScaledIn";
-  dependencies_.events.Normal(k8s::kClusters, resource->meta, reason, "Scale", note);
-  log::Info("operator", "Cluster {}: {}", ToString(name), note);
+  change.message = fmt::format("Scaled from {} to {} brokers. {}", change.from, change.to, change.message);
+  change.time_ms = dependencies_.executor.clock().WallTimeMs();
+  const char* reason = change.to > change.from ? "ScaledOut" : "ScaledIn";
+  dependencies_.events.Normal(k8s::kClusters, resource->meta, reason, "Scale", change.message);
+  log::Info("operator", "Cluster {}: {}", ToString(name), change.message);
+  RecordChange(std::move(change), NowMs(), cluster->state);
+  cluster->predictions.clear();
 }
 
 // Writes status.autoscaling, or removes it if `status` is nullopt.

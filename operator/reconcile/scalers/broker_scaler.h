@@ -3,8 +3,8 @@
 // would. The ClusterReconciler then adds or removes the brokers. The autoscaler also writes
 // status.autoscaling, with its own field manager.
 //
-// After a restart of the operator, the stabilization windows start again. The time of the last scaling
-// operation is recovered from the status.
+// After a restart of the operator, the stabilization windows start again. The last change and a
+// recurring peak are recovered from the status.
 //
 // BrokerScaler is not thread-safe. It must be used on one executor.
 #pragma once
@@ -26,6 +26,7 @@
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
@@ -73,9 +74,13 @@ class BrokerScaler {
     BrokerScalingState state;
     ScalerReport report;
     SampleWindow window;
+    // These fields are refreshed together. The topology is empty until it has been read.
+    Topology topology;
     std::vector<BrokerReading> disks;
     int32_t max_replication_factor = 1;
+    std::map<int32_t, std::optional<double>> predictions;  // The key is the number of brokers.
     std::optional<int64_t> disks_ms;
+    bool was_moving = false;                       // The value of IsMoving() at the previous evaluation.
     std::optional<api::AutoscalingStatus> status;  // The status that was last written.
     int64_t written_ms = 0;
     int64_t retry_ms = 0;
@@ -84,10 +89,13 @@ class BrokerScaler {
 
   env::Task<void> Evaluate(Ref resource);
   Cluster& ClusterOf(const ClusterResource& resource);
-  BrokerObservation Observe(const ClusterResource& resource, const Cluster& cluster) const;
-  env::Task<void> ReadDiskUsage(Ref resource, Cluster* cluster);
+  // The functions in the result refer to both arguments.
+  BrokerObservation Observe(const ClusterResource& resource, Cluster& cluster) const;
+  env::Task<void> ReadTopology(Ref resource, Cluster* cluster);
   env::Task<void> ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision);
   env::Task<void> Scale(Ref resource, Cluster* cluster, BrokerDecision* decision);
+  // Returns the part of the status that a restarted operator needs.
+  api::AutoscalingStatus MemoryOf(const Cluster& cluster) const;
   env::Task<void> WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status);
   int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
 

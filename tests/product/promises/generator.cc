@@ -146,7 +146,7 @@ void Generator::DrawCluster() {
   if (autoscaled_) {
     Line(fmt::format("  autoscaling: {{minBrokers: {}, maxBrokers: {}, targetBytesPerSecondPerBroker: 1Ki,",
                      brokers_, brokers_ + 1));
-    Line("    scaleOutStabilizationSeconds: 10, scaleInStabilizationSeconds: 30, cooldownSeconds: 30}");
+    Line("    scaleOutStabilizationSeconds: 10, scaleInStabilizationSeconds: 30}");
   }
   Line(fmt::format("  healing: {{replaceAfterSeconds: {}}}", OneOf({10, 30, 60})));
   Line("  config: {offsets.topic.num.partitions: 2, transaction.state.log.num.partitions: 2,");

@@ -75,13 +75,6 @@ spec:
                 autoscaling:
                   description: Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, because every apply would reset the number. If omitted, the number of brokers stays as it is.
                   properties:
-                    cooldownSeconds:
-                      default: 300
-                      description: Sets how long the autoscaler waits after a change before it scales again. It does not wait to add brokers after it has removed some.
-                      format: int32
-                      maximum: 86400
-                      minimum: 0
-                      type: integer
                     dryRun:
                       default: false
                       description: If true, the autoscaler reports its decisions but does not change `brokers`.
@@ -99,21 +92,19 @@ spec:
                       minimum: 1
                       type: integer
                     scaleInStabilizationSeconds:
-                      default: 1800
-                      description: Sets how long fewer brokers must be sufficient before the autoscaler removes any.
+                      description: Sets how long fewer brokers must be sufficient before the autoscaler removes any. If omitted, it is between 30 minutes and 8 hours, depending on how long moving replicas takes.
                       format: int32
                       maximum: 604800
                       minimum: 0
                       type: integer
                     scaleOutStabilizationSeconds:
-                      default: 60
-                      description: Sets how long the load must require more brokers before the autoscaler adds any.
+                      description: Sets how long the load must require more brokers before the autoscaler adds any. If omitted, it is between 15 seconds and 5 minutes, depending on how long moving replicas takes.
                       format: int32
                       maximum: 3600
                       minimum: 0
                       type: integer
                     targetBytesPerSecondPerBroker:
-                      description: The target for the bytes per second that clients write to and read from each broker, as a Kubernetes quantity such as `50Mi`. If omitted, traffic does not affect the number of brokers.
+                      description: The target for the bytes per second that clients write to and read from each broker, as a Kubernetes quantity such as `50Mi`. If omitted, the brokers' saturation alone limits their traffic.
                       maxLength: 32
                       maximum: 999999999999999
                       minimum: 1
@@ -123,15 +114,16 @@ spec:
                         - message: must be a size such as 10Gi or 500M
                           rule: type(self) in [type(0)] || isQuantity(self)
                     targetCpuPercent:
-                      description: The target for the average CPU use of the brokers, in percent of their CPU limit, or of their request if they have no limit. If omitted, CPU use does not affect the number of brokers.
+                      description: The target for the average CPU use of the brokers, in percent of their CPU limit, or of their request if they have no limit. If omitted, the brokers' saturation alone limits their CPU use.
                       format: int32
                       maximum: 1000
                       minimum: 1
                       type: integer
                     targetDiskPercent:
-                      description: The target for the average disk use of the brokers, in percent of their volumes. If omitted, only a scale-in has a target, which is 85.
+                      default: 80
+                      description: The target for the average disk use of the brokers, in percent of their volumes. Brokers are added before the disks exceed it.
                       format: int32
-                      maximum: 95
+                      maximum: 90
                       minimum: 1
                       type: integer
                   required:
@@ -140,8 +132,6 @@ spec:
                   x-kubernetes-validations:
                     - message: minBrokers is more than maxBrokers. Lower minBrokers, or raise maxBrokers.
                       rule: "!has(self.minBrokers) || self.minBrokers <= self.maxBrokers"
-                    - message: Autoscaling needs a target. Set targetBytesPerSecondPerBroker, targetCpuPercent or targetDiskPercent.
-                      rule: has(self.targetBytesPerSecondPerBroker) || has(self.targetCpuPercent) || has(self.targetDiskPercent)
                 balance:
                   default: {}
                   description: Configures how the operator moves replicas between brokers.
@@ -6103,6 +6093,40 @@ spec:
                       description: The number of brokers or partitions that the load needs.
                       format: int32
                       type: integer
+                    lastChange:
+                      description: The last change that the autoscaler has made.
+                      properties:
+                        from:
+                          description: The number of brokers or partitions before the change.
+                          format: int32
+                          type: integer
+                        group:
+                          description: The consumer group whose lag caused the change.
+                          type: string
+                        measured:
+                          description: The figure that the change was to improve. `message` has its unit.
+                          type: number
+                        message:
+                          description: The measurement, the prediction and later the outcome.
+                          type: string
+                        outcome:
+                          description: States whether the change had the predicted effect. The autoscaler does not repeat a change that did not help.
+                          type: string
+                        predicted:
+                          description: The value of that figure that the autoscaler expected afterwards.
+                          type: number
+                        reason:
+                          description: The reason for the change.
+                          type: string
+                        time:
+                          description: The time of the change.
+                          format: date-time
+                          type: string
+                        to:
+                          description: The number of brokers or partitions after the change.
+                          format: int32
+                          type: integer
+                      type: object
                     lastScaleTime:
                       description: The time at which the autoscaler last changed the number.
                       format: date-time
@@ -6113,6 +6137,21 @@ spec:
                     reason:
                       description: The reason as one CamelCase word, for use by programs.
                       type: string
+                    recurringPeak:
+                      description: A peak of the load that has returned, and for which a Cluster keeps its brokers.
+                      properties:
+                        brokers:
+                          description: The height of the peak, as the number of brokers that would be on target.
+                          type: number
+                        lastSeen:
+                          description: The last time at which the peak occurred.
+                          format: date-time
+                          type: string
+                        until:
+                          description: The brokers are removed if the peak has not returned by this time.
+                          format: date-time
+                          type: string
+                      type: object
                     since:
                       description: The time at which the autoscaler first made this decision.
                       format: date-time
