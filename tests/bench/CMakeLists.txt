@@ -1,3 +1,4 @@
+add_subdirectory(autoscaling)
 add_subdirectory(load)
 
 # Tests the scheduling and the reports, and checks that the documentation shows the committed results.
