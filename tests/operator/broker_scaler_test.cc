@@ -235,7 +235,7 @@ TEST_F(BrokerScalerTest, NeedsNoTargetAndRemembersAcrossARestartThatBrokersDidNo
   RestartScaler();
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(Brokers(), 4);
-  EXPECT_EQ(events_.Count("MoreBrokersWouldNotHelp"), 1);
+  EXPECT_EQ(k8s::FindString(Cluster(), "status.autoscaling.reason"), "MoreBrokersWouldNotHelp");
 }
 
 TEST_F(BrokerScalerTest, RemovesStatusWhenAutoscalingIsDisabled) {

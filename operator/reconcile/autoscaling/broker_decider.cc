@@ -21,9 +21,10 @@ using api::ScalingOutcome;
 constexpr int64_t kOneMinuteMs = 60'000;
 // A load that has lasted for a good part of a move is likely to outlast the move. The upper limit applies because an
 // overload costs more than a needless copy.
-constexpr int64_t kWindowsPerMove = 4, kMinWindowMs = 15'000, kMaxWindowMs = 5 * kOneMinuteMs;
+constexpr int64_t kWindowsPerMove = 6, kMinWindowMs = 15'000, kMaxWindowMs = 5 * kOneMinuteMs;
+constexpr int64_t kLongWindows = 4;  // A pulsing load is averaged over this many windows.
 // A scale-in copies the same replicas as the next scale-out, so the brokers must have been needless for many moves.
-constexpr int64_t kMovesPerScaleInDelay = 10, kMinScaleInDelayMs = 30 * kOneMinuteMs,
+constexpr int64_t kMovesPerScaleInDelay = 15, kMinScaleInDelayMs = 30 * kOneMinuteMs,
                   kMaxScaleInDelayMs = 8 * 60 * kOneMinuteMs;
 constexpr int64_t kQuickMoveMs = 3 * kOneMinuteMs;
 // The growth of the used space is measured over this time, and extrapolated for as long beyond the end of a move.
@@ -54,10 +55,14 @@ struct Situation {
   double Recent(const RateHistory& history) const {
     return history.Mean(now_ms - std::max(window_ms, history.last_length_ms()), now_ms).value_or(0);
   }
-  // Returns the level of two of the last three windows, so that neither a spike nor a pause counts. It is 0 if unknown.
-  double Lasting(const RateHistory& history) const {
-    const auto thirds = history.LastThirds(3 * std::max(window_ms, history.last_length_ms()));
-    return thirds && history.end_ms() == now_ms ? thirds->median : 0;
+  // Returns the levels in the last three windows, so that a spike does not count. If longer windows have a higher minimum,
+  // it returns those, so that the pauses of a pulsing load do not count either. The levels are 0 if they are unknown.
+  RateHistory::Thirds Lasting(const RateHistory& history) const {
+    if (history.end_ms() != now_ms) return {};
+    const int64_t length_ms = 3 * std::max(window_ms, history.last_length_ms());
+    const auto recent = history.LastThirds(length_ms).value_or(RateHistory::Thirds());
+    const auto longer = history.LastThirds(kLongWindows * length_ms).value_or(RateHistory::Thirds());
+    return longer.min > recent.min ? longer : recent;
   }
   // Returns true if a whole window has been measured since brokers or replicas last moved.
   bool IsSettled() const { return now_ms - state.moving_ms >= std::max<int64_t>(window_ms, 1); }
@@ -95,9 +100,13 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   const double recent = s.Recent(load.demand());
   const std::optional<LoadHistory::Saturation>& saturation = load.saturation();
   if (!saturation || s.now_ms - saturation->since_ms < s.window_ms || recent <= LoadLimit(usage)) {
-    const double lasting = s.Lasting(load.demand());
-    if (lasting <= LoadLimit(usage)) return std::nullopt;
-    return Shortage{usage, lasting,
+    const auto [least, lasting] = s.Lasting(load.demand());
+    if (least <= LoadLimit(usage)) return std::nullopt;
+    // The latest measurement may have fallen into a pause.
+    Usage reported = load.last_overload();
+    if (!reported.lacks_room)
+      reported.mean = lasting * reported.target / std::min(reported.brokers, reported.reporting);
+    return Shortage{reported, lasting,
                     std::clamp(lasting + kRiseWindows * (recent - lasting), lasting, kMaxRise * lasting)};
   }
   const int64_t length_ms = std::max<int64_t>(s.now_ms - saturation->since_ms, 1);
@@ -115,7 +124,7 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
 
 // Returns the demand for space at the time when new brokers could relieve the disks.
 double SpaceForecast(const Situation& s) {
-  const double lasting = s.Lasting(s.state.space);
+  const double lasting = s.Lasting(s.state.space).median;
   // Copies occupy space twice. The smaller of two rises ignores a single large write.
   if (s.now_ms - s.state.moving_ms < kSpaceForecastMs) return lasting;
   const int64_t third_ms = kSpaceForecastMs / 3;
@@ -162,7 +171,8 @@ BrokerDecision UnevenLoad(const Situation& s) {
   const Usage& usage = s.state.load.usage();
   const Resource& resource = *usage.resource;
   std::string note = fmt::format("The {} of the busiest broker is {}, and the target is {}. ", resource.noun,
-                                 resource.format(usage.busiest), resource.format(usage.target));
+                                 resource.format(s.Recent(s.state.load.busiest()) * usage.target),
+                                 resource.format(usage.target));
   const std::vector<PartitionShare> partitions = s.Partitions();
   if (!partitions.empty() && partitions.front().share * usage.demand > usage.busiest / usage.target / 2) {
     note += fmt::format(
@@ -290,7 +300,7 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
                 fmt::format("{} No broker is removed yet, because {}.", UsageText(usage),
                             s.observed.scale_in_blocker));
   }
-  const double activity = s.Lasting(s.state.load.demand());
+  const double activity = s.Lasting(s.state.load.demand()).median;
   const double acceptable = std::max(1.0, PredictBusiest(s, activity, s.brokers));
   const int32_t to = FirstSizeWithin(s, activity, acceptable, enough, s.brokers).value_or(s.brokers);
   if (to == s.brokers) return keep(" Fewer brokers could not share the largest partitions evenly enough.");
@@ -343,7 +353,7 @@ double Remember(const Situation& s, const std::vector<Usage>& activity, const st
   const std::optional<int64_t> last_ms = std::exchange(state.last_ms, s.now_ms);
   const bool after_gap = !last_ms || s.now_ms - *last_ms >= kMaxObservationGapMs;
   if (after_gap || s.observed.moving) state.moving_ms = s.now_ms;
-  const int64_t keep_ms = std::max(3 * s.window_ms, kSpaceForecastMs) + kMaxObservationGapMs;
+  const int64_t keep_ms = std::max(3 * kLongWindows * s.window_ms, kSpaceForecastMs) + kMaxObservationGapMs;
   if (!activity.empty()) state.load.Add(s.now_ms, activity, s.observed.readings, s.observed.moving, keep_ms);
   state.space.set_keep_ms(keep_ms);
   if (space && !after_gap) state.space.Add(*last_ms, s.now_ms, space->demand);
@@ -353,8 +363,8 @@ double Remember(const Situation& s, const std::vector<Usage>& activity, const st
   if (after_gap || activity.empty() || s.now_ms - state.complete_ms >= kMaxObservationGapMs)
     state.known_since_ms = s.now_ms;
   const double demand =
-      std::max({s.Lasting(state.load.demand()), SpaceForecast(s), space ? space->even_demand : 0,
-                state.load.DiskDemand(s.Lasting(state.load.traffic()))});
+      std::max({s.Lasting(state.load.demand()).median, SpaceForecast(s), space ? space->even_demand : 0,
+                state.load.DiskDemand(s.Lasting(state.load.traffic()).median)});
   state.peaks.Add(s.now_ms, demand, s.scale_in_delay_ms);
   return demand;
 }
@@ -387,8 +397,10 @@ BrokerDecision DecideSize(const Situation& s) {
                     (is_replay ? " Consumers are reading a backlog, which adds brokers only if it lasts."
                                : " Brokers will be added if that lasts."));
   }
-  const bool uneven = s.Lasting(load.busiest()) > kUnevenLoad && s.Lasting(load.demand()) <= LoadLimit(usage);
-  if (uneven && !s.observed.moving && load.usage().busiest > load.usage().target) return UnevenLoad(s);
+  const bool is_uneven = s.Lasting(load.busiest()).min > kUnevenLoad &&
+                         load.usage().busiest > load.usage().target &&
+                         s.Lasting(load.demand()).median <= LoadLimit(usage);
+  if (is_uneven && s.now_ms - s.state.moving_ms >= 2 * s.window_ms) return UnevenLoad(s);
   return ScaleIn(s, usage, demand);
 }
 

@@ -31,6 +31,7 @@ void LoadHistory::Add(int64_t time_ms, const std::vector<Usage>& activity,
                       const std::vector<BrokerReading>& readings, bool copying, int64_t keep_ms) {
   DOHLE_CHECK(!activity.empty());
   usage_ = std::ranges::max(activity, {}, [](const Usage& usage) { return usage.demand / usage.brokers; });
+  if (usage_.demand > usage_.brokers) last_overload_ = usage_;
   double busiest = 0, bytes_in = 0, bytes_out = 0;
   bool saturated = false;
   for (const Usage& usage : activity) {

@@ -33,7 +33,9 @@ class LoadHistory {
 
   // Returns the resource with the highest load in the latest measurement. Add() must have been called.
   const Usage& usage() const { return usage_; }
-  // Returns true if that measurement was discounted because consumers read far more than usual.
+  // Returns the last such value that was above its target, or else the latest one.
+  const Usage& last_overload() const { return last_overload_ ? *last_overload_ : usage_; }
+  // Returns true if the latest measurement was discounted because consumers read far more than usual.
   bool has_replay() const { return lasting_share_ < 1; }
 
   const RateHistory& demand() const { return demand_; }    // The corrected demand.
@@ -61,6 +63,7 @@ class LoadHistory {
 
   std::optional<int64_t> last_ms_;
   Usage usage_;
+  std::optional<Usage> last_overload_;
   RateHistory demand_{0, kMaxObservations}, busiest_{0, kMaxObservations}, traffic_{0, kMaxObservations};
   std::optional<Saturation> saturation_;
   std::optional<double> usual_write_share_;  // The share of the writes in the client traffic.

@@ -4,8 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
+#include <vector>
 
 namespace dohle::reconcile::autoscaling {
 
@@ -41,13 +41,21 @@ class RateHistory {
   }
 
  private:
+  // The length of all intervals before some time, and the sum of their rates times their lengths.
+  struct Sums {
+    int64_t known_ms = 0;
+    double total = 0;
+  };
   struct Interval {
     int64_t from_ms, to_ms;
     double per_second;
+    Sums before;
   };
+  Sums SumsUntil(int64_t time_ms) const;
+
   int64_t keep_ms_;
   size_t max_intervals_;
-  std::deque<Interval> intervals_;
+  std::vector<Interval> intervals_;
 };
 
 }  // namespace dohle::reconcile::autoscaling

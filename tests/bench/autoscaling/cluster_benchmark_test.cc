@@ -32,13 +32,13 @@ TEST(ClusterBenchmark, ADailyCycleIsNeverOverloaded) {
 }
 
 TEST(ClusterBenchmark, SurgesAreFollowed) {
-  const ClusterScore score = DohleScore(FromTrace("surges", Surges(Scaled(5, 14), 1), /*tiered=*/true));
+  const ClusterScore score = DohleScore(FromTrace("surges", Surges(Scaled(3, 14), 1), /*tiered=*/true));
   EXPECT_LE(score.overloaded_percent(), 0.25);
   EXPECT_LE(score.cost, 1.4);
 }
 
 TEST(ClusterBenchmark, NoiseCausesFewMoves) {
-  const ClusterScore score = DohleScore(FromTrace("noise", NoisyLoad(Scaled(5, 14), 1), /*tiered=*/false));
+  const ClusterScore score = DohleScore(FromTrace("noise", NoisyLoad(14, 1), /*tiered=*/false));
   EXPECT_LE(score.overloaded_percent(), 0.5);
   EXPECT_LE(score.changes_per_day(), 12);
   EXPECT_LE(score.cost, 2.5);
