@@ -32,9 +32,10 @@ constexpr int64_t kSpaceForecastMs = 10 * kOneMinuteMs;
 // A load that rises is extrapolated for this many windows. No guess raises a measured demand by more than this factor.
 constexpr double kRiseWindows = 3, kMaxRise = 1.5;
 // A cluster that is still saturated after a scale-out grows again only by at least this factor.
-constexpr double kMinSaturatedGrowth = 1.5;
+constexpr double kMinSaturatedGrowth = 1.6;
 // A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
 constexpr double kMinGainShare = 0.25;
+constexpr double kNewLoadFactor = 1.3;  // Traffic that has risen by this factor deserves another attempt.
 // The balancer's tolerance adds to that of the autoscaler, so only a load above this value is reported as uneven.
 constexpr double kUnevenLoad = 1.3;
 
@@ -111,7 +112,7 @@ std::optional<Shortage> ActivityShortage(const Situation& s) {
   }
   const int64_t length_ms = std::max<int64_t>(s.now_ms - saturation->since_ms, 1);
   const double certain = saturation->demand_ms / static_cast<double>(length_ms);
-  const double twice = 2 * std::ceil(certain);
+  const double twice = 2 * std::ceil(0.95 * certain);  // An error of the measurement must not round it up.
   // If copies take long, a wrong guess is expensive, so the saturation must first outlast a move.
   const bool may_guess =
       s.IsSettled() && (s.observed.move_ms <= kQuickMoveMs || length_ms >= s.observed.move_ms);
@@ -180,6 +181,9 @@ BrokerDecision UnevenLoad(const Situation& s) {
         "Spread its "
         "records over more keys or partitions, or give the brokers more resources.",
         partitions.front().name, 100 * partitions.front().share);
+  } else if (PredictBusiest(s, usage.demand, s.brokers) > 1 + kLoadTolerance) {
+    note +=
+        "More brokers would not relieve it, because the traffic is in too few partitions. Add partitions.";
   } else {
     note += "More brokers would not relieve it. Check in the condition Balanced that replicas may move.";
   }
@@ -190,9 +194,9 @@ BrokerDecision AtMaxBrokers(const Situation& s, const Shortage& shortage, int32_
   needed = std::max(needed, s.brokers + 1);
   return Keep(
       needed, reason::kAtMaxBrokers,
-      fmt::format("{}{} The load needs at least {}, but spec.autoscaling.maxBrokers is {}. Raise it.",
-                  UsageText(shortage.usage), LackingZonesText(shortage.certain, s.observed.shape, s.brokers),
-                  CountText(needed, "broker"), s.limits.max_brokers));
+      fmt::format("{} The load needs at least {}, but spec.autoscaling.maxBrokers is {}.{} Raise the limit.",
+                  UsageText(shortage.usage), CountText(needed, "broker"), s.limits.max_brokers,
+                  LackingZonesText(shortage.certain, s.observed.shape, s.brokers)));
 }
 
 // Returns the decision to grow to `to` brokers, of which the busiest is predicted to have `load`.
@@ -229,6 +233,27 @@ std::optional<BrokerDecision> ScaleOutForSpace(const Situation& s, const Usage& 
   return decision;
 }
 
+// Returns the decision that keeps the cluster from growing again for the same load, unless the last scale-out has helped.
+std::optional<BrokerDecision> AwaitSuccessOfLastScaleOut(const Situation& s, const Shortage& shortage,
+                                                         int32_t needed) {
+  const std::optional<api::ScalingChange>& last = s.state.last_change;
+  if (!last || last->to != s.brokers || last->from > last->to || last->reason == kSpaceReason)
+    return std::nullopt;
+  if (last->outcome == ScalingOutcome::kPending && !s.observed.moving) {
+    return Keep(needed, reason::kStabilizing,
+                UsageText(shortage.usage) + " The effect of the last change is being measured.");
+  }
+  if (last->outcome != ScalingOutcome::kDidNotHelp) return std::nullopt;
+  const double traffic = s.Recent(s.state.load.traffic());
+  if (!s.state.refused_traffic) s.state.refused_traffic = traffic;
+  if (traffic > kNewLoadFactor * *s.state.refused_traffic) return std::nullopt;  // This is another load.
+  return Keep(
+      s.brokers, reason::kWouldNotHelp,
+      UsageText(shortage.usage) +
+          " No broker is added, because the last ones have not raised the cluster's capacity. Find out what "
+          "keeps the brokers busy. The autoscaler tries again if the traffic rises or spec.brokers changes.");
+}
+
 std::optional<BrokerDecision> ScaleOutForActivity(const Situation& s) {
   const std::optional<Shortage> shortage = ActivityShortage(s);
   if (!shortage) return std::nullopt;
@@ -237,20 +262,8 @@ std::optional<BrokerDecision> ScaleOutForActivity(const Situation& s) {
   };
   const int32_t needed = size_for(shortage->certain), wanted = size_for(shortage->assumed);
   if (wanted <= s.brokers) return UnevenLoad(s);
-  const std::optional<api::ScalingChange>& last = s.state.last_change;
-  if (last && last->to == s.brokers && last->from < last->to && last->reason != kSpaceReason) {
-    if (last->outcome == ScalingOutcome::kDidNotHelp) {
-      return Keep(
-          s.brokers, reason::kWouldNotHelp,
-          UsageText(shortage->usage) +
-              " No broker is added, because the last ones have not raised the cluster's capacity. Find out "
-              "what keeps the brokers busy. A change of spec.brokers makes the autoscaler try again.");
-    }
-    if (last->outcome == ScalingOutcome::kPending && !s.observed.moving) {
-      return Keep(needed, reason::kStabilizing,
-                  UsageText(shortage->usage) + " The effect of the last change is being measured.");
-    }
-  }
+  if (std::optional<BrokerDecision> waiting = AwaitSuccessOfLastScaleOut(s, *shortage, needed))
+    return waiting;
   if (s.brokers >= s.limits.max_brokers) return AtMaxBrokers(s, *shortage, needed);
 
   // A few large partitions may divide evenly only among more brokers than their sum needs.
@@ -304,31 +317,42 @@ BrokerDecision ScaleIn(const Situation& s, const Usage& usage, double demand) {
   const double acceptable = std::max(1.0, PredictBusiest(s, activity, s.brokers));
   const int32_t to = FirstSizeWithin(s, activity, acceptable, enough, s.brokers).value_or(s.brokers);
   if (to == s.brokers) return keep(" Fewer brokers could not share the largest partitions evenly enough.");
-  return Change(s, to, reason::kFewerBrokersSuffice,
-                fmt::format("{} The load has needed at most {} for {}.", UsageText(usage),
-                            CountText(to, "broker"), Seconds(s.scale_in_delay_ms)));
+  const double load = std::max(PredictBusiest(s, activity, to), demand / to);
+  return Change(
+      s, to, reason::kFewerBrokersSuffice,
+      fmt::format("The load has needed at most {} for {}. With that number, the {} of the busiest one "
+                  "should be at most {}.",
+                  CountText(to, "broker"), Seconds(s.scale_in_delay_ms), usage.resource->noun,
+                  usage.resource->format(load * usage.target)));
 }
 
 // Sets the outcome of the last change once it is known. A change that has not helped may still do so later.
 void CheckOutcome(const Situation& s, const Usage& usage) {
+  constexpr std::string_view kOutcomeStart = " After ";
   std::optional<api::ScalingChange>& change = s.state.last_change;
   if (!change || change->outcome == ScalingOutcome::kHelped || change->to != s.brokers || !s.IsSettled())
     return;
-  const bool pending = change->outcome == ScalingOutcome::kPending;
-  const double busiest = usage.busiest / usage.target;
-  bool helped = pending && busiest <= 1 + kLoadTolerance;
-  if (change->reason == kSpaceReason) {
+  const LoadHistory& load = s.state.load;
+  const bool pending = change->outcome == ScalingOutcome::kPending,
+             for_space = change->reason == kSpaceReason;
+  const double busiest = for_space ? usage.busiest / usage.target : s.Recent(load.busiest());
+  // A load that has merely ended says nothing in favour of a change that has already failed.
+  bool helped =
+      pending &&
+      (for_space ? busiest <= 1 : busiest <= kUnevenLoad && s.Recent(load.demand()) <= LoadLimit(usage));
+  if (for_space) {
     helped = helped || 100 * usage.busiest < change->measured - 1;
   } else if (change->from < change->to) {
-    // A load that has merely ended says nothing in favour of a change that has already failed.
     helped = helped || s.Capacity() >= std::lerp(change->measured, change->predicted, kMinGainShare);
   }
-  if (!helped && !pending) return;
+  // A failure prevents further changes, so one noisy window must not establish it.
+  if (!helped && (!pending || s.now_ms - s.state.moving_ms < 3 * s.window_ms)) return;
+  if (!pending) change->message = change->message.substr(0, change->message.rfind(kOutcomeStart));
   change->outcome = helped ? ScalingOutcome::kHelped : ScalingOutcome::kDidNotHelp;
   change->message +=
-      fmt::format(" After {}, the busiest one was at {}, and the cluster served {}/s.",
-                  Seconds(s.now_ms - s.state.changed_ms), usage.resource->format(usage.busiest),
-                  BytesText(s.Recent(s.state.load.traffic())));
+      fmt::format("{}{}, the busiest one was at {}, and the cluster served {}/s.", kOutcomeStart,
+                  Seconds(s.now_ms - s.state.changed_ms), usage.resource->format(busiest * usage.target),
+                  BytesText(s.Recent(load.traffic())));
 }
 
 // The configured bounds apply without a delay. Only safety can postpone them.
@@ -375,8 +399,8 @@ BrokerDecision DecideSize(const Situation& s) {
   const std::optional<Usage> space = SpaceOf(s.limits.targets, s.observed.shape, s.observed.readings);
   const double demand = Remember(s, activity, space);
   const LoadHistory& load = s.state.load;
-  if (activity.empty() && !space)
-    return Keep(s.brokers, reason::kNoData, "The load has not been measured yet.");
+  const BrokerDecision unknown = Keep(s.brokers, reason::kNoData, "The load has not been measured yet.");
+  if (activity.empty() && !space) return unknown;
   const bool space_leads = activity.empty() || (space && space->demand / space->brokers >
                                                              load.usage().demand / load.usage().brokers);
   const Usage& usage = space_leads ? *space : load.usage();
@@ -401,7 +425,7 @@ BrokerDecision DecideSize(const Situation& s) {
                          load.usage().busiest > load.usage().target &&
                          s.Lasting(load.demand()).median <= LoadLimit(usage);
   if (is_uneven && s.now_ms - s.state.moving_ms >= 2 * s.window_ms) return UnevenLoad(s);
-  return ScaleIn(s, usage, demand);
+  return activity.empty() ? unknown : ScaleIn(s, usage, demand);
 }
 
 }  // namespace
@@ -439,6 +463,7 @@ BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation
 void RecordChange(api::ScalingChange change, int64_t time_ms, BrokerScalingState& state) {
   state.last_change = std::move(change);
   state.changed_ms = state.moving_ms = time_ms;
+  state.refused_traffic.reset();
 }
 
 }  // namespace dohle::reconcile::autoscaling

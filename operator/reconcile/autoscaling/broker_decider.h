@@ -94,10 +94,12 @@ struct BrokerScalingState {
   PeakHistory peaks;
   LoadHistory load;
   RateHistory space{0, kMaxObservations};  // The demand for the disks' space.
-  std::optional<int64_t> last_ms;          // The time of the previous observation.
-  int64_t complete_ms = 0;                 // The last time at which every broker had a reading.
-  int64_t known_since_ms = 0;              // The load has been known without a long gap since this time.
-  int64_t moving_ms = 0;                   // The last time at which BrokerObservation::moving was true.
+  // The bytes per second at which a scale-out was first refused because `last_change` had not helped.
+  std::optional<double> refused_traffic;
+  std::optional<int64_t> last_ms;  // The time of the previous observation.
+  int64_t complete_ms = 0;         // The last time at which every broker had a reading.
+  int64_t known_since_ms = 0;      // The load has been known without a long gap since this time.
+  int64_t moving_ms = 0;           // The last time at which BrokerObservation::moving was true.
 };
 
 // Returns the decision for `observed` and updates `state`. Call it for every observation, in chronological order.

@@ -330,8 +330,8 @@ TEST(BrokerDecider, DoesNotFlapUnderNoise) {
       cluster.Run(half * kDayMs / 2, shape, noise);
       cluster.Restart();
     }
-    // A steady load adapts once to its noise, and a working day rises and falls once a day.
-    EXPECT_LE(cluster.CountDirectionChanges(), is_steady ? 2 : 2 * kDays + 1);
+    // A steady load adapts to its noise, which each restart forgets. A working day has two peaks.
+    EXPECT_LE(cluster.CountDirectionChanges(), is_steady ? 2 * kDays : 4 * kDays + 1);
   }
 }
 
@@ -409,9 +409,9 @@ TEST(ZoneScalingTest, KeepsRoomForTheLossOfAZone) {
 TEST(ZoneScalingTest, NamesTheZoneThatTheMaximumLeavesOut) {
   const BrokerDecision step = DecideForZones({1, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/5);
   EXPECT_EQ(NewSize(step), 5);
-  EXPECT_THAT(step.note, HasSubstr("With 5 brokers, a broker is missing in zone c."));
+  EXPECT_THAT(step.note, HasSubstr("That leaves too few brokers in zone c."));
   EXPECT_THAT(DecideForZones({2, 1, 1}, {0.8, 0.8, 0.8}, /*max_brokers=*/4).note,
-              HasSubstr("missing in zones b and c."));
+              HasSubstr("too few brokers in zones b and c."));
 }
 
 TEST(ZoneScalingTest, AZoneThatIsDownIsNotIdle) {

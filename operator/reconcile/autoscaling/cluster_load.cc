@@ -82,8 +82,9 @@ std::optional<Usage> UsageOf(const Resource& resource, const BrokerTargets& targ
     int32_t reporting = 0;
     for (const BrokerReading& reading : readings) {
       if (!zone.name.empty() && reading.rack != zone.name) continue;
-      const std::optional<double> value = resource.read(reading);
+      std::optional<double> value = resource.read(reading);
       if (!value || !std::isfinite(*value) || *value < 0) continue;
+      if (resource.saturates) value = std::min(*value, 1.0);  // The time of a scrape is not exact.
       sum += *value;
       ++reporting;
       usage.busiest = std::max(usage.busiest, *value);
@@ -154,8 +155,8 @@ std::string LackingZonesText(double demand, const ClusterShape& shape, int32_t b
     if (zone.brokers < demand / static_cast<double>(zones.size())) names.push_back(zone.name);
   }
   if (names.empty()) return "";
-  return fmt::format(" With {}, a broker is missing in zone{} {}.", CountText(brokers, "broker"),
-                     names.size() == 1 ? "" : "s", JoinWithAnd(names));
+  return fmt::format(" That leaves too few brokers in zone{} {}.", names.size() == 1 ? "" : "s",
+                     JoinWithAnd(names));
 }
 
 }  // namespace dohle::reconcile::autoscaling

@@ -25,8 +25,9 @@ namespace {
 
 constexpr int64_t kDiskRefreshIntervalMs = 30'000;
 constexpr int64_t kMaxDiskAgeMs = 3 * kDiskRefreshIntervalMs;
-// The minimum interval between status writes without scaling. The figures change with every observation.
-constexpr int64_t kMinStatusIntervalMs = 30'000;
+// The figures change with every observation, so the status is rewritten only after these times. The first applies to a
+// new reason, the second to a new number of brokers, and the third to the figures alone.
+constexpr int64_t kNewReasonIntervalMs = 10'000, kNewNeedIntervalMs = 30'000, kNewFiguresIntervalMs = 300'000;
 constexpr int64_t kRetryMs = 60'000;
 // In a dry run, a recommendation is replaced by a lower one only after this time.
 constexpr int64_t kRecommendationHoldMs = 600'000;
@@ -275,8 +276,10 @@ env::Task<void> BrokerScaler::ApplyDecision(Ref resource, Cluster* cluster, Brok
   const bool same_decision = same_reason && stored.wanted == decision.needed;
   const int64_t age_ms = NowMs() - cluster->written_ms;
   if (cluster->status && status.last_change == stored.last_change) {
-    if (same_decision && std::abs(expiry_minute(status) - expiry_minute(stored)) <= 1) co_return;
-    if (!advises && age_ms < kMinStatusIntervalMs) co_return;
+    const bool same_peak = std::abs(expiry_minute(status) - expiry_minute(stored)) <= 1;
+    if (same_decision && same_peak && (age_ms < kNewFiguresIntervalMs || stored.message == decision.note))
+      co_return;
+    if (!advises && age_ms < (same_reason ? kNewNeedIntervalMs : kNewReasonIntervalMs)) co_return;
     if (advises && same_reason && decision.needed <= stored.wanted && age_ms < kRecommendationHoldMs)
       co_return;
   }

@@ -38,7 +38,7 @@ def draw():
     figure = Figure(figsize=(9, 3), layout="constrained")
     for axes, (title, load, unit, length) in zip(figure.subplots(1, len(PANELS)), PANELS):
         rows = [row for row in series_of(load) if row["seconds"] <= length * UNIT_SECONDS[unit]]
-        rows = rows[:: max(len(rows) // 700, 1)]
+        rows = rows[:: max(len(rows) // 400, 1)]
         times = [row["seconds"] / UNIT_SECONDS[unit] for row in rows]
         demand = [row["load"] for row in rows]
         axes.fill_between(times, demand, color="#dddddd", linewidth=0, label="Brokers that the load needs")
