@@ -230,7 +230,7 @@ TEST_F(BrokerScalerTest, NeedsNoTargetAndRemembersAcrossARestartThatBrokersDidNo
   for (int i = 0; i < 90 && Brokers() == 3; ++i) world_.RunFor(absl::Seconds(1));
   brokers_ = 4;
   load_ = load_ * 3 / 4;
-  world_.RunFor(absl::Minutes(2));
+  world_.RunFor(absl::Minutes(3));
   EXPECT_EQ(k8s::FindString(Cluster(), "status.autoscaling.lastChange.outcome"), "DidNotHelp");
   RestartScaler();
   world_.RunFor(absl::Minutes(10));

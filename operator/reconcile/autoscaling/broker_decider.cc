@@ -35,6 +35,8 @@ constexpr double kRiseWindows = 3, kMaxRise = 1.5;
 constexpr double kMinSaturatedGrowth = 1.6;
 // A scale-out has helped if it has reached this fraction of the predicted gain. Real brokers scale less than linearly.
 constexpr double kMinGainShare = 0.25;
+// The balancer needs up to a minute to notice new traffic, so no change counts as a failure before this time.
+constexpr int64_t kTrialMs = 2 * kOneMinuteMs;
 constexpr double kNewLoadFactor = 1.3;  // Traffic that has risen by this factor deserves another attempt.
 // The balancer's tolerance adds to that of the autoscaler, so only a load above this value is reported as uneven.
 constexpr double kUnevenLoad = 1.3;
@@ -346,7 +348,8 @@ void CheckOutcome(const Situation& s, const Usage& usage) {
     helped = helped || s.Capacity() >= std::lerp(change->measured, change->predicted, kMinGainShare);
   }
   // A failure prevents further changes, so one noisy window must not establish it.
-  if (!helped && (!pending || s.now_ms - s.state.moving_ms < 3 * s.window_ms)) return;
+  const bool may_fail = s.now_ms - s.state.moving_ms >= 3 * s.window_ms && s.now_ms - s.state.changed_ms >= kTrialMs;
+  if (!helped && !(pending && may_fail)) return;
   if (!pending) change->message = change->message.substr(0, change->message.rfind(kOutcomeStart));
   change->outcome = helped ? ScalingOutcome::kHelped : ScalingOutcome::kDidNotHelp;
   change->message +=
