@@ -94,7 +94,7 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   if (members.assigned_ms > 0) group.assigned_ms = members.assigned_ms;
   for (const std::string_view id : members.client_ids)
     group.clients.push_back(kafka::OffsetLookups::HashClientId(id));
-  for (const std::string_view topic : members.topics) group.topics.try_emplace(std::string(topic));
+  group.AddMemberTopics(members.topics);
   for (const auto& [topic_id, partition] : members.share_partitions) {
     if (const metadata::TopicImage* topic = image.topics.Find(topic_id))
       group.share_progress[topic->name][partition];

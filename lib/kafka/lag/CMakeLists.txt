@@ -1,6 +1,7 @@
 # Computes consumer lag. The broker, the operator and the tool all use this library.
 dohle_library(kafka_lag PROFILE compact
-  SRCS group_type.cc lag_meter.cc lag_series.cc lag_tracker.cc log_reader.cc
+  SRCS group_judge.cc group_type.cc group_verdict.cc lag_meter.cc lag_series.cc lag_tracker.cc log_reader.cc
+       progress_history.cc
   DEPS kafka_client)
 
 # Reads the groups of a cluster as a client, and adds up their lag.

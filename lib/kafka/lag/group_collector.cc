@@ -178,11 +178,11 @@ std::vector<ConsumerGroup> GroupCollector::groups() const {
     group.members = known.description.members;
     group.idle_members = known.description.idle_members;
     group.stale = known.stale;
-    for (const std::string& topic : known.description.topics) group.topics.try_emplace(topic);
     for (const client::CommittedOffset& committed : known.offsets) {
       group.topics[committed.topic][committed.partition] = committed.offset;
     }
     for (const ShareOffset& offset : known.share_offsets) AddShareOffset(offset, group);
+    group.AddMemberTopics(known.description.topics);
   }
   return groups;
 }

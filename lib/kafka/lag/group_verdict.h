@@ -33,14 +33,15 @@ struct GroupVerdict {
   // The records per second that arrive in the group's topics, and that the group reads. Both are 0 for kUnknown.
   double written_per_second = 0, read_per_second = 0;
   // The records per second that one consumer reads when it is busy. It is empty until the group has had a backlog.
-  std::optional<double> consumer_records_per_second;
-  std::optional<double>
-      catch_up_seconds;  // The time until the backlog is gone. It is set only for kCatchesUp.
+  std::optional<double> consumer_records_per_second = {};
+  std::optional<double> catch_up_seconds =
+      {};  // The time until the backlog is gone. It is set only for kCatchesUp.
   // The number of consumers with which the group would keep up. It is never more than can help, so a Deployment
-  // can be scaled on it. It is empty if that is unknown.
-  std::optional<int32_t> consumers_needed;
+  // can be scaled on it. It rises at once, falls after ten minutes, and is kept while the verdict is kUnknown. It is
+  // empty if the group has never had a verdict, or if it commits without members.
+  std::optional<int32_t> consumers_needed = {};
   // The partition that is stuck or hot. `topic` is empty otherwise.
-  std::string topic;
+  std::string topic = {};
   int32_t partition = 0;
 };
 
@@ -48,6 +49,8 @@ struct GroupVerdict {
 std::string_view VerdictName(Verdict verdict);
 std::string_view BottleneckName(Bottleneck bottleneck);
 
+// Returns text such as "2.5 records/s" or "1200 records/s".
+std::string RecordRateText(double per_second);
 // Returns a few words for a table's cell, such as "catches up in 3 min" or "stuck on orders-2".
 std::string VerdictSummary(const GroupVerdict& verdict);
 // Returns complete sentences that give the verdict on `group`, its figures, and what would help.

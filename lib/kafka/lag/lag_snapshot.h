@@ -85,6 +85,7 @@ struct TopicLag {
   std::string topic;
   std::vector<PartitionLag> partitions;  // In ascending order.
   uint64_t owner = 0;                    // See ConsumerGroup::owner().
+  bool unassigned = false;               // See ConsumerGroup::unassigned_topics.
 
   // Returns the lag of all partitions together, or nothing if the lag of any partition is unknown.
   std::optional<int64_t> Records() const {

@@ -383,6 +383,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
       const TopicLag* previous = topic->second.measured ? PreviousLag(group.id, name) : nullptr;
       const size_t group_index = visited_groups[&topic->second]++;
       TopicLag& lags = snapshot->lags.emplace_back(TopicLag{group.id, name, {}, group.owner()});
+      lags.unassigned = std::ranges::binary_search(group.unassigned_topics, name);
       lags.partitions.resize(topic->second.partitions.size());
       for (size_t i = 0; i < lags.partitions.size(); ++i) {
         PartitionLag& lag = lags.partitions[i];
@@ -419,6 +420,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
       partition.truncated = false;
     }
   }
+  judges_.Judge(*snapshot);
   previous_ = std::move(snapshot);
   return previous_;
 }

@@ -12,10 +12,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/base/ids.h"
+#include "lib/kafka/lag/group_judge.h"
 #include "lib/kafka/lag/lag_snapshot.h"
 #include "lib/kafka/partition_history.h"
 
@@ -76,6 +79,20 @@ struct ConsumerGroup {
   TopicOffsets withheld = {};
   // Has an entry for each such partition that the group has got only because it commits no offset in the parent.
   TopicOffsets released_without_offset = {};
+
+  // The topics for which the group has offsets, although it has members and none of them consumes the topic. An example
+  // is the changelog of a stream processor. They have a lag, but no effect on the verdict. In ascending order.
+  std::vector<std::string> unassigned_topics = {};
+
+  // Adds the topics to which the members are subscribed or assigned. Call it after the offsets have been added.
+  template <typename Names>
+  void AddMemberTopics(const Names& names) {
+    const std::set<std::string_view> consumed(names.begin(), names.end());
+    for (const auto& [topic, offsets] : topics) {
+      if (members > 0 && !consumed.empty() && !consumed.contains(topic)) unassigned_topics.push_back(topic);
+    }
+    for (const std::string_view topic : consumed) topics.try_emplace(std::string(topic));
+  }
 };
 
 // The search for the oldest record that a group has not read.
@@ -126,7 +143,7 @@ class LagTracker {
   // Stores the result of a finished search. All times are in milliseconds since the epoch.
   void SetResult(const RecordSearch& search, int64_t now_ms);
 
-  // Returns the lag according to everything that is known at this moment.
+  // Returns the lag according to everything that is known at this moment, with the verdict on each group.
   std::shared_ptr<const LagSnapshot> Finish(int64_t now_ms);
 
  private:
@@ -182,6 +199,7 @@ class LagTracker {
   std::vector<ConsumerGroup> groups_;  // Sorted by id.
   size_t unmeasured_partitions_ = 0;
   std::shared_ptr<const LagSnapshot> previous_;
+  GroupJudges judges_;
 };
 
 }  // namespace dohle::kafka::lag
