@@ -9,6 +9,11 @@ dohle_library(kafka_cluster_lag PROFILE compact
   SRCS cluster_lag.cc group_collector.cc group_lag.cc
   DEPS kafka_lag)
 
+# A model of a consumer group, for tests and benchmarks.
+dohle_library(kafka_lag_testing
+  SRCS testing/model_group.cc
+  DEPS kafka_lag)
+
 dohle_test(kafka_lag_test
-  SRCS group_lag_test.cc lag_meter_test.cc
-  DEPS kafka_cluster_lag env_sim)
+  SRCS group_judge_test.cc group_lag_test.cc lag_meter_test.cc
+  DEPS kafka_cluster_lag kafka_lag_testing env_sim)

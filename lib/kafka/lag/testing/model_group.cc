@@ -1,0 +1,103 @@
+#include "lib/kafka/lag/testing/model_group.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "lib/base/check.h"
+
+namespace dohle::kafka::lag {
+
+ModelGroup::ModelGroup(int32_t partitions, int32_t consumers) {
+  Resize(partitions, consumers);
+  paused_until_seconds_ = 0;
+}
+
+void ModelGroup::Resize(int32_t partitions, int32_t consumers) {
+  DOHLE_CHECK(partitions >= this->partitions() && consumers >= 0);
+  if (partitions == this->partitions() && consumers == this->consumers()) return;
+  // A consumer commits before it gives up its partitions.
+  for (Partition& partition : partitions_) partition.committed = partition.read;
+  partitions_.resize(static_cast<size_t>(partitions));
+  paused_until_seconds_ = now_seconds_ + behaviour.rebalance_seconds;
+  next_commits_.assign(static_cast<size_t>(consumers), -1);
+}
+
+double ModelGroup::Unread(size_t partition) const {
+  if (behaviour.blocked.contains(static_cast<int32_t>(partition))) return 0;
+  return partitions_[partition].end - partitions_[partition].read;
+}
+
+void ModelGroup::Read(size_t consumer, double records) {
+  double unread = 0;
+  for (size_t i = consumer; i < partitions_.size(); i += next_commits_.size()) unread += Unread(i);
+  if (unread <= 0) return;
+  const double share = std::min(records / unread, 1.0);
+  for (size_t i = consumer; i < partitions_.size(); i += next_commits_.size()) {
+    const double taken = behaviour.reads_in_turn ? std::min(Unread(i), records) : share * Unread(i);
+    partitions_[i].read += taken;
+    records -= taken;
+  }
+}
+
+void ModelGroup::Step(double seconds, double per_second, double hot_share) {
+  now_seconds_ += seconds;
+  const size_t consumers = next_commits_.size();
+  std::vector<double> wanted(consumers);
+  for (size_t i = 0; i < partitions_.size(); ++i) {
+    Partition& partition = partitions_[i];
+    const double share = (1 - hot_share) / partitions() + (i == 0 ? hot_share : 0);
+    partition.end += per_second * seconds * share;
+    if (per_second * share > 0) partition.arrivals.push_back({partition.end, now_seconds_});
+    while (!partition.arrivals.empty() && partition.arrivals.front().end < std::floor(partition.committed))
+      partition.arrivals.pop_front();
+    if (consumers > 0) wanted[i % consumers] += Unread(i);
+  }
+  if (now_seconds_ <= paused_until_seconds_) return;
+  double total = 0;
+  for (double& records : wanted) total += records = std::min(records, behaviour.speed * seconds);
+  const double granted = total > 0 ? std::min(behaviour.shared_limit * seconds / total, 1.0) : 0;
+  for (size_t consumer = 0; consumer < consumers; ++consumer) {
+    Read(consumer, wanted[consumer] * granted);
+    double& next_commit = next_commits_[consumer];
+    // The golden ratio spreads the phases.
+    const double phase = std::fmod(0.618 * static_cast<double>(consumer + 1), 1);
+    if (next_commit < 0) next_commit = now_seconds_ + phase * behaviour.commit_seconds;
+    if (now_seconds_ < next_commit) continue;
+    next_commit += behaviour.commit_seconds;
+    for (size_t i = consumer; i < partitions_.size(); i += consumers)
+      partitions_[i].committed = partitions_[i].read;
+  }
+}
+
+// Returns the age of the record at `offset`, or 0 if it has not arrived completely.
+double ModelGroup::AgeSeconds(const Partition& partition, double offset) const {
+  const auto arrival =
+      std::ranges::lower_bound(partition.arrivals, std::floor(offset + 1e-6) + 1, {}, &Arrival::end);
+  return arrival == partition.arrivals.end() ? 0 : std::max(now_seconds_ - arrival->time_seconds, 0.001);
+}
+
+double ModelGroup::WaitSeconds() const {
+  double longest = 0;
+  for (const Partition& partition : partitions_)
+    longest = std::max(longest, AgeSeconds(partition, partition.read));
+  return longest;
+}
+
+LagSnapshot ModelGroup::Measure() const {
+  LagSnapshot snapshot;
+  snapshot.time_ms = std::llround(now_seconds_ * 1000);
+  snapshot.groups.push_back({kGroup, consumers(), std::max(consumers() - partitions(), 0)});
+  TopicLag& lag = snapshot.lags.emplace_back(TopicLag{kGroup, kTopic, {}});
+  TopicBounds& bounds = snapshot.topics.emplace_back(TopicBounds{kTopic, {}, {}});
+  for (const Partition& partition : partitions_) {
+    const auto end = static_cast<int64_t>(partition.end + 1e-6);
+    const auto committed = std::min(static_cast<int64_t>(partition.committed + 1e-6), end);
+    bounds.partitions.emplace_back(LogBounds{0, end});
+    lag.partitions.push_back({static_cast<int32_t>(lag.partitions.size()), committed, committed,
+                              end - committed,
+                              end > committed ? AgeSeconds(partition, partition.committed) : 0});
+  }
+  return snapshot;
+}
+
+}  // namespace dohle::kafka::lag
