@@ -50,10 +50,12 @@ size_t BytesOfLags(const std::vector<kafka::lag::TopicLeaders>& topics,
   }
   size_t bytes = 0;
   for (const kafka::lag::ConsumerGroup& group : groups) {
+    bytes += sizeof(kafka::lag::GroupJudge);
     for (const auto& entry : group.topics) {
       const auto topic = partitions.find(entry.first);
       if (topic != partitions.end())
-        bytes += group.id.size() + topic->second * sizeof(kafka::lag::PartitionLag);
+        bytes += group.id.size() + topic->second * (sizeof(kafka::lag::PartitionLag) +
+                                                    kafka::lag::ProgressHistory::kBytesPerPartition);
     }
   }
   return 2 * bytes;

@@ -20,8 +20,8 @@ constexpr double kHarmlessDelaySeconds = 15;
 // The consumers are sized to work off a backlog in this time.
 constexpr double kDrainSeconds = 300;
 // The number of consumers falls only after it has been too high for this long.
-constexpr int64_t kScaleInDelayMs = 600'000;
-// What limits a group downstream may be repaired, which shows only if more consumers are tried again.
+constexpr int64_t kScaleInDelayMs = 300'000;
+// A bottleneck downstream may be repaired, which shows only if more consumers are tried again.
 constexpr int64_t kCeilingLifetimeMs = 3'600'000;
 constexpr double kMaxConsumers = 1e6;
 
@@ -130,8 +130,11 @@ void GroupJudge::LearnSpeed(Verdict verdict, const GroupSize& group, const Group
   if (verdict != Verdict::kCatchesUp && verdict != Verdict::kFallsBehind) baseline_.reset();
   if (active == 0 || verdict == Verdict::kStuck) return;
   if (verdict == Verdict::kKeepsUp) {
-    // The consumers are at least fast enough for what they handle.
-    if (speed) speed = std::max(*speed, 0.9 * std::min(progress.all.read, progress.all.written) / active);
+    // The consumers are at least fast enough for their current load.
+    if (progress.behind.partitions > 0) return;
+    const double handled = std::min(progress.all.read, progress.all.written) / active;
+    proven_speed_ = std::max(proven_speed_, handled);
+    if (speed) speed = std::max(*speed, 0.9 * handled);
     return;
   }
   const int32_t busy = IsShare(group) ? active : std::min(active, progress.behind.partitions);
@@ -165,8 +168,9 @@ Bottleneck GroupJudge::FindBottleneck(const GroupSize& group, const GroupProgres
       IsHotPartition(hottest.topic_written, hottest.written, hottest.topic_partitions))
     return Bottleneck::kHotPartition;
   if (active == 0) return Bottleneck::kConsumers;
-  return active >= slots || progress.all.written > speed * slots ? Bottleneck::kPartitions
-                                                                 : Bottleneck::kConsumers;
+  const bool lacks_partitions = active >= slots || progress.all.written > speed * slots ||
+                                (hottest.records > 0 && hottest.written > 1.1 * speed);
+  return lacks_partitions ? Bottleneck::kPartitions : Bottleneck::kConsumers;
 }
 
 void GroupJudge::Publish(Verdict verdict, const GroupSize& group, const GroupProgress& progress) {
@@ -196,6 +200,9 @@ void GroupJudge::Publish(Verdict verdict, const GroupSize& group, const GroupPro
                                              : GroupProgress::Partition();
   verdict_.topic = named.topic;
   verdict_.partition = named.index;
+  const GroupProgress::Partition busiest =
+      verdict == Verdict::kFallsBehind ? progress.hottest : GroupProgress::Partition();
+  verdict_.busiest = {std::string(busiest.topic), busiest.index, busiest.written, busiest.topic_written};
 }
 
 void GroupJudge::UpdateConsumersNeeded(const GroupSize& group, const GroupProgress& progress) {
@@ -206,13 +213,19 @@ void GroupJudge::UpdateConsumersNeeded(const GroupSize& group, const GroupProgre
     needed.reset();  // The consumers assign the partitions themselves, so their number is unknown.
     return;
   }
-  if (!speed || verdict_.verdict == Verdict::kStuck) {
-    if (!needed || (!speed && active > 0)) needed = std::max(active, 1);
+  const bool is_proven = verdict_.verdict == Verdict::kKeepsUp && proven_speed_ > 0 && active > 0;
+  if ((!speed && !is_proven) || verdict_.verdict == Verdict::kStuck) {
+    if (!needed || (verdict_.verdict == Verdict::kKeepsUp && active > 0)) needed = std::max(active, 1);
     needed_ms_ = now_ms_;
     return;
   }
-  int32_t wanted = ConsumersFor(kConsumerHeadroom, *speed, group, progress);
-  int32_t least = ConsumersFor(1.05, *speed, group, progress);
+  int32_t wanted = ConsumersFor(kConsumerHeadroom, speed.value_or(proven_speed_), group, progress);
+  int32_t least = ConsumersFor(speed ? 1.05 : 0.95, speed.value_or(proven_speed_), group, progress);
+  if (!speed) {
+    // A lower bound for the speed can show that fewer consumers suffice, but not that more are needed.
+    wanted = std::min(wanted, active);
+    least = std::min(least, active);
+  }
   if (verdict_.bottleneck == Bottleneck::kConsumers) least = wanted = std::max(wanted, active + 1);
   // The number rises only when the headroom is used up, so that a load near a threshold changes nothing.
   if (!needed || least > *needed) needed = wanted;
@@ -261,6 +274,7 @@ const GroupVerdict& GroupJudge::Judge(const LagSnapshot& snapshot, const GroupSi
                  : verdict_.verdict == Verdict::kStopped && progress->commits > 0) {
     ForgetVerdict();  // The old verdict is refuted, although there is no new one yet.
   }
+  verdict_.has_backlog = progress->behind.partitions > 0;
   if (verdict_.verdict != Verdict::kUnknown && progress->period_seconds >= kMinPeriodSeconds) {
     verdict_.written_per_second = progress->all.written;
     verdict_.read_per_second = verdict_.verdict == Verdict::kStopped ? 0 : progress->all.read;

@@ -27,7 +27,7 @@ double BusiestConsumerLoad(double total, double hottest, int32_t partitions, int
 // Returns true if a partition with the load `hottest` gets far more than the others, which share the rest of `total`.
 bool IsHotPartition(double total, double hottest, int32_t partitions);
 
-// Judges one group.
+// Judges one group. It needs sizeof(GroupJudge) bytes, and ProgressHistory::kBytesPerPartition for each partition.
 class GroupJudge {
  public:
   // Returns the verdict on `group`, whose entries in `snapshot` are `lags`. The result is valid until the next call.
@@ -55,6 +55,7 @@ class GroupJudge {
   GroupVerdict verdict_;
   int64_t now_ms_ = INT64_MIN;  // The time of the last measurement that was used.
   bool had_members_ = false;
+  double proven_speed_ = 0;  // The most records per second that each consumer has handled without a backlog.
   std::optional<int64_t> disputed_ms_;  // Since then, the measurements have suggested another verdict.
   std::optional<Saturation>
       baseline_;  // A saturation during the current backlog, to compare more consumers with.

@@ -160,6 +160,15 @@ TEST(GroupJudgeTest, AddedConsumersAreNotJudgedOnThePast) {
   EXPECT_EQ(group.last.consumers_needed, 1);
 }
 
+TEST(GroupJudgeTest, TheNeedFallsWithTheLoadEvenIfTheSpeedIsUnknown) {
+  Observer group(12, 12);
+  group.Run(600, 600);
+  EXPECT_THAT(group.needs, ElementsAre(12));
+  group.Run(900, 100);
+  EXPECT_EQ(group.last.consumer_records_per_second, std::nullopt);
+  EXPECT_EQ(group.last.consumers_needed, 3);
+}
+
 TEST(GroupJudgeTest, FindsTheBottleneck) {
   Observer few(4, 4), hot(4, 4), share(4, 4);
   few.Run(90, 800);

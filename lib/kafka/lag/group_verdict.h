@@ -34,15 +34,25 @@ struct GroupVerdict {
   double written_per_second = 0, read_per_second = 0;
   // The records per second that one consumer reads when it is busy. It is empty until the group has had a backlog.
   std::optional<double> consumer_records_per_second = {};
-  std::optional<double> catch_up_seconds =
-      {};  // The time until the backlog is gone. It is set only for kCatchesUp.
+  // The time until the backlog is read. It is set only for kCatchesUp.
+  std::optional<double> catch_up_seconds = {};
   // The number of consumers with which the group would keep up. It is never more than can help, so a Deployment
-  // can be scaled on it. It rises at once, falls after ten minutes, and is kept while the verdict is kUnknown. It is
+  // can be scaled on it. It rises at once, falls after five minutes, and is kept while the verdict is kUnknown. It is
   // empty if the group has never had a verdict, or if it commits without members.
   std::optional<int32_t> consumers_needed = {};
   // The partition that is stuck or hot. `topic` is empty otherwise.
   std::string topic = {};
   int32_t partition = 0;
+  // The partition that gets the most records, with the records per second that it and its whole topic get. It is set
+  // only for kFallsBehind.
+  struct Busiest {
+    std::string topic = {};
+    int32_t partition = 0;
+    double per_second = 0, topic_per_second = 0;
+  };
+  Busiest busiest = {};
+  // True if records wait longer than the group's commits explain. It is known before `verdict` reflects that.
+  bool has_backlog = false;
 };
 
 // Returns one CamelCase word, such as "KeepsUp". Statuses, labels and JSON use these names.

@@ -1,5 +1,5 @@
 // Follows the progress of one consumer group from one measurement of its lag to the next. The class is pure and not
-// thread-safe. It needs 48 bytes for each partition, however long it runs.
+// thread-safe. Its memory does not grow with time.
 //
 // A group's progress is visible only when the group commits, so even the lag of a healthy group is a sawtooth. The
 // history learns how often the group commits, does not count that time as a backlog, and measures the read rate from
@@ -58,6 +58,8 @@ struct GroupProgress {
 
 class ProgressHistory {
  public:
+  static constexpr size_t kBytesPerPartition = 48;
+
   // Adds the measurement of `group`, whose entries in `snapshot` are `lags`. Returns nothing and ignores the
   // measurement if a lag is unknown or outdated. The time of the snapshots must increase.
   std::optional<GroupProgress> Add(const LagSnapshot& snapshot, const GroupSize& group,
@@ -80,6 +82,7 @@ class ProgressHistory {
     bool has_moved = false;           // True if `moved_at` is the time of a commit.
     bool behind = false;
   };
+  static_assert(sizeof(Partition) <= kBytesPerPartition);
   struct Round;
 
   // Starts a new period if the members or the partitions have changed, or if an offset has decreased.

@@ -27,12 +27,22 @@ double ModelGroup::Unread(size_t partition) const {
   return partitions_[partition].end - partitions_[partition].read;
 }
 
-void ModelGroup::Read(size_t consumer, double records) {
+size_t ModelGroup::FirstPartition(size_t consumer) const {
+  const size_t consumers = next_commits_.size();
+  return consumer * (partitions_.size() / consumers) + std::min(consumer, partitions_.size() % consumers);
+}
+
+double ModelGroup::UnreadBy(size_t consumer) const {
   double unread = 0;
-  for (size_t i = consumer; i < partitions_.size(); i += next_commits_.size()) unread += Unread(i);
+  for (size_t i = FirstPartition(consumer); i < FirstPartition(consumer + 1); ++i) unread += Unread(i);
+  return unread;
+}
+
+void ModelGroup::Read(size_t consumer, double records) {
+  const double unread = UnreadBy(consumer);
   if (unread <= 0) return;
   const double share = std::min(records / unread, 1.0);
-  for (size_t i = consumer; i < partitions_.size(); i += next_commits_.size()) {
+  for (size_t i = FirstPartition(consumer); i < FirstPartition(consumer + 1); ++i) {
     const double taken = behaviour.reads_in_turn ? std::min(Unread(i), records) : share * Unread(i);
     partitions_[i].read += taken;
     records -= taken;
@@ -50,9 +60,9 @@ void ModelGroup::Step(double seconds, double per_second, double hot_share) {
     if (per_second * share > 0) partition.arrivals.push_back({partition.end, now_seconds_});
     while (!partition.arrivals.empty() && partition.arrivals.front().end < std::floor(partition.committed))
       partition.arrivals.pop_front();
-    if (consumers > 0) wanted[i % consumers] += Unread(i);
   }
   if (now_seconds_ <= paused_until_seconds_) return;
+  for (size_t consumer = 0; consumer < consumers; ++consumer) wanted[consumer] = UnreadBy(consumer);
   double total = 0;
   for (double& records : wanted) total += records = std::min(records, behaviour.speed * seconds);
   const double granted = total > 0 ? std::min(behaviour.shared_limit * seconds / total, 1.0) : 0;
@@ -64,7 +74,7 @@ void ModelGroup::Step(double seconds, double per_second, double hot_share) {
     if (next_commit < 0) next_commit = now_seconds_ + phase * behaviour.commit_seconds;
     if (now_seconds_ < next_commit) continue;
     next_commit += behaviour.commit_seconds;
-    for (size_t i = consumer; i < partitions_.size(); i += consumers)
+    for (size_t i = FirstPartition(consumer); i < FirstPartition(consumer + 1); ++i)
       partitions_[i].committed = partitions_[i].read;
   }
 }

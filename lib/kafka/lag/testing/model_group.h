@@ -50,15 +50,19 @@ class ModelGroup {
   };
   struct Partition {
     double end = 0, read = 0, committed = 0;
-    std::deque<Arrival> arrivals;  // Those that are not committed yet.
+    std::deque<Arrival> arrivals;  // It covers the uncommitted records.
   };
   double AgeSeconds(const Partition& partition, double offset) const;
+  // A consumer has the partitions from its own first one up to that of the next consumer, as with Kafka's default
+  // assignor. The first consumers get one more if the partitions do not divide evenly.
+  size_t FirstPartition(size_t consumer) const;
   double Unread(size_t partition) const;
+  double UnreadBy(size_t consumer) const;
   void Read(size_t consumer, double records);
 
   double now_seconds_ = 0, paused_until_seconds_ = 0;
-  std::vector<Partition> partitions_;  // Consumer i has the partitions i, i + consumers() and so on.
-  std::vector<double> next_commits_;   // The time of each consumer's next commit.
+  std::vector<Partition> partitions_;
+  std::vector<double> next_commits_;  // The time of each consumer's next commit.
 };
 
 }  // namespace dohle::kafka::lag
